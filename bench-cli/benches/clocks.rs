@@ -40,9 +40,18 @@ const BROADCAST: &str = "-w broadcast --node-count 5 --rate 100 --latency 100";
 const FIXTURES: [(&str, &str); 21] = [
     ("batching.py", BROADCAST),
     ("gossip.py", BROADCAST),
-    ("kv_store.py", "-w broadcast --node-count 3 --rate 10 --latency 10"),
-    ("polls_service.py", "-w broadcast --node-count 1 --rate 100 --latency 10"),
-    ("kv_in_init.py", "-w broadcast --node-count 3 --rate 10 --latency 10"),
+    (
+        "kv_store.py",
+        "-w broadcast --node-count 3 --rate 10 --latency 10",
+    ),
+    (
+        "polls_service.py",
+        "-w broadcast --node-count 1 --rate 100 --latency 10",
+    ),
+    (
+        "kv_in_init.py",
+        "-w broadcast --node-count 3 --rate 10 --latency 10",
+    ),
     ("hello_first.py", "-w broadcast --node-count 1 --rate 10"),
     ("loose_json.py", "-w broadcast --node-count 1 --rate 10"),
     ("null_id.py", "-w broadcast --node-count 1 --rate 10"),
@@ -55,10 +64,22 @@ const FIXTURES: [(&str, &str); 21] = [
     ("carriage_return", "-w echo --node-count 1 --rate 10"),
     ("relative_path", "-w echo --node-count 1 --rate 10"),
     ("workloads/echo.py", "-w echo --node-count 3 --rate 100"),
-    ("workloads/ids.py", "-w unique-ids --node-count 3 --rate 100"),
-    ("workloads/gset.py", "-w g-set --node-count 3 --rate 100 --latency 10"),
-    ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 100 --latency 10 --node-args asyncio"),
-    ("workloads/relay.py", "-w echo --node-count 3 --rate 10 --latency 10"),
+    (
+        "workloads/ids.py",
+        "-w unique-ids --node-count 3 --rate 100",
+    ),
+    (
+        "workloads/gset.py",
+        "-w g-set --node-count 3 --rate 100 --latency 10",
+    ),
+    (
+        "workloads/counter.py",
+        "-w pn-counter --node-count 3 --rate 100 --latency 10 --node-args asyncio",
+    ),
+    (
+        "workloads/relay.py",
+        "-w echo --node-count 3 --rate 10 --latency 10",
+    ),
 ];
 
 /// A correct broadcast node in `tests/fixtures/nodes/runtimes`. Its shell commands run in that folder.
@@ -74,11 +95,19 @@ struct Runtime {
 
 impl Runtime {
     const fn new(name: &'static str, probe: &'static str, build: &'static str) -> Runtime {
-        Runtime { name, probe, build, startup: Duration::ZERO }
+        Runtime {
+            name,
+            probe,
+            build,
+            startup: Duration::ZERO,
+        }
     }
 
     const fn starting_in(self, seconds: u64) -> Runtime {
-        Runtime { startup: Duration::from_secs(seconds), ..self }
+        Runtime {
+            startup: Duration::from_secs(seconds),
+            ..self
+        }
     }
 }
 
@@ -97,9 +126,19 @@ const RUNTIMES: [Runtime; 10] = [
         chmod +x "$OUT/node""#,
     ),
     Runtime::new("elixir", "command -v elixir", r#"cp node.exs "$OUT/node""#).starting_in(3),
-    Runtime::new("erlang", "command -v escript", r#"cp node.escript "$OUT/node""#).starting_in(2),
+    Runtime::new(
+        "erlang",
+        "command -v escript",
+        r#"cp node.escript "$OUT/node""#,
+    )
+    .starting_in(2),
     Runtime::new("go", "go version", r#"go build -o "$OUT/node" node.go"#),
-    Runtime::new("java", "javac -version", r#"cp Node.java "$OUT"; cp java.sh "$OUT/node""#).starting_in(4),
+    Runtime::new(
+        "java",
+        "javac -version",
+        r#"cp Node.java "$OUT"; cp java.sh "$OUT/node""#,
+    )
+    .starting_in(4),
     Runtime::new("nodejs", "node --version", r#"cp ring.js "$OUT/node""#),
     Runtime::new("ruby", "ruby --version", r#"cp node.rb "$OUT/node""#),
     Runtime::new(
@@ -127,11 +166,36 @@ struct Metric {
 
 /// Computing takes almost no simulated time, so latencies differ by a few milliseconds by design.
 const METRICS: [Metric; 5] = [
-    Metric { heading: "messages", of: |run| run.sent, decimals: 0, tolerance: 10.0 },
-    Metric { heading: "operations", of: |run| run.operations, decimals: 0, tolerance: 10.0 },
-    Metric { heading: "messages per operation", of: |run| run.messages, decimals: 2, tolerance: 0.02 },
-    Metric { heading: "median latency (ms)", of: |run| run.median_ms, decimals: 1, tolerance: 3.0 },
-    Metric { heading: "highest latency (ms)", of: |run| run.highest_ms, decimals: 0, tolerance: 10.0 },
+    Metric {
+        heading: "messages",
+        of: |run| run.sent,
+        decimals: 0,
+        tolerance: 10.0,
+    },
+    Metric {
+        heading: "operations",
+        of: |run| run.operations,
+        decimals: 0,
+        tolerance: 10.0,
+    },
+    Metric {
+        heading: "messages per operation",
+        of: |run| run.messages,
+        decimals: 2,
+        tolerance: 0.02,
+    },
+    Metric {
+        heading: "median latency (ms)",
+        of: |run| run.median_ms,
+        decimals: 1,
+        tolerance: 3.0,
+    },
+    Metric {
+        heading: "highest latency (ms)",
+        of: |run| run.highest_ms,
+        decimals: 0,
+        tolerance: 10.0,
+    },
 ];
 
 struct Node {
@@ -185,27 +249,40 @@ impl Distribution {
     fn differs_from(self, other: Distribution, tolerance: f64) -> bool {
         let is_disjoint = self.max < other.min || other.max < self.min;
         is_disjoint
-            && (self.median - other.median).abs() > tolerance.max(0.05 * self.median.max(other.median))
+            && (self.median - other.median).abs()
+                > tolerance.max(0.05 * self.median.max(other.median))
     }
 }
 
 impl fmt::Display for Distribution {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let decimals = f.precision().unwrap_or(1);
-        let [min, median, max] = [self.min, self.median, self.max].map(|value| format!("{value:.decimals$}"));
-        if min == max { write!(f, "{median}") } else { write!(f, "{median} ({min}–{max})") }
+        let [min, median, max] =
+            [self.min, self.median, self.max].map(|value| format!("{value:.decimals$}"));
+        if min == max {
+            write!(f, "{median}")
+        } else {
+            write!(f, "{median} ({min}–{max})")
+        }
     }
 }
 
 fn main() -> anyhow::Result<()> {
-    let (runs, jobs) = (count_from_env("RUNS", MIN_RUNS)?, count_from_env("JOBS", 5)?);
-    ensure!(runs >= MIN_RUNS, "RUNS={runs} is too few to compare distributions; use at least {MIN_RUNS}");
+    let (runs, jobs) = (
+        count_from_env("RUNS", MIN_RUNS)?,
+        count_from_env("JOBS", 5)?,
+    );
+    ensure!(
+        runs >= MIN_RUNS,
+        "RUNS={runs} is too few to compare distributions; use at least {MIN_RUNS}"
+    );
     let nodes = selected_nodes()?;
 
     let headings = METRICS.map(|metric| metric.heading).join(" | ");
     println!("| node | workload | exit status | {headings} | seconds |");
     println!("|{}", "---|".repeat(METRICS.len() + 4));
-    let (mut other_verdict, mut other_metrics, mut fell_back) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut other_verdict, mut other_metrics, mut fell_back) =
+        (Vec::new(), Vec::new(), Vec::new());
     for node in &nodes {
         // One clock after the other: simulated runs use all processors, and would disturb those in real time.
         let simulated = run_all(node, Clock::Simulated, runs, 1)?;
@@ -214,7 +291,12 @@ fn main() -> anyhow::Result<()> {
         println!("{row}");
         other_verdict.extend((statuses(&simulated) != statuses(&real)).then_some(&*node.name));
         other_metrics.extend(has_other_metrics.then_some(&*node.name));
-        fell_back.extend(simulated.iter().any(|run| run.fell_back).then_some(&*node.name));
+        fell_back.extend(
+            simulated
+                .iter()
+                .any(|run| run.fell_back)
+                .then_some(&*node.name),
+        );
     }
 
     println!("\nEach cell: simulated / real time, as the median (range) of {runs} runs.");
@@ -224,8 +306,16 @@ fn main() -> anyhow::Result<()> {
         ("Metrics differ", &other_metrics),
         ("Fell back to real time", &fell_back),
     ] {
-        let list = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
-        println!("- {finding}: {} of {} nodes{list}.", names.len(), nodes.len());
+        let list = if names.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", names.join(", "))
+        };
+        println!(
+            "- {finding}: {} of {} nodes{list}.",
+            names.len(),
+            nodes.len()
+        );
     }
     ensure!(
         other_verdict.is_empty(),
@@ -236,7 +326,9 @@ fn main() -> anyhow::Result<()> {
 }
 
 fn count_from_env(name: &str, default: usize) -> anyhow::Result<usize> {
-    let Ok(text) = env::var(name) else { return Ok(default) };
+    let Ok(text) = env::var(name) else {
+        return Ok(default);
+    };
     let count = text.parse().map(NonZeroUsize::get);
     count.with_context(|| format!("invalid {name}={text:?}; use a positive whole number"))
 }
@@ -247,9 +339,12 @@ fn selected_nodes() -> anyhow::Result<Vec<Node>> {
     let is_selected = |name: &str| only.split(',').any(|word| name.contains(word));
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/nodes");
 
-    let mut nodes: Vec<Node> = FIXTURES.map(|(name, flags)| listed_node(fixtures.join(name), flags)).into();
+    let mut nodes: Vec<Node> = FIXTURES
+        .map(|(name, flags)| listed_node(fixtures.join(name), flags))
+        .into();
     if let Some(list) = env::var_os("NODES").filter(|list| !list.is_empty()) {
-        let text = fs::read_to_string(&list).with_context(|| format!("NODES={}", list.display()))?;
+        let text =
+            fs::read_to_string(&list).with_context(|| format!("NODES={}", list.display()))?;
         let lines = text.lines().filter_map(|line| line.split_once(' '));
         nodes.extend(lines.map(|(program, flags)| listed_node(program.into(), flags)));
     }
@@ -257,30 +352,57 @@ fn selected_nodes() -> anyhow::Result<Vec<Node>> {
     for runtime in RUNTIMES.iter().filter(|runtime| is_selected(runtime.name)) {
         match build(runtime, &fixtures.join("runtimes"))? {
             Some(node) => nodes.push(node),
-            None => println!("Skipped {}: it is not installed (`{}` failed).\n", runtime.name, runtime.probe),
+            None => println!(
+                "Skipped {}: it is not installed (`{}` failed).\n",
+                runtime.name, runtime.probe
+            ),
         }
     }
-    ensure!(!nodes.is_empty(), "ONLY={only} selects no node that is installed; try ONLY=gossip.py");
+    ensure!(
+        !nodes.is_empty(),
+        "ONLY={only} selects no node that is installed; try ONLY=gossip.py"
+    );
     Ok(nodes)
 }
 
 fn listed_node(program: PathBuf, flags: &str) -> Node {
-    let name = program.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    Node { name, program, flags: flags.to_owned(), stagger: MIN_STAGGER }
+    let name = program
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned();
+    Node {
+        name,
+        program,
+        flags: flags.to_owned(),
+        stagger: MIN_STAGGER,
+    }
 }
 
 /// Builds a runtime's node into the target directory. Returns `None` if the runtime is not installed.
 fn build(runtime: &Runtime, sources: &Path) -> anyhow::Result<Option<Node>> {
-    let out = Path::new(env!("CARGO_TARGET_TMPDIR")).join("runtimes").join(runtime.name);
-    let shell =
-        |script| Command::new("sh").args(["-ec", script]).env("OUT", &out).current_dir(sources).output();
+    let out = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("runtimes")
+        .join(runtime.name);
+    let shell = |script| {
+        Command::new("sh")
+            .args(["-ec", script])
+            .env("OUT", &out)
+            .current_dir(sources)
+            .output()
+    };
     if !shell(runtime.probe)?.status.success() {
         return Ok(None);
     }
     fs::create_dir_all(&out)?;
     let output = shell(runtime.build)?;
     let log = [output.stdout, output.stderr].concat();
-    ensure!(output.status.success(), "cannot build {}:\n{}", runtime.name, String::from_utf8_lossy(&log));
+    ensure!(
+        output.status.success(),
+        "cannot build {}:\n{}",
+        runtime.name,
+        String::from_utf8_lossy(&log)
+    );
     Ok(Some(Node {
         name: runtime.name.to_owned(),
         program: out.join("node"),
@@ -290,7 +412,12 @@ fn build(runtime: &Runtime, sources: &Path) -> anyhow::Result<Option<Node>> {
 }
 
 /// Runs a node with the seeds `1..=runs`, up to `jobs` at a time.
-fn run_all(node: &Node, clock: Clock, runs: usize, jobs: usize) -> anyhow::Result<Vec<Measurement>> {
+fn run_all(
+    node: &Node,
+    clock: Clock,
+    runs: usize,
+    jobs: usize,
+) -> anyhow::Result<Vec<Measurement>> {
     let seeds: Vec<usize> = (1..=runs).collect();
     let run_batch = |seeds: &[usize]| {
         thread::scope(|scope| {
@@ -301,7 +428,10 @@ fn run_all(node: &Node, clock: Clock, runs: usize, jobs: usize) -> anyhow::Resul
                 }
                 threads.push(scope.spawn(move || run(node, clock, seed)));
             }
-            threads.into_iter().map(|thread| thread.join().expect("a run does not panic")).collect::<Vec<_>>()
+            threads
+                .into_iter()
+                .map(|thread| thread.join().expect("a run does not panic"))
+                .collect::<Vec<_>>()
         })
     };
     seeds.chunks(jobs).flat_map(run_batch).collect()
@@ -312,7 +442,12 @@ fn run(node: &Node, clock: Clock, seed: usize) -> anyhow::Result<Measurement> {
     let output = Command::new(env!("CARGO_BIN_EXE_bench-cli"))
         .args(["test", "--no-plots", "--seed", &seed.to_string(), "--bin"])
         .arg(&node.program)
-        .args(DURATIONS.iter().filter(|[flag, _]| !node.flags.contains(flag)).flatten())
+        .args(
+            DURATIONS
+                .iter()
+                .filter(|[flag, _]| !node.flags.contains(flag))
+                .flatten(),
+        )
         .args((clock == Clock::Real).then_some("--real-time"))
         .args(node.flags.split_whitespace())
         .env("BATCH_TIMEOUT_MS", "100")
@@ -325,10 +460,12 @@ fn run(node: &Node, clock: Clock, seed: usize) -> anyhow::Result<Measurement> {
     let read = |file: &str| fs::read_to_string(store.join(file)).ok();
     let results = read("results.edn").and_then(|text| edn::parse(&text).ok());
     let number = |keys: &[&str]| results.as_ref()?.at(keys).and_then(Value::as_float);
-    let of_operations = read("history.edn").filter(|_| results.is_some()).and_then(|text| {
-        let history = history::file::read_edn(&text).ok()?;
-        StableLatencies::of_operations(&history)
-    });
+    let of_operations = read("history.edn")
+        .filter(|_| results.is_some())
+        .and_then(|text| {
+            let history = history::file::read_edn(&text).ok()?;
+            StableLatencies::of_operations(&history)
+        });
     let latency_ms = |quantile, of: fn(&StableLatencies) -> Duration| {
         let stable = number(&[":workload", ":stable-latencies", quantile]);
         stable.or_else(|| Some(of(of_operations.as_ref()?).as_secs_f64() * 1e3))
@@ -353,19 +490,37 @@ fn statuses(runs: &[Measurement]) -> BTreeSet<i32> {
 /// Formats a node's row, and returns whether any of its metrics differs between the clocks.
 fn table_row(node: &Node, simulated: &[Measurement], real: &[Measurement]) -> (String, bool) {
     let workload = node.flags.split_whitespace().nth(1).unwrap_or_default();
-    let both = |cell: &dyn Fn(&[Measurement]) -> String| format!("{} / {}", cell(simulated), cell(real));
-    let mut cells =
-        vec![both(&|runs| statuses(runs).iter().map(i32::to_string).collect::<Vec<_>>().join(", "))];
+    let both =
+        |cell: &dyn Fn(&[Measurement]) -> String| format!("{} / {}", cell(simulated), cell(real));
+    let mut cells = vec![both(&|runs| {
+        statuses(runs)
+            .iter()
+            .map(i32::to_string)
+            .collect::<Vec<_>>()
+            .join(", ")
+    })];
     let mut any_differs = false;
-    for Metric { of, decimals, tolerance, .. } in METRICS {
+    for Metric {
+        of,
+        decimals,
+        tolerance,
+        ..
+    } in METRICS
+    {
         let pair = Distribution::new(simulated, of).zip(Distribution::new(real, of));
         let differs = pair.is_some_and(|(simulated, real)| simulated.differs_from(real, tolerance));
-        let cell =
-            both(&|runs| Distribution::new(runs, of).map_or("–".into(), |all| format!("{all:.decimals$}")));
+        let cell = both(&|runs| {
+            Distribution::new(runs, of).map_or("–".into(), |all| format!("{all:.decimals$}"))
+        });
         cells.push(if differs { format!("**{cell}**") } else { cell });
         any_differs |= differs;
     }
     let seconds = |runs: &[Measurement]| Distribution::new(runs, |run| Some(run.seconds));
-    cells.push(both(&|runs| format!("{:.1}", seconds(runs).map_or(0.0, |all| all.median))));
-    (format!("| `{}` | {workload} | {} |", node.name, cells.join(" | ")), any_differs)
+    cells.push(both(&|runs| {
+        format!("{:.1}", seconds(runs).map_or(0.0, |all| all.median))
+    }));
+    (
+        format!("| `{}` | {workload} | {} |", node.name, cells.join(" | ")),
+        any_differs,
+    )
 }

@@ -29,24 +29,46 @@ fn main() -> Result<()> {
     let baseline = std::env::var_os("BASELINE").filter(|path| !path.is_empty());
     let current = OsStr::new(env!("CARGO_BIN_EXE_bench-cli"));
     let programs: Vec<&OsStr> = [current].into_iter().chain(baseline.as_deref()).collect();
-    println!("{:45} {:>10} {:>10} {:>6}", "25 nodes, 100 op/s, 20 s", "this build", "baseline", "ratio");
+    println!(
+        "{:45} {:>10} {:>10} {:>6}",
+        "25 nodes, 100 op/s, 20 s", "this build", "baseline", "ratio"
+    );
     for strategy in StrategyKind::ALL {
         let Some(counts) = instructions(&programs, strategy)? else {
             println!("valgrind is not installed: instructions are not counted");
             break;
         };
-        print_row(&format!("{}, 200 ms: million instructions", strategy.name()), &counts);
+        print_row(
+            &format!("{}, 200 ms: million instructions", strategy.name()),
+            &counts,
+        );
     }
     for strategy in StrategyKind::ALL {
         let name = format!("{}, 200 ms: ms, a first run", strategy.name());
         print_row(&name, &first_run_times(&programs, strategy)?);
     }
     for strategy in StrategyKind::ALL.map(StrategyKind::name) {
-        let flags = ["--strategy", strategy, "--batch-timeouts=200", "--repetitions=400", "--jobs=1"];
-        print_row(&format!("{strategy}, sweep of 400 runs, one job: s"), &sweep_times(&programs, &flags)?);
+        let flags = [
+            "--strategy",
+            strategy,
+            "--batch-timeouts=200",
+            "--repetitions=400",
+            "--jobs=1",
+        ];
+        print_row(
+            &format!("{strategy}, sweep of 400 runs, one job: s"),
+            &sweep_times(&programs, &flags)?,
+        );
     }
-    let mixed = ["--strategy=hub,tree,direct", "--batch-timeouts=0..=1800:200", "--repetitions=100"];
-    print_row("sweep of 3,000 runs, all strategies: s", &sweep_times(&programs, &mixed)?);
+    let mixed = [
+        "--strategy=hub,tree,direct",
+        "--batch-timeouts=0..=1800:200",
+        "--repetitions=100",
+    ];
+    print_row(
+        "sweep of 3,000 runs, all strategies: s",
+        &sweep_times(&programs, &mixed)?,
+    );
     Ok(())
 }
 
@@ -74,12 +96,19 @@ fn medians(
     for samples in &mut samples {
         samples.sort_by(f64::total_cmp);
     }
-    Ok(samples.iter().map(|samples| samples[samples.len() / 2]).collect())
+    Ok(samples
+        .iter()
+        .map(|samples| samples[samples.len() / 2])
+        .collect())
 }
 
 /// Returns the flags of `simulate` for a run with the settings of challenge 3d.
 fn challenge(strategy: StrategyKind, seed: u64) -> [String; 3] {
-    [format!("--strategy={}", strategy.name()), "--batch-timeout=200ms".to_owned(), format!("--seed={seed}")]
+    [
+        format!("--strategy={}", strategy.name()),
+        "--batch-timeout=200ms".to_owned(),
+        format!("--seed={seed}"),
+    ]
 }
 
 /// Measures millions of instructions per run. Returns `None` without valgrind.
@@ -105,7 +134,9 @@ fn count_instructions(program: &OsStr, flags: &[impl AsRef<OsStr>]) -> Result<f6
         .args(flags)
         .output()?;
     let report = String::from_utf8_lossy(&output.stderr);
-    let collected = report.lines().find_map(|line| line.split_once("Collected :"));
+    let collected = report
+        .lines()
+        .find_map(|line| line.split_once("Collected :"));
     let (_, number) = collected.ok_or_else(|| format!("valgrind counted nothing: {report}"))?;
     Ok(number.trim().parse()?)
 }
@@ -116,10 +147,17 @@ fn first_run_times(programs: &[&OsStr], strategy: StrategyKind) -> Result<Vec<f6
         time(Command::new(program).arg("simulate").args(flags)).map(|time| time.as_secs_f64() * 1e3)
     };
     let almost_no_run = ALMOST_NO_RUN.map(str::to_owned);
-    let starts = medians(programs, 0..TIMED_SEEDS, |program, _| simulate(program, &almost_no_run))?;
-    let runs =
-        medians(programs, 0..TIMED_SEEDS, |program, seed| simulate(program, &challenge(strategy, seed)))?;
-    Ok(runs.iter().zip(&starts).map(|(run, start)| run - start).collect())
+    let starts = medians(programs, 0..TIMED_SEEDS, |program, _| {
+        simulate(program, &almost_no_run)
+    })?;
+    let runs = medians(programs, 0..TIMED_SEEDS, |program, seed| {
+        simulate(program, &challenge(strategy, seed))
+    })?;
+    Ok(runs
+        .iter()
+        .zip(&starts)
+        .map(|(run, start)| run - start)
+        .collect())
 }
 
 /// Measures whole sweeps, in seconds.
@@ -127,7 +165,9 @@ fn sweep_times(programs: &[&OsStr], flags: &[&str]) -> Result<Vec<f64>> {
     medians(programs, 0..REPETITIONS, |program, _| {
         let folder = tempfile::tempdir()?;
         let mut sweep = Command::new(program);
-        sweep.args(["sweep", "--engine=simulated", "--seed=1", "--quiet"]).args(flags);
+        sweep
+            .args(["sweep", "--engine=simulated", "--seed=1", "--quiet"])
+            .args(flags);
         Ok(time(sweep.arg("--out").arg(folder.path().join("sweep")))?.as_secs_f64())
     })
 }
@@ -137,7 +177,11 @@ fn time(command: &mut Command) -> Result<Duration> {
     let output = command.stdin(Stdio::null()).output()?;
     let took = began.elapsed();
     if !output.status.success() {
-        return Err(format!("{command:?} failed: {}", String::from_utf8_lossy(&output.stderr)).into());
+        return Err(format!(
+            "{command:?} failed: {}",
+            String::from_utf8_lossy(&output.stderr)
+        )
+        .into());
     }
     Ok(took)
 }

@@ -45,13 +45,21 @@ const RUNS: [(usize, u64, StrategyKind, u64); 5] = [
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    match arguments.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
+    match arguments
+        .iter()
+        .map(String::as_str)
+        .collect::<Vec<_>>()
+        .as_slice()
+    {
         [AS_NODE, strategy, batch_timeout_ms] => be_node(strategy, batch_timeout_ms.parse()?),
         [AS_OLDEST_FIRST] => be_lone_node(Order::OldestFirst),
         [AS_NEWEST_FIRST] => be_lone_node(Order::NewestFirst),
         [AS_ECHO] => be_echo(),
         _ => {
-            println!("sleeping, writing and reading alone: {:.1} CPU µs/message", floor()?);
+            println!(
+                "sleeping, writing and reading alone: {:.1} CPU µs/message",
+                floor()?
+            );
             measure()
         }
     }
@@ -78,7 +86,11 @@ fn be_lone_node(order: Order) -> Result<(), Box<dyn Error>> {
             ("read", _) => reply["messages"] = values.iter().cloned().collect(),
             _ => {}
         }
-        writeln!(stdout, "{}", json!({"src": request["dest"], "dest": request["src"], "body": reply}))?;
+        writeln!(
+            stdout,
+            "{}",
+            json!({"src": request["dest"], "dest": request["src"], "body": reply})
+        )?;
         stdout.flush()?;
     }
     Ok(())
@@ -97,7 +109,8 @@ fn be_echo() -> Result<(), Box<dyn Error>> {
 /// like the messages of a run with little traffic.
 fn floor() -> Result<f64, Box<dyn Error>> {
     const ROUNDS: u32 = 1_000;
-    const LINE: &str = r#"{"src":"n1","dest":"n2","body":{"type":"broadcast_internal_ok","in_reply_to":1}}"#;
+    const LINE: &str =
+        r#"{"src":"n1","dest":"n2","body":{"type":"broadcast_internal_ok","in_reply_to":1}}"#;
     let mut echo = Command::new(std::env::current_exe()?)
         .arg(AS_ECHO)
         .stdin(Stdio::piped())
@@ -121,16 +134,26 @@ fn floor() -> Result<f64, Box<dyn Error>> {
 
 fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ProcessCPUTime);
-    Duration::new(time.tv_sec.unsigned_abs(), time.tv_nsec.unsigned_abs() as u32)
+    Duration::new(
+        time.tv_sec.unsigned_abs(),
+        time.tv_nsec.unsigned_abs() as u32,
+    )
 }
 
 fn be_node(strategy: &str, batch_timeout_ms: u64) -> Result<(), Box<dyn Error>> {
-    let strategy = StrategyKind::ALL.into_iter().find(|kind| kind.name() == strategy);
+    let strategy = StrategyKind::ALL
+        .into_iter()
+        .find(|kind| kind.name() == strategy);
     let config = Config {
         strategy: strategy.ok_or("no such strategy")?,
         batch_timeout: Duration::from_millis(batch_timeout_ms),
     };
-    Ok(node::runtime::run(config, None, std::io::stdin(), std::io::stdout())?)
+    Ok(node::runtime::run(
+        config,
+        None,
+        std::io::stdin(),
+        std::io::stdout(),
+    )?)
 }
 
 fn measure() -> Result<(), Box<dyn Error>> {
@@ -139,7 +162,13 @@ fn measure() -> Result<(), Box<dyn Error>> {
     );
     for (nodes, rate, strategy, batch_timeout_ms) in RUNS {
         let timeout = batch_timeout_ms.to_string();
-        measure_run(nodes, rate, strategy.name(), &timeout, &[AS_NODE, strategy.name(), &timeout])?;
+        measure_run(
+            nodes,
+            rate,
+            strategy.name(),
+            &timeout,
+            &[AS_NODE, strategy.name(), &timeout],
+        )?;
     }
     for node in [AS_OLDEST_FIRST, AS_NEWEST_FIRST] {
         measure_run(1, 1_000, node.trim_start_matches("as-"), "-", &[node])?;
@@ -158,7 +187,16 @@ fn measure_run(
     let directory = tempfile::tempdir()?;
     let began = Instant::now();
     let status = Command::new(env!("CARGO_BIN_EXE_bench-cli"))
-        .args(["test", "--real-time", "-w", "broadcast", "--seed", "1", "--node-count", &nodes.to_string()])
+        .args([
+            "test",
+            "--real-time",
+            "-w",
+            "broadcast",
+            "--seed",
+            "1",
+            "--node-count",
+            &nodes.to_string(),
+        ])
         .args(["--latency", "100", "--rate", &rate.to_string()])
         .args(["--time-limit", &TIME_LIMIT_S.to_string(), "--bin"])
         .arg(std::env::current_exe()?)
@@ -189,5 +227,8 @@ fn measure_run(
 }
 
 fn number(edn: &Value, path: &[&str]) -> Result<f64, Box<dyn Error>> {
-    Ok(edn.at(path).and_then(Value::as_float).ok_or_else(|| format!("{path:?} is not a number"))?)
+    Ok(edn
+        .at(path)
+        .and_then(Value::as_float)
+        .ok_or_else(|| format!("{path:?} is not a number"))?)
 }

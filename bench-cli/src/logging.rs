@@ -23,7 +23,13 @@ pub fn start() {
     let logger = Builder::from_env(Env::default().default_filter_or("off"))
         .format(|out, record| {
             let time = jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ");
-            writeln!(out, "{time} {:5} {}: {}", record.level(), record.target(), record.args())
+            writeln!(
+                out,
+                "{time} {:5} {}: {}",
+                record.level(),
+                record.target(),
+                record.args()
+            )
         })
         .target(Target::Pipe(Box::new(AboveBars)))
         .build();
@@ -34,21 +40,35 @@ pub fn start() {
 }
 
 fn target(module: &str) -> Cow<'_, str> {
-    let renamed = |(prefix, target): &(&str, &str)| Some(format!("{target}{}", module.strip_prefix(prefix)?));
-    TARGETS.iter().find_map(renamed).map_or(Cow::Borrowed(module), Cow::Owned)
+    let renamed =
+        |(prefix, target): &(&str, &str)| Some(format!("{target}{}", module.strip_prefix(prefix)?));
+    TARGETS
+        .iter()
+        .find_map(renamed)
+        .map_or(Cow::Borrowed(module), Cow::Owned)
 }
 
 struct Retargeted(Logger);
 
 impl Log for Retargeted {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        self.0
-            .enabled(&Metadata::builder().level(metadata.level()).target(&target(metadata.target())).build())
+        self.0.enabled(
+            &Metadata::builder()
+                .level(metadata.level())
+                .target(&target(metadata.target()))
+                .build(),
+        )
     }
 
     fn log(&self, record: &Record<'_>) {
         let target = target(record.target());
-        self.0.log(&Record::builder().level(record.level()).target(&target).args(*record.args()).build());
+        self.0.log(
+            &Record::builder()
+                .level(record.level())
+                .target(&target)
+                .args(*record.args())
+                .build(),
+        );
     }
 
     fn flush(&self) {
@@ -61,7 +81,10 @@ struct AboveBars;
 
 impl Write for AboveBars {
     fn write(&mut self, record: &[u8]) -> io::Result<usize> {
-        bench_runner::output::terminal::to_stderr(format_args!("{}", String::from_utf8_lossy(record)));
+        bench_runner::output::terminal::to_stderr(format_args!(
+            "{}",
+            String::from_utf8_lossy(record)
+        ));
         Ok(record.len())
     }
 

@@ -21,9 +21,17 @@ struct Driven {
 impl Driven {
     /// Creates `n1` in a cluster of 25 nodes. The hub is `n0`.
     fn new(strategy: StrategyKind) -> Driven {
-        let config = Config { strategy, batch_timeout: Duration::from_millis(200) };
+        let config = Config {
+            strategy,
+            batch_timeout: Duration::from_millis(200),
+        };
         let node = Node::new(config, Time::ZERO, 1);
-        let mut driven = Driven { node, wire: Wire::default(), now: Time::ZERO, sent: Vec::new() };
+        let mut driven = Driven {
+            node,
+            wire: Wire::default(),
+            now: Time::ZERO,
+            sent: Vec::new(),
+        };
         let names: Vec<String> = (0..25).map(|n| format!("\"n{n}\"")).collect();
         driven.take(&format!(
             r#"{{"src":"c0","dest":"n1","body":{{"type":"init","msg_id":1,"node_id":"n1","node_ids":[{}]}}}}"#,
@@ -49,13 +57,16 @@ impl Driven {
             other => panic!("{line}: {other:?}"),
         }
         while let Some(transmit) = self.node.poll_transmit() {
-            self.wire.encode(&transmit, self.node.values(), &mut self.sent);
+            self.wire
+                .encode(&transmit, self.node.values(), &mut self.sent);
         }
     }
 }
 
 fn broadcast(value: u64) -> String {
-    format!(r#"{{"src":"c7","dest":"n1","body":{{"type":"broadcast","message":{value},"msg_id":{value}}}}}"#)
+    format!(
+        r#"{{"src":"c7","dest":"n1","body":{{"type":"broadcast","message":{value},"msg_id":{value}}}}}"#
+    )
 }
 
 /// Returns a line with a batch from the hub, starting at sequence number `seq`.
@@ -97,9 +108,17 @@ fn broadcasts() {
 
 fn batches() {
     let mut driven = Driven::new(StrategyKind::Hub);
-    measure("batch of 100 new values", |call| batch(call * BATCH), |line| driven.take(line));
+    measure(
+        "batch of 100 new values",
+        |call| batch(call * BATCH),
+        |line| driven.take(line),
+    );
     // A retransmission after a lost acknowledgement: every value is a duplicate.
-    measure("batch of 100 values, sent again", |_| batch(0), |line| driven.take(line));
+    measure(
+        "batch of 100 values, sent again",
+        |_| batch(0),
+        |line| driven.take(line),
+    );
     // The tree's protocol acknowledges each batch.
     let mut driven = Driven::new(StrategyKind::Tree);
     let values: Vec<String> = (0..BATCH).map(|value| value.to_string()).collect();
@@ -107,14 +126,22 @@ fn batches() {
         r#"{{"src":"n0","dest":"n1","body":{{"type":"broadcast_internal","msg_id":1,"messages":[{}]}}}}"#,
         values.join(",")
     );
-    measure("batch of 100 known values, tree", |_| &known, |line| driven.take(line));
+    measure(
+        "batch of 100 known values, tree",
+        |_| &known,
+        |line| driven.take(line),
+    );
 }
 
 fn reads() {
     let read = r#"{"src":"c7","dest":"n1","body":{"type":"read","msg_id":1}}"#;
     for values in [1_000, 100_000] {
         let mut driven = Driven::knowing(values);
-        measure(&format!("read of {values} values"), |_| read, |line| driven.take(line));
+        measure(
+            &format!("read of {values} values"),
+            |_| read,
+            |line| driven.take(line),
+        );
         let mut copy = Vec::new();
         measure(
             "  a plain copy of its answer",

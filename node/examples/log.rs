@@ -97,8 +97,10 @@ impl Handler for Log {
                 cx.reply(from, json!({"msgs": found}));
             }
             Request::ListCommittedOffsets { keys } => {
-                let offsets: HashMap<&String, &usize> =
-                    keys.iter().filter_map(|key| self.committed.get_key_value(key)).collect();
+                let offsets: HashMap<&String, &usize> = keys
+                    .iter()
+                    .filter_map(|key| self.committed.get_key_value(key))
+                    .collect();
                 cx.reply(from, json!({"offsets": offsets}));
             }
             Request::Batch(batch) => {
@@ -106,7 +108,11 @@ impl Handler for Log {
                 self.receive(cx, from.id(), batch);
                 // Answer with our own batch of that round. `reply` sends it only if the peer asked for it by
                 // RPC.
-                if let Some(batch) = self.batches.get(&round).and_then(|batches| batches.get(cx.id())) {
+                if let Some(batch) = self
+                    .batches
+                    .get(&round)
+                    .and_then(|batches| batches.get(cx.id()))
+                {
                     cx.reply(from, batch);
                 }
             }
@@ -118,7 +124,10 @@ impl Log {
     /// Adds a client's write to the next batch.
     fn write(&mut self, cx: &mut Context<Log>, from: Caller, write: Write) {
         if self.collected.is_empty() {
-            let is_sent = self.batches.get(&self.round).is_some_and(|batches| batches.contains_key(cx.id()));
+            let is_sent = self
+                .batches
+                .get(&self.round)
+                .is_some_and(|batches| batches.contains_key(cx.id()));
             let round = self.round + u64::from(is_sent);
             cx.after(self.batch_timeout, move |log, cx| {
                 log.due = Some(round);
@@ -131,7 +140,10 @@ impl Log {
 
     fn receive(&mut self, cx: &mut Context<Log>, node: &str, batch: Batch) {
         if batch.round >= self.round {
-            self.batches.entry(batch.round).or_default().insert(node.to_owned(), batch);
+            self.batches
+                .entry(batch.round)
+                .or_default()
+                .insert(node.to_owned(), batch);
             self.advance(cx);
         }
     }
@@ -142,7 +154,10 @@ impl Log {
         let batches = self.batches.entry(round).or_default();
         let has_begun = self.due == Some(round) || !batches.is_empty();
         if has_begun && !batches.contains_key(cx.id()) {
-            let batch = Batch { round, writes: mem::take(&mut self.collected) };
+            let batch = Batch {
+                round,
+                writes: mem::take(&mut self.collected),
+            };
             batches.insert(cx.id().to_owned(), batch.clone());
             let message = Request::Batch(batch);
             cx.peers().for_each(|peer| cx.send(peer, &message));
@@ -155,7 +170,10 @@ impl Log {
             for write in batch.writes {
                 let answer = self.apply(write);
                 if node == cx.id() {
-                    cx.reply(self.waiting.pop_front().expect("a client for each write"), answer);
+                    cx.reply(
+                        self.waiting.pop_front().expect("a client for each write"),
+                        answer,
+                    );
                 }
             }
         }
@@ -203,10 +221,14 @@ impl Log {
 
 /// Creates a node that collects writes for `batch_timeout` before sending them to its peers.
 pub fn replica(batch_timeout: Duration) -> impl Handler {
-    Log { batch_timeout, ..Log::default() }
+    Log {
+        batch_timeout,
+        ..Log::default()
+    }
 }
 
 fn main() -> io::Result<()> {
-    let millis = env::var("BATCH_TIMEOUT_MS").map_or(5, |text| text.parse().expect("whole milliseconds"));
+    let millis =
+        env::var("BATCH_TIMEOUT_MS").map_or(5, |text| text.parse().expect("whole milliseconds"));
     serve(replica(Duration::from_millis(millis)))
 }

@@ -69,11 +69,14 @@ impl Args {
         if arguments.iter().any(|argument| argument == "--batcher") {
             command = command.mut_args(|argument| argument.env(None));
         }
-        Args::from_arg_matches(&command.get_matches_from(arguments)).unwrap_or_else(|error| error.exit())
+        Args::from_arg_matches(&command.get_matches_from(arguments))
+            .unwrap_or_else(|error| error.exit())
     }
 
     fn strategy(&self) -> Result<StrategyKind, &'static str> {
-        let most = self.target_msgs_per_op.map(|thousandths| Target::MsgsPerOp { thousandths });
+        let most = self
+            .target_msgs_per_op
+            .map(|thousandths| Target::MsgsPerOp { thousandths });
         let target = most.or(self.target_latency.map(Target::Latency));
         match (self.strategy, target) {
             (Strategy::Auto, Some(target)) => Ok(StrategyKind::Auto(target)),
@@ -104,24 +107,33 @@ enum Strategy {
 /// process with status 2.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let args = Args::read(&arguments.into_iter().collect::<Vec<_>>());
-    let batch_timeout = args.batch_timeout.or_else(|| match timeout_from_environment() {
-        Ok(timeout) => timeout,
-        Err(message) => Args::command().error(ErrorKind::ValueValidation, message).exit(),
-    });
+    let batch_timeout = args
+        .batch_timeout
+        .or_else(|| match timeout_from_environment() {
+            Ok(timeout) => timeout,
+            Err(message) => Args::command()
+                .error(ErrorKind::ValueValidation, message)
+                .exit(),
+        });
     let batch_timeout = batch_timeout.unwrap_or(Config::default().batch_timeout);
     if let [program, arguments @ ..] = &args.program[..] {
         return run_batcher(batch_timeout, program, arguments);
     }
     let config = Config {
-        strategy: args
-            .strategy()
-            .unwrap_or_else(|why| Args::command().error(ErrorKind::ArgumentConflict, why).exit()),
+        strategy: args.strategy().unwrap_or_else(|why| {
+            Args::command()
+                .error(ErrorKind::ArgumentConflict, why)
+                .exit()
+        }),
         batch_timeout,
     };
     let disk = args
         .data_dir
         .filter(|directory| !directory.as_os_str().is_empty())
-        .map(|directory| Disk { directory, fsync: args.fsync });
+        .map(|directory| Disk {
+            directory,
+            fsync: args.fsync,
+        });
     match runtime::run(config, disk, io::stdin(), io::stdout().lock()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -134,7 +146,9 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 
 #[cfg(not(unix))]
 fn run_batcher(_: Duration, _: &OsString, _: &[OsString]) -> ExitCode {
-    Args::command().error(ErrorKind::InvalidValue, "--batcher needs Linux or macOS").exit()
+    Args::command()
+        .error(ErrorKind::InvalidValue, "--batcher needs Linux or macOS")
+        .exit()
 }
 
 /// Parses a duration with a unit. Zero needs none. Any other plain number is refused, because it could be
@@ -146,7 +160,8 @@ fn parse_duration(text: &str) -> Result<Duration, String> {
     if text.bytes().all(|byte| byte.is_ascii_digit()) && !text.is_empty() {
         return Err(format!("a unit is missing: write {text}ms or {text}s"));
     }
-    humantime::parse_duration(text).map_err(|error| format!("{error}; write for example 200ms or 1.5s"))
+    humantime::parse_duration(text)
+        .map_err(|error| format!("{error}; write for example 200ms or 1.5s"))
 }
 
 fn parse_thousandths(text: &str) -> Result<u32, String> {
@@ -159,8 +174,12 @@ fn parse_thousandths(text: &str) -> Result<u32, String> {
 }
 
 fn timeout_from_environment() -> Result<Option<Duration>, String> {
-    let Some(text) = env::var_os("BATCH_TIMEOUT_MS") else { return Ok(None) };
-    let millis = text.to_str().and_then(|text| text.trim().parse::<u32>().ok());
+    let Some(text) = env::var_os("BATCH_TIMEOUT_MS") else {
+        return Ok(None);
+    };
+    let millis = text
+        .to_str()
+        .and_then(|text| text.trim().parse::<u32>().ok());
     millis.map(|millis| Some(Duration::from_millis(millis.into()))).ok_or_else(|| {
         format!(
             "the environment variable BATCH_TIMEOUT_MS is {text:?}, but must hold whole milliseconds, for \

@@ -33,7 +33,8 @@ pub enum Target {
 
 impl StrategyKind {
     /// All strategies that need no target, in the order in which help texts list them.
-    pub const ALL: [StrategyKind; 3] = [StrategyKind::Tree, StrategyKind::Hub, StrategyKind::Direct];
+    pub const ALL: [StrategyKind; 3] =
+        [StrategyKind::Tree, StrategyKind::Hub, StrategyKind::Direct];
 
     /// Returns the name used on the command line.
     pub const fn name(self) -> &'static str {
@@ -67,6 +68,9 @@ impl Default for Config {
     /// ms latency. A period of 200 ms would be unstable: the median then depends on the phase between flushes
     /// and client requests, and varies from 130 to 260 ms between runs.
     fn default() -> Config {
-        Config { strategy: StrategyKind::Hub, batch_timeout: Duration::from_millis(300) }
+        Config {
+            strategy: StrategyKind::Hub,
+            batch_timeout: Duration::from_millis(300),
+        }
     }
 }

@@ -25,7 +25,10 @@ pub(crate) struct Links {
 
 impl Links {
     pub(crate) fn new(local: Incarnation) -> Links {
-        Links { local, ..Links::default() }
+        Links {
+            local,
+            ..Links::default()
+        }
     }
 
     /// Sets how long `peer` may delay acknowledgements. The default is [`ACK_DELAY`].
@@ -43,7 +46,10 @@ impl Links {
 
     /// Iterates over the existing links.
     pub(crate) fn peers(&self) -> impl Iterator<Item = (PeerId, &Link)> {
-        (0..).map(PeerId).zip(&self.links).filter_map(|(peer, link)| Some((peer, link.as_deref()?)))
+        (0..)
+            .map(PeerId)
+            .zip(&self.links)
+            .filter_map(|(peer, link)| Some((peer, link.as_deref()?)))
     }
 
     /// Queues the values at these log indices for `peer`. No deadline changes.
@@ -53,8 +59,14 @@ impl Links {
 
     /// Processes an incoming message's header. The caller delivers the values, and then calls [`Links::poll`]
     /// until it returns `None`, which also updates the link's timer.
-    pub(crate) fn on_message(&mut self, now: Time, from: PeerId, message: &LinkMessage) -> HeaderInfo {
-        self.link_mut(from).on_packet(now, &message.header, message.values.len())
+    pub(crate) fn on_message(
+        &mut self,
+        now: Time,
+        from: PeerId,
+        message: &LinkMessage,
+    ) -> HeaderInfo {
+        self.link_mut(from)
+            .on_packet(now, &message.header, message.values.len())
     }
 
     /// Announces this node's restart to `peer`, and sends the first `known` values of the log once it
@@ -83,7 +95,12 @@ impl Links {
 
     /// Returns a message with all unsent values for `peer`, or only an acknowledgement if there are none.
     /// Returns `None` while the peer is not responding.
-    pub(crate) fn flush(&mut self, now: Time, peer: PeerId, values: &Values) -> Option<Box<LinkMessage>> {
+    pub(crate) fn flush(
+        &mut self,
+        now: Time,
+        peer: PeerId,
+        values: &Values,
+    ) -> Option<Box<LinkMessage>> {
         let packet = self.change(peer, |link| link.flush(now))?;
         Some(self.message(peer, packet, values))
     }
@@ -95,7 +112,11 @@ impl Links {
         peer: PeerId,
         values: &Values,
     ) -> Option<Box<LinkMessage>> {
-        if self.has_unsent(peer) { self.flush(now, peer, values) } else { None }
+        if self.has_unsent(peer) {
+            self.flush(now, peer, values)
+        } else {
+            None
+        }
     }
 
     /// Like [`Links::flush_unsent`], but also sends a pending acknowledgement early.
@@ -105,8 +126,14 @@ impl Links {
         peer: PeerId,
         values: &Values,
     ) -> Option<Box<LinkMessage>> {
-        let owes = self.get(peer).is_some_and(|link| link.has_unsent() || link.owes_ack());
-        if owes { self.flush(now, peer, values) } else { None }
+        let owes = self
+            .get(peer)
+            .is_some_and(|link| link.has_unsent() || link.owes_ack());
+        if owes {
+            self.flush(now, peer, values)
+        } else {
+            None
+        }
     }
 
     /// Returns the next acknowledgement, probe or retransmission that is due for `peer`.
@@ -164,8 +191,17 @@ impl Links {
     }
 
     fn message(&self, peer: PeerId, packet: Packet, values: &Values) -> Box<LinkMessage> {
-        let link = self.links[peer.index()].as_deref().expect("the packet's own link");
-        let values = link.log_indices(&packet).map(|&index| values.as_slice()[index as usize]).collect();
-        Box::new(LinkMessage { header: packet.header, values, ..LinkMessage::default() })
+        let link = self.links[peer.index()]
+            .as_deref()
+            .expect("the packet's own link");
+        let values = link
+            .log_indices(&packet)
+            .map(|&index| values.as_slice()[index as usize])
+            .collect();
+        Box::new(LinkMessage {
+            header: packet.header,
+            values,
+            ..LinkMessage::default()
+        })
     }
 }

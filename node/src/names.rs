@@ -25,7 +25,10 @@ pub(crate) type RequestError = (ErrorCode, String);
 
 impl Names {
     /// Stores the names from `init`, and returns this node's ID. A repeated `init` must be identical.
-    pub(crate) fn init(&mut self, fields: serde_json::Result<Init>) -> Result<PeerId, RequestError> {
+    pub(crate) fn init(
+        &mut self,
+        fields: serde_json::Result<Init>,
+    ) -> Result<PeerId, RequestError> {
         let malformed = |text| Err((ErrorCode::MalformedRequest, text));
         let Init { node_id, node_ids } = match fields {
             Ok(fields) => fields,
@@ -34,15 +37,22 @@ impl Names {
                 return malformed(format!("{needs}: {error}"));
             }
         };
-        let indices: FxHashMap<String, PeerId> = node_ids.iter().cloned().zip((0..).map(PeerId)).collect();
+        let indices: FxHashMap<String, PeerId> =
+            node_ids.iter().cloned().zip((0..).map(PeerId)).collect();
         if indices.len() < node_ids.len() {
             return malformed("init's node_ids hold a name twice".to_owned());
         }
         let Some(&me) = indices.get(&node_id) else {
-            return malformed(format!("init's node_ids lack the node's own id {node_id:?}"));
+            return malformed(format!(
+                "init's node_ids lack the node's own id {node_id:?}"
+            ));
         };
         if self.me.is_none() {
-            *self = Names { me: Some(me), all: node_ids, indices };
+            *self = Names {
+                me: Some(me),
+                all: node_ids,
+                indices,
+            };
         } else if self.me != Some(me) || self.all != node_ids {
             let text = "this node has another identity already: init came before, with other names";
             return Err((ErrorCode::PreconditionFailed, text.to_owned()));

@@ -44,7 +44,10 @@ mod tests {
         assert_ne!(a, draw(8));
         assert!(a.iter().all(|d| *d < limit));
         let mean = a.iter().sum::<Duration>() / 1000;
-        assert!(mean > limit * 45 / 100 && mean < limit * 55 / 100, "mean {mean:?}");
+        assert!(
+            mean > limit * 45 / 100 && mean < limit * 55 / 100,
+            "mean {mean:?}"
+        );
         assert_eq!(Rng::new(1).below(Duration::ZERO), Duration::ZERO);
     }
 }

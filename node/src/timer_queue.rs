@@ -38,7 +38,9 @@ impl<D: Deadline> Default for TimerQueue<D> {
 impl<D: Deadline> TimerQueue<D> {
     /// Creates an empty queue with capacity for indices below `count`. It grows on demand.
     pub fn new(count: usize) -> TimerQueue<D> {
-        TimerQueue { entries: vec![D::NEVER; 2 * count.next_power_of_two()] }
+        TimerQueue {
+            entries: vec![D::NEVER; 2 * count.next_power_of_two()],
+        }
     }
 
     /// Returns the earliest deadline, or [`Deadline::NEVER`].
@@ -59,12 +61,19 @@ impl<D: Deadline> TimerQueue<D> {
 
     /// Returns the index with the earliest deadline, if that deadline is not after `now`.
     pub fn due(&self, now: D) -> Option<usize> {
-        if self.earliest() <= now { self.first() } else { None }
+        if self.earliest() <= now {
+            self.first()
+        } else {
+            None
+        }
     }
 
     /// Returns the deadline at `index`, or [`Deadline::NEVER`].
     pub fn get(&self, index: usize) -> D {
-        self.entries.get(self.capacity() + index).copied().unwrap_or(D::NEVER)
+        self.entries
+            .get(self.capacity() + index)
+            .copied()
+            .unwrap_or(D::NEVER)
     }
 
     /// Sets the deadline at `index`. [`Deadline::NEVER`] clears it.

@@ -70,7 +70,9 @@ impl<'de> Deserialize<'de> for Value {
         let parsed: serde_json::Value = serde_json::from_str(text).map_err(D::Error::custom)?;
         let canonical = parsed.to_string();
         if canonical.len() > MAX_VALUE {
-            return Err(D::Error::custom(format_args!("a value is longer than {MAX_VALUE} bytes")));
+            return Err(D::Error::custom(format_args!(
+                "a value is longer than {MAX_VALUE} bytes"
+            )));
         }
         Ok(Value::Other(intern(&canonical)))
     }
@@ -108,7 +110,12 @@ pub(crate) fn fitting(values: &[Value], bytes: usize) -> usize {
         length += value.length() + 1;
         length <= bytes
     };
-    values.iter().take_while(fits).count().max(1).min(values.len())
+    values
+        .iter()
+        .take_while(fits)
+        .count()
+        .max(1)
+        .min(values.len())
 }
 
 /// The values that a node knows, without duplicates, in the order in which they arrived.
@@ -131,7 +138,8 @@ impl Values {
     /// Adds the `values` that are not yet known. Returns their indices in the log.
     pub fn insert_all(&mut self, values: &[Value]) -> Range<u32> {
         let before = log_index(self.log.len());
-        self.log.extend(values.iter().filter(|value| self.known.insert(**value)));
+        self.log
+            .extend(values.iter().filter(|value| self.known.insert(**value)));
         before..log_index(self.log.len())
     }
 
@@ -178,7 +186,9 @@ struct Known {
 impl Known {
     /// Adds a value. Returns whether it is new.
     fn insert(&mut self, value: Value) -> bool {
-        let Value::Int(int @ 0..FLAGS) = value else { return self.others.insert(value) };
+        let Value::Int(int @ 0..FLAGS) = value else {
+            return self.others.insert(value);
+        };
         let index = int as usize;
         if index >= self.flags.len() {
             self.flags.resize((index + 1).next_power_of_two(), false);
@@ -192,7 +202,8 @@ mod tests {
     use super::*;
 
     fn json(text: &str) -> String {
-        serde_json::to_string(&Value::from_json(text).expect("valid")).expect("a value has a JSON form")
+        serde_json::to_string(&Value::from_json(text).expect("valid"))
+            .expect("a value has a JSON form")
     }
 
     #[test]
@@ -201,18 +212,33 @@ mod tests {
             assert_eq!(Value::from_json(&int.to_string()).unwrap(), Value::Int(int));
             assert_eq!(json(&int.to_string()), int.to_string());
         }
-        for text in
-            ["9223372036854775808", "-0", "1.0", "1e+0", "123456789012345678901234567890.10", "null", "true"]
-        {
-            assert!(matches!(Value::from_json(text), Ok(Value::Other(_))), "{text}");
+        for text in [
+            "9223372036854775808",
+            "-0",
+            "1.0",
+            "1e+0",
+            "123456789012345678901234567890.10",
+            "null",
+            "true",
+        ] {
+            assert!(
+                matches!(Value::from_json(text), Ok(Value::Other(_))),
+                "{text}"
+            );
             assert_eq!(json(text), text);
         }
-        assert_ne!(Value::from_json("1").unwrap(), Value::from_json("1.0").unwrap());
+        assert_ne!(
+            Value::from_json("1").unwrap(),
+            Value::from_json("1.0").unwrap()
+        );
     }
 
     #[test]
     fn spelling_does_not_matter() {
-        assert_eq!(json(r#" { "b" : [ 1 , {} ] , "a" : "\u0041\/" } "#), r#"{"a":"A/","b":[1,{}]}"#);
+        assert_eq!(
+            json(r#" { "b" : [ 1 , {} ] , "a" : "\u0041\/" } "#),
+            r#"{"a":"A/","b":[1,{}]}"#
+        );
         assert_eq!(json(r#"{"a":1,"b":2}"#), json(r#"{"b":2, "a":1}"#));
         assert_eq!(json(r#"{"a":1,"a":2}"#), r#"{"a":2}"#);
         assert_eq!(json(r#""ü\n\u0000""#), r#""ü\n\u0000""#);
@@ -220,7 +246,18 @@ mod tests {
 
     #[test]
     fn invalid_values_are_refused() {
-        for text in ["", "  ", "01", "+1", "[1", "{\"a\"}", "\"\\ud800\"", "nul", "1 2", "NaN"] {
+        for text in [
+            "",
+            "  ",
+            "01",
+            "+1",
+            "[1",
+            "{\"a\"}",
+            "\"\\ud800\"",
+            "nul",
+            "1 2",
+            "NaN",
+        ] {
             assert!(Value::from_json(text).is_err(), "{text:?}");
         }
         let nested = |depth: usize| "[".repeat(depth) + &"]".repeat(depth);
@@ -233,7 +270,12 @@ mod tests {
     fn values_that_are_too_long_are_refused() {
         let string = |bytes: usize| format!("\"{}\"", "x".repeat(bytes - 2));
         assert!(Value::from_json(&string(MAX_VALUE)).is_ok());
-        assert!(Value::from_json(&string(MAX_VALUE + 1)).unwrap_err().to_string().contains("longer"));
+        assert!(
+            Value::from_json(&string(MAX_VALUE + 1))
+                .unwrap_err()
+                .to_string()
+                .contains("longer")
+        );
     }
 
     #[test]
@@ -262,9 +304,13 @@ mod tests {
     fn batches_with_known_values_add_the_others() {
         let mut values = Values::default();
         let batch = |numbers: &[i64]| numbers.iter().copied().map(Value::Int).collect::<Vec<_>>();
-        for (numbers, new) in
-            [(&[][..], 0..0), (&[3], 0..1), (&[3], 1..1), (&[1, 3, 3, 2, 5000], 1..4), (&[2, 1], 4..4)]
-        {
+        for (numbers, new) in [
+            (&[][..], 0..0),
+            (&[3], 0..1),
+            (&[3], 1..1),
+            (&[1, 3, 3, 2, 5000], 1..4),
+            (&[2, 1], 4..4),
+        ] {
             assert_eq!(values.insert_all(&batch(numbers)), new, "{numbers:?}");
         }
         assert_eq!(values.as_slice(), batch(&[3, 1, 2, 5000]));

@@ -3,10 +3,10 @@
 
 use std::path::Path;
 
+use bench_report::{Sweep, summary};
 use bench_sweep::record::columns;
 use bench_sweep::record::csv_file::parse;
 use bench_sweep::record::parameter_columns::ParameterColumns;
-use bench_report::{Sweep, summary};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|text: &str| {
@@ -14,7 +14,12 @@ fuzz_target!(|text: &str| {
         for record in &read.records {
             assert!(!columns::line(record, &ParameterColumns::default()).is_empty());
         }
-        let sweep = Sweep { records: &read.records, spec: None, axis: None, limits: &[] };
+        let sweep = Sweep {
+            records: &read.records,
+            spec: None,
+            axis: None,
+            limits: &[],
+        };
         drop(summary::text(sweep, Path::new(""), 80));
     }
 });

@@ -23,7 +23,9 @@ fn compare_readers(text: &str) {
         Err(error) => Err(error.to_string()),
     };
     match (actual, expected) {
-        (Err(actual), Err(expected)) => assert!(actual.ends_with(&expected), "{actual}\n{expected}"),
+        (Err(actual), Err(expected)) => {
+            assert!(actual.ends_with(&expected), "{actual}\n{expected}")
+        }
         (actual, expected) => assert_eq!(actual, expected),
     }
 }

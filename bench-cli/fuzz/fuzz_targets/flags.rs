@@ -19,7 +19,9 @@ fuzz_target!(|text: &str| {
         }
         if let Ok(list) = list::choices(text, Some(unit)) {
             assert!(
-                !list.is_empty() && list.is_sorted_by_key(|choice| &choice.value) && list.len() <= 10_000
+                !list.is_empty()
+                    && list.is_sorted_by_key(|choice| &choice.value)
+                    && list.len() <= 10_000
             );
         }
     }

@@ -29,7 +29,8 @@ fuzz_target!(|input: (Vec<Vec<(i64, &str)>>, u16, &[u8], bool)| {
     // How many values are in the log at the end of each line.
     let mut ends = vec![(sound.len(), 0)];
     for batch in batches {
-        let value = |(number, json): (i64, &str)| Value::from_json(json).unwrap_or(Value::Int(number));
+        let value =
+            |(number, json): (i64, &str)| Value::from_json(json).unwrap_or(Value::Int(number));
         let batch: Vec<Value> = batch.into_iter().map(value).collect();
         sound.extend(checksum.line(&values(&batch)).into_bytes());
         for value in &batch {
@@ -41,9 +42,20 @@ fuzz_target!(|input: (Vec<Vec<(i64, &str)>>, u16, &[u8], bool)| {
 
     let garbage = &garbage[..garbage.len().min(LONGEST_REPLACEMENT)];
     let at = usize::from(at) % (sound.len() + 1);
-    let rest = if keeps_rest { &sound[(at + garbage.len()).min(sound.len())..] } else { &[] };
+    let rest = if keeps_rest {
+        &sound[(at + garbage.len()).min(sound.len())..]
+    } else {
+        &[]
+    };
     let held = read_twice(&[&sound[..at], garbage, rest].concat());
-    assert!(written.as_slice().starts_with(held.values.as_slice()), "garbage was read");
-    let kept = ends.iter().take_while(|(end, _)| *end <= at).last().map_or(0, |(_, values)| *values);
+    assert!(
+        written.as_slice().starts_with(held.values.as_slice()),
+        "garbage was read"
+    );
+    let kept = ends
+        .iter()
+        .take_while(|(end, _)| *end <= at)
+        .last()
+        .map_or(0, |(_, values)| *values);
     assert!(held.values.len() >= kept, "a sound line was lost");
 });

@@ -8,11 +8,18 @@ use libfuzzer_sys::fuzz_target;
 fuzz_target!(|text: &str| {
     let names = node_names(3);
     for &workload in WorkloadKind::ALL {
-        let settings = Settings { workload, node_count: names.len(), ..Settings::default() };
+        let settings = Settings {
+            workload,
+            node_count: names.len(),
+            ..Settings::default()
+        };
         if let Ok(plan) = Plan::from_text(text, &names, &settings) {
             let written = plan.to_text(&names);
             let again = Plan::from_text(&written, &names, &settings);
-            assert_eq!(again.map(|plan| plan.to_text(&names)).as_ref(), Ok(&written));
+            assert_eq!(
+                again.map(|plan| plan.to_text(&names)).as_ref(),
+                Ok(&written)
+            );
         }
     }
 });

@@ -82,11 +82,22 @@ pub struct CompareArgs {
 /// Parses a percentage such as `5%` into a fraction.
 fn percent(text: &str) -> Result<f64, String> {
     // Only zero means the same as a percentage and as a fraction.
-    let zero = || text.trim().parse().ok().filter(|number: &f64| *number == 0.0);
-    let number = text.trim().strip_suffix('%').and_then(|number| number.trim().parse().ok()).or_else(zero);
-    let fraction =
-        number.map(|percent: f64| percent / 100.0).filter(|fraction| (0.0..1e3).contains(fraction));
-    fraction.ok_or_else(|| "write a percentage with %, from 0% to below 100000%, such as 5%".to_owned())
+    let zero = || {
+        text.trim()
+            .parse()
+            .ok()
+            .filter(|number: &f64| *number == 0.0)
+    };
+    let number = text
+        .trim()
+        .strip_suffix('%')
+        .and_then(|number| number.trim().parse().ok())
+        .or_else(zero);
+    let fraction = number
+        .map(|percent: f64| percent / 100.0)
+        .filter(|fraction| (0.0..1e3).contains(fraction));
+    fraction
+        .ok_or_else(|| "write a percentage with %, from 0% to below 100000%, such as 5%".to_owned())
 }
 
 /// The values of `--format`.
@@ -106,15 +117,23 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     let mut paths = args.csvs.clone();
     if paths.is_empty() {
         paths = latest::two_sweeps(Path::new("."))?.into();
-        let note =
-            format!("comparing the two latest sweeps: {} → {}", paths[0].display(), paths[1].display());
+        let note = format!(
+            "comparing the two latest sweeps: {} → {}",
+            paths[0].display(),
+            paths[1].display()
+        );
         args.format.note(&wrapped(&note, output::prose_width()));
     }
     let sweeps = Sweeps::read(&paths, Vec::new())?;
-    let Some(file) = &args.output else { return Ok(report(args, &sweeps, None)?.finish()) };
+    let Some(file) = &args.output else {
+        return Ok(report(args, &sweeps, None)?.finish());
+    };
     let combined = sweeps.combine(View::new(&sweeps.limits()));
     let outcome = report(args, &sweeps, Some(&combined))?;
-    write_picture(&Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison(&combined)?, file)?;
+    write_picture(
+        &Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison(&combined)?,
+        file,
+    )?;
     args.format.note(&format!("drew {}\n", file.display()));
     Ok(outcome.finish())
 }
@@ -122,7 +141,11 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
 impl CompareArgs {
     /// Returns what precedes and what follows the differences, of which one is the table of `designs`.
     fn place_designs(&self, designs: String) -> [String; 2] {
-        if self.begins_with_designs { [designs, String::new()] } else { [String::new(), designs] }
+        if self.begins_with_designs {
+            [designs, String::new()]
+        } else {
+            [String::new(), designs]
+        }
     }
 }
 
@@ -149,16 +172,29 @@ pub(super) struct Outcome {
 impl Outcome {
     /// Ends the output with the verdicts, and returns the exit status.
     pub(super) fn finish(self) -> ExitCode {
-        self.closing.iter().for_each(|verdicts| out!("\n{verdicts}"));
+        self.closing
+            .iter()
+            .for_each(|verdicts| out!("\n{verdicts}"));
         self.status
     }
 }
 
 /// Names each sweep's failed attempts.
-fn failed_attempts(Sweeps { stored, labels, runs, .. }: &Sweeps) -> Vec<String> {
+fn failed_attempts(
+    Sweeps {
+        stored,
+        labels,
+        runs,
+        ..
+    }: &Sweeps,
+) -> Vec<String> {
     let mut sentences = Vec::new();
     for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
-        sentences.extend(failures::in_short(label, &sweep.csv.with_file_name(""), runs));
+        sentences.extend(failures::in_short(
+            label,
+            &sweep.csv.with_file_name(""),
+            runs,
+        ));
     }
     sentences
 }
@@ -166,10 +202,22 @@ fn failed_attempts(Sweeps { stored, labels, runs, .. }: &Sweeps) -> Vec<String> 
 /// Says what each chosen sweep lacks.
 fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> Vec<String> {
     let mut sentences = Vec::new();
-    for (label, runs) in all.labels.iter().zip(&all.runs).filter(|(_, runs)| is_chosen(runs)) {
+    for (label, runs) in all
+        .labels
+        .iter()
+        .zip(&all.runs)
+        .filter(|(_, runs)| is_chosen(runs))
+    {
         // A sweep owes no answer within the limits of another.
-        let own = runs.spec.as_ref().map(|spec| &spec.limits[..]).filter(|own| !own.is_empty());
-        sentences.extend(unfinished::sentence(label, &conclude(runs, View::new(own.unwrap_or(limits)))));
+        let own = runs
+            .spec
+            .as_ref()
+            .map(|spec| &spec.limits[..])
+            .filter(|own| !own.is_empty());
+        sentences.extend(unfinished::sentence(
+            label,
+            &conclude(runs, View::new(own.unwrap_or(limits))),
+        ));
     }
     sentences
 }
@@ -190,24 +238,40 @@ pub(super) fn report(
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
     }
-    let Sweeps { stored, labels, runs, .. } = all;
-    let question = CompareOptions::of_limits(all.deciding_limits(), args.threshold.unwrap_or(NEGLIGIBLE));
+    let Sweeps {
+        stored,
+        labels,
+        runs,
+        ..
+    } = all;
+    let question =
+        CompareOptions::of_limits(all.deciding_limits(), args.threshold.unwrap_or(NEGLIGIBLE));
     let gated: Vec<_> = stored
         .iter()
         .zip(labels)
         .zip(runs)
         .map(|((sweep, label), runs)| GatedSweep::new(label, sweep, runs))
         .collect();
-    let sweeps: Vec<&[RunRecord]> = stored.iter().map(|sweep| sweep.records.as_slice()).collect();
+    let sweeps: Vec<&[RunRecord]> = stored
+        .iter()
+        .map(|sweep| sweep.records.as_slice())
+        .collect();
     let names = Names::among_sweeps(all.records().map(|record| &record.run));
-    let mut groups: Vec<Vec<Series<'_>>> =
-        sweeps.iter().map(|rows| Series::group_named(&names, rows)).collect();
+    let mut groups: Vec<Vec<Series<'_>>> = sweeps
+        .iter()
+        .map(|rows| Series::group_named(&names, rows))
+        .collect();
     for (label, series) in labels.iter().zip(&groups) {
-        Warning::timing(series).iter().for_each(|warning| errln!("warning: {label}: {warning}"));
+        Warning::timing(series)
+            .iter()
+            .for_each(|warning| errln!("warning: {label}: {warning}"));
     }
     for (other, label) in stored.iter().zip(labels).skip(1) {
         if have_same_node(&stored[0], other) {
-            errln!("note: {} and {label} measured the same build of the node", labels[0]);
+            errln!(
+                "note: {} and {label} measured the same build of the node",
+                labels[0]
+            );
         }
     }
     for later in &gated[1..] {
@@ -219,13 +283,17 @@ pub(super) fn report(
             .chain(gated[0].other_date_in(later))
             .for_each(|note| errln!("note: {note}"));
     }
-    Warning::mixed_engines(all.records()).iter().for_each(|warning| errln!("warning: {warning}"));
-    let named: Vec<(String, Vec<Series<'_>>)> = labels.iter().cloned().zip(groups.clone()).collect();
+    Warning::mixed_engines(all.records())
+        .iter()
+        .for_each(|warning| errln!("warning: {warning}"));
+    let named: Vec<(String, Vec<Series<'_>>)> =
+        labels.iter().cloned().zip(groups.clone()).collect();
     let others = groups.split_off(1);
     let mut compared = compare(&question, &groups[0], &others);
     let limits = all.limits();
-    let at_answers: Vec<Option<String>> =
-        (1..runs.len()).map(|index| change_at_answers(all, index, &limits)).collect();
+    let at_answers: Vec<Option<String>> = (1..runs.len())
+        .map(|index| change_at_answers(all, index, &limits))
+        .collect();
     if args.format != DifferencesFormat::Json {
         for (index, differences) in compared.iter_mut().enumerate() {
             if at_answers[index].is_some() && !have_comparable_rows(&runs[0], &runs[index + 1]) {
@@ -234,19 +302,39 @@ pub(super) fn report(
         }
     }
     let gates = match args.fail_on_regression {
-        true => regression(&gated[0], &gated[1..], (&question, &limits), args.subset.required()),
+        true => regression(
+            &gated[0],
+            &gated[1..],
+            (&question, &limits),
+            args.subset.required(),
+        ),
         false => Vec::new(),
     };
     let answers = |format: fn(&Gate) -> String| -> String {
-        let heading = |label: &String| if gates.len() > 1 { format!("{label}: ") } else { String::new() };
-        gates.iter().zip(&labels[1..]).map(|(gate, label)| heading(label) + &format(gate)).collect()
+        let heading = |label: &String| {
+            if gates.len() > 1 {
+                format!("{label}: ")
+            } else {
+                String::new()
+            }
+        };
+        gates
+            .iter()
+            .zip(&labels[1..])
+            .map(|(gate, label)| heading(label) + &format(gate))
+            .collect()
     };
     for index in (0..others.len()).filter(|&index| compared[index].is_empty()) {
-        let why = nothing_to_compare([(&labels[0], sweeps[0]), (&labels[index + 1], sweeps[index + 1])]);
+        let why = nothing_to_compare([
+            (&labels[0], sweeps[0]),
+            (&labels[index + 1], sweeps[index + 1]),
+        ]);
         match (gates.is_empty(), combined) {
             _ if at_answers[index].is_some() && args.format != DifferencesFormat::Json => {}
             (true, None) => {
-                bail!("{why}\nbench-cli plot draws any sweeps together, without a test of significance")
+                bail!(
+                    "{why}\nbench-cli plot draws any sweeps together, without a test of significance"
+                )
             }
             (true, Some(_)) if args.all => errln!("note: no test of significance; {why}"),
             (true, Some(_)) => {}
@@ -259,7 +347,10 @@ pub(super) fn report(
         !compared[*index].is_empty() || is_gated_by_rows || args.format == DifferencesFormat::Json
     };
     let reported = || (0..others.len()).filter(is_reported);
-    let new_failures: Vec<_> = others.iter().map(|other| new_failures(&groups[0], other)).collect();
+    let new_failures: Vec<_> = others
+        .iter()
+        .map(|other| new_failures(&groups[0], other))
+        .collect();
     let axis = cells::axis_title(&groups[0]);
     let comparison = |index: usize| Comparison {
         first: &labels[0],
@@ -279,23 +370,43 @@ pub(super) fn report(
             standings
         })
         .collect();
-    let unfinished: Vec<_> =
-        gated.iter().zip(labels).filter_map(|(sweep, label)| unfinished(sweep, label)).collect();
-    let overview = Overview { comparisons: &comparisons, standings: &standings, unfinished: &unfinished };
+    let unfinished: Vec<_> = gated
+        .iter()
+        .zip(labels)
+        .filter_map(|(sweep, label)| unfinished(sweep, label))
+        .collect();
+    let overview = Overview {
+        comparisons: &comparisons,
+        standings: &standings,
+        unfinished: &unfinished,
+    };
     // An undecided gate has already said which sweep is unfinished.
     let is_undecided = matches!(gates.as_slice(), [Gate::Undecided(_)]);
     // The sentence on the answers has their figures, and a sweep owes none within the limits of another.
     let listed: Vec<_> = reported()
         .zip(&standings)
-        .map(|(index, standings)| if at_answers[index].is_some() { Vec::new() } else { standings.clone() })
+        .map(|(index, standings)| {
+            if at_answers[index].is_some() {
+                Vec::new()
+            } else {
+                standings.clone()
+            }
+        })
         .collect();
-    let prose =
-        Overview { unfinished: if is_undecided { &[] } else { &unfinished }, standings: &listed, ..overview };
-    let mut failed: Vec<String> =
-        named.iter().filter_map(|(label, series)| failures::by_configuration(label, series)).collect();
+    let prose = Overview {
+        unfinished: if is_undecided { &[] } else { &unfinished },
+        standings: &listed,
+        ..overview
+    };
+    let mut failed: Vec<String> = named
+        .iter()
+        .filter_map(|(label, series)| failures::by_configuration(label, series))
+        .collect();
     failed.extend(failed_attempts(all));
     // The overview names a sweep that lacks listed runs.
-    failed.extend(gaps(all, &limits, |runs| runs.gaps.grid.is_none() || !runs.changed_files.is_empty()));
+    failed.extend(gaps(all, &limits, |runs| {
+        runs.gaps.grid.is_none() || !runs.changed_files.is_empty()
+    }));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
     let mut verdicts: Vec<String> = at_answers.iter().flatten().cloned().collect();
@@ -309,24 +420,42 @@ pub(super) fn report(
             Some(combined) => combined.sweeps(),
             None => &named,
         };
-        let [before, after] =
-            [0, index + 1].map(|index| Conclusions::from_series(drawn[index].1.clone(), range, &[]));
+        let [before, after] = [0, index + 1]
+            .map(|index| Conclusions::from_series(drawn[index].1.clone(), range, &[]));
         slopes::section([(&labels[0], &before), (&labels[index + 1], &after)])
     };
-    let limits_bytes = limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some());
-    let sizes: Vec<_> =
-        others.iter().map(|other| compare_bytes(question.threshold, &groups[0], other)).collect();
+    let limits_bytes = limits
+        .iter()
+        .any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some());
+    let sizes: Vec<_> = others
+        .iter()
+        .map(|other| compare_bytes(question.threshold, &groups[0], other))
+        .collect();
     let size_sections = reported().filter_map(|index| {
-        bytes::section([&labels[0], &labels[index + 1]], &sizes[index], question.threshold, limits_bytes)
+        bytes::section(
+            [&labels[0], &labels[index + 1]],
+            &sizes[index],
+            question.threshold,
+            limits_bytes,
+        )
     });
-    let slopes: Vec<_> = size_sections.chain(reported().filter_map(beside_first)).collect();
+    let slopes: Vec<_> = size_sections
+        .chain(reported().filter_map(beside_first))
+        .collect();
     let width = output::prose_width();
-    let shown = if args.all { Shown::All } else { Shown::Relevant };
+    let shown = if args.all {
+        Shown::All
+    } else {
+        Shown::Relevant
+    };
     let mut closing = None;
     match args.format {
         DifferencesFormat::Text => {
-            let verdicts =
-                answers(gate::text) + &verdicts.iter().map(|line| wrapped(line, width)).collect::<String>();
+            let verdicts = answers(gate::text)
+                + &verdicts
+                    .iter()
+                    .map(|line| wrapped(line, width))
+                    .collect::<String>();
             let best = combined
                 .map(|combined| formats::terminal::comparison::rankings(combined, output::width()))
                 .unwrap_or_default();
@@ -339,7 +468,10 @@ pub(super) fn report(
                 formats::terminal::comparison::text(&comparisons, shown, width)
             );
             let text = format!("{first}{verdicts}\n{details}");
-            if terminal::columns().is_some() && text.lines().count() > SCREEN_LINES && !verdicts.is_empty() {
+            if terminal::columns().is_some()
+                && text.lines().count() > SCREEN_LINES
+                && !verdicts.is_empty()
+            {
                 outln!("{}", format!("{first}{details}").trim_matches('\n'));
                 closing = Some(verdicts);
             } else {
@@ -347,18 +479,28 @@ pub(super) fn report(
             }
         }
         DifferencesFormat::Json => {
-            let sizes: Vec<_> =
-                reported().map(|index| data::comparison::bytes_json(&sizes[index], limits_bytes)).collect();
-            out!("{}", overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?)
+            let sizes: Vec<_> = reported()
+                .map(|index| data::comparison::bytes_json(&sizes[index], limits_bytes))
+                .collect();
+            out!(
+                "{}",
+                overview.json_with(&gates.iter().map(gate::json).collect::<Vec<_>>(), &sizes)?
+            )
         }
         DifferencesFormat::Markdown => {
-            let failed: String =
-                failed.iter().map(|line| format!("\n{}\n", markdown::escape(line))).collect();
+            let failed: String = failed
+                .iter()
+                .map(|line| format!("\n{}\n", markdown::escape(line)))
+                .collect();
             let tables = markdown::comparison::markdown(&comparisons, shown);
-            let verdicts: String =
-                verdicts.iter().map(|line| format!("**{}**\n\n", markdown::escape(line))).collect();
+            let verdicts: String = verdicts
+                .iter()
+                .map(|line| format!("**{}**\n\n", markdown::escape(line)))
+                .collect();
             let slopes = markdown::comparison::sections_markdown(&slopes);
-            let best = combined.map(markdown::comparison::rankings).unwrap_or_default();
+            let best = combined
+                .map(markdown::comparison::rankings)
+                .unwrap_or_default();
             let [first, last] = args.place_designs(best);
             let gap = if last.is_empty() { "" } else { "\n" };
             out!(
@@ -372,7 +514,10 @@ pub(super) fn report(
         // The document usually goes into a file, and the job's log should say why it failed.
         errln!("{}", answers(gate::text).trim_end());
     }
-    Ok(Outcome { status: gate::exit_status(&gates), closing })
+    Ok(Outcome {
+        status: gate::exit_status(&gates),
+        closing,
+    })
 }
 
 /// Compares the sweep at `index` with the first, if either has searched for its answer, or does not batch.
@@ -385,14 +530,24 @@ fn change_at_answers(
     if !has_searched(before) && !has_searched(after) && have_comparable_rows(before, after) {
         return None;
     }
-    change::sentence([&labels[0], &labels[index]], &changes(before, after, limits).ok()?)
+    change::sentence(
+        [&labels[0], &labels[index]],
+        &changes(before, after, limits).ok()?,
+    )
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
     // `gaps` names a sweep that nobody can finish.
-    let one = sweep.unfinished().filter(|one| one.command.obstacle.is_none())?;
+    let one = sweep
+        .unfinished()
+        .filter(|one| one.command.obstacle.is_none())?;
     let command = gate::as_typed(&one.command);
-    Some(Unfinished { sweep: label.to_owned(), done: one.done, planned: one.planned, command })
+    Some(Unfinished {
+        sweep: label.to_owned(),
+        done: one.done,
+        planned: one.planned,
+        command,
+    })
 }
 
 /// Explains why two labelled sweeps have no configuration in common.
@@ -402,7 +557,10 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
         let others = parameters(others);
         let is_extra = |one: &Parameter| matches!(one, Parameter::User(_)) && !others.contains(one);
         if let Some(extra) = parameters(own).into_iter().find(is_extra) {
-            return format!("cannot pair the runs: only {name} has the parameter {}", extra.name());
+            return format!(
+                "cannot pair the runs: only {name} has the parameter {}",
+                extra.name()
+            );
         }
     }
     let mut text = format!(
@@ -428,9 +586,15 @@ mod tests {
 
     #[test]
     fn a_threshold_is_a_percentage() {
-        assert_eq!((percent("5%"), percent("0.5 %"), percent("0")), (Ok(0.05), Ok(0.005), Ok(0.0)));
+        assert_eq!(
+            (percent("5%"), percent("0.5 %"), percent("0")),
+            (Ok(0.05), Ok(0.005), Ok(0.0))
+        );
         for wrong in ["5", "0.05", "-1%", "x%"] {
-            assert!(percent(wrong).unwrap_err().contains("such as 5%"), "{wrong}");
+            assert!(
+                percent(wrong).unwrap_err().contains("such as 5%"),
+                "{wrong}"
+            );
         }
     }
 
@@ -441,13 +605,23 @@ mod tests {
         };
         let (one, other) = ([run(25, 50)], [run(5, 100)]);
         let said = nothing_to_compare([("a", &one), ("b", &other)]);
-        assert!(said.ends_with("\n  a: 25 nodes; b: 5 nodes\n  a: 50 ms; b: 100 ms"), "{said}");
+        assert!(
+            said.ends_with("\n  a: 25 nodes; b: 5 nodes\n  a: 50 ms; b: 100 ms"),
+            "{said}"
+        );
         let failed = [run(25, 50).with(|record| record.measured.status = Status::Crashed)];
-        assert!(nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b passed"));
-        let size =
-            ("max_batch".to_owned(), bench_runner::options::value::Value::Duration(Default::default()));
+        assert!(
+            nothing_to_compare([("a", &one), ("b", &failed)]).ends_with("; no run of b passed")
+        );
+        let size = (
+            "max_batch".to_owned(),
+            bench_runner::options::value::Value::Duration(Default::default()),
+        );
         let delta = [run(25, 50).with(|record| record.run.parameters.push(size))];
         let said = nothing_to_compare([("a", &one), ("b", &delta)]);
-        assert_eq!(said, "cannot pair the runs: only b has the parameter max_batch");
+        assert_eq!(
+            said,
+            "cannot pair the runs: only b has the parameter max_batch"
+        );
     }
 }

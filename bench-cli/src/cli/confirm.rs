@@ -45,7 +45,12 @@ pub struct ConfirmArgs {
     #[arg(value_name = "SWEEP")]
     csv: PathBuf,
     /// Number of runs of each configuration
-    #[arg(long = "runs", alias = "repetitions", value_name = "N", default_value_t = 5)]
+    #[arg(
+        long = "runs",
+        alias = "repetitions",
+        value_name = "N",
+        default_value_t = 5
+    )]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     repetitions: u32,
     #[command(flatten)]
@@ -66,14 +71,19 @@ pub struct ConfirmArgs {
 /// Reruns the recommended configurations and writes `confirm.md`. Exits with 1 if a run exceeds a limit.
 pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     let recorded = read(&args.csv)?;
-    let limits = args.limits.for_runs(&recorded.records, recorded.spec.as_ref());
+    let limits = args
+        .limits
+        .for_runs(&recorded.records, recorded.spec.as_ref());
     let folder = recorded.csv.with_file_name("");
     let runs = SweepRuns::read(&recorded);
     args.engine.recall(folder::maelstrom_in(&folder));
     let conclusions = conclude(&runs, View::new(&limits));
     let recommended = confirm::chosen(&recorded, &conclusions)?;
     let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();
-    let directory = args.out.clone().unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
+    let directory = args
+        .out
+        .clone()
+        .unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
     if !args.force && directory.join(CSV_FILE).exists() {
@@ -81,54 +91,107 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
     }
     let mut spec = confirm::sweep_over(&recorded, &wanted)?;
     ensure_same_working_directory(&spec, &recorded.csv)?;
-    let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
+    let on_engine = |engine| {
+        Some(SweepSpec {
+            engine,
+            ..spec.clone()
+        })
+    };
     (spec.engine, _) = args.engine.choose(Some(spec.engine), on_engine)?;
     spec.grid.repetitions = args.repetitions;
     spec.seed = seed_in(&directory, !args.force, random_seed)?;
     let mut chosen = spec.runs()?;
-    chosen.retain(|run| wanted.iter().any(|one| one.configuration() == run.configuration()));
+    chosen.retain(|run| {
+        wanted
+            .iter()
+            .any(|one| one.configuration() == run.configuration())
+    });
     let chosen = Some(chosen).filter(|runs| runs.len() < spec.run_count());
     let build = folder::build_in(&folder);
-    let records =
-        measure_derived(&spec, build, chosen, Some(&directory), args.force, &args.runs, &args.engine)?;
+    let records = measure_derived(
+        &spec,
+        build,
+        chosen,
+        Some(&directory),
+        args.force,
+        &args.runs,
+        &args.engine,
+    )?;
     if let Err(error) = confirm::keep_failures(&recorded, &directory) {
-        errln!("warning: {} will not know of these runs: {error:#}", recorded.csv.display());
+        errln!(
+            "warning: {} will not know of these runs: {error:#}",
+            recorded.csv.display()
+        );
     }
-    let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
+    let Some(records) = records else {
+        return Ok(ExitCode::from(INTERRUPTED));
+    };
 
     let series = Series::group(&records);
-    let confirmations: Vec<Confirmation<'_>> =
-        recommended.iter().map(|(best, earlier)| Confirmation::from_runs(best, earlier, &records)).collect();
+    let confirmations: Vec<Confirmation<'_>> = recommended
+        .iter()
+        .map(|(best, earlier)| Confirmation::from_runs(best, earlier, &records))
+        .collect();
     let mut warnings = Warning::timing(&series);
     if confirm::is_another_build(&recorded, &directory)? {
         warnings.push(Warning::another_build());
     }
-    outln!("{}\n", confirmation::sheet(&confirmations).text(0, output::width()));
+    outln!(
+        "{}\n",
+        confirmation::sheet(&confirmations).text(0, output::width())
+    );
     out!("{}", wrap::wrapped(LEGEND, output::width()));
     for warning in &warnings {
-        out!("{}", wrap::wrapped(&format!("warning: {warning}"), output::width()));
+        out!(
+            "{}",
+            wrap::wrapped(&format!("warning: {warning}"), output::width())
+        );
     }
     let fresh = SweepRuns::read_folder(&directory, Some(&spec), &records);
     let failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
-        [(CONFIRMATION, markdown::confirmation::with_failures(&confirmations, &warnings, &failed, &command))],
+        [(
+            CONFIRMATION,
+            markdown::confirmation::with_failures(&confirmations, &warnings, &failed, &command),
+        )],
     )?;
-    outln!("wrote {CSV_FILE} and {CONFIRMATION} into {}", directory.display());
-    let undecided = records.iter().filter(|record| record.is_undecided()).count();
-    if undecided > 0 && records.iter().all(|record| record.is_ok() || record.is_undecided()) {
+    outln!(
+        "wrote {CSV_FILE} and {CONFIRMATION} into {}",
+        directory.display()
+    );
+    let undecided = records
+        .iter()
+        .filter(|record| record.is_undecided())
+        .count();
+    if undecided > 0
+        && records
+            .iter()
+            .all(|record| record.is_ok() || record.is_undecided())
+    {
         return Ok(undecided_status(undecided));
     }
     let stored_limits = &LimitArgs::default().for_runs(&recorded.records, recorded.spec.as_ref());
-    output::print_failures(&conclude(&fresh, View::new(&limits)), &directory, args.runs.extent());
+    output::print_failures(
+        &conclude(&fresh, View::new(&limits)),
+        &directory,
+        args.runs.extent(),
+    );
     if !confirmations.iter().all(Confirmation::is_confirmed) {
         // The sweep's patch may be that of a value which has just failed.
-        answer::write_patches(&conclude(&SweepRuns::read(&recorded), View::new(stored_limits)), &folder)?;
+        answer::write_patches(
+            &conclude(&SweepRuns::read(&recorded), View::new(stored_limits)),
+            &folder,
+        )?;
         outln!("{}", confirmation::verdict(&confirmations));
         return Ok(ExitCode::FAILURE);
     }
-    if fresh.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
+    if fresh
+        .failures()
+        .iter()
+        .any(|failure| failure.kind == FailureKind::Flaky)
+    {
         outln!("undecided: a run failed, but not when repeated");
         return Ok(ExitCode::from(UNDECIDED));
     }

@@ -65,9 +65,9 @@ fn adapted(arg: Arg) -> Arg {
         }
         "jobs" => "Number of parallel runs of the sweep [default: 1]",
         "out" => "Output folder of the sweep [default: results]",
-        "repetitions" | "sample" | "x" | "label" | "seed" | "run_timeout" | "keep" | "skip_preflight"
-        | "verbose" | "name" | "no_plots" | "limit" | "max_msgs_per_op" | "max_bytes_per_op"
-        | "max_median" | "max_latency" => {
+        "repetitions" | "sample" | "x" | "label" | "seed" | "run_timeout" | "keep"
+        | "skip_preflight" | "verbose" | "name" | "no_plots" | "limit" | "max_msgs_per_op"
+        | "max_bytes_per_op" | "max_median" | "max_latency" => {
             return arg.hide(true);
         }
         _ => return arg,
@@ -77,17 +77,32 @@ fn adapted(arg: Arg) -> Arg {
 
 /// Prints the result of each check. Exits with 1 if something must be fixed.
 pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
     let (flags, is_quiet) = (&args.description.engine, args.runs.verbosity.quiet);
-    let mut description = args.description.merged(&args.settings, &args.limits, &args.build)?;
-    let kept =
-        args.description.open_node(&mut description, &args.build, false, None, args.runs.mode(false))?;
+    let mut description = args
+        .description
+        .merged(&args.settings, &args.limits, &args.build)?;
+    let kept = args.description.open_node(
+        &mut description,
+        &args.build,
+        false,
+        None,
+        args.runs.mode(false),
+    )?;
     let Description { file, build, .. } = description;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");
-    let out = if args.place.given() { args.place.directory("sweep")? } else { "results".into() };
-    BuildArgs { command: build.command.filter(|_| build.source.is_none()) }
-        .run(is_quiet && args.build.command.is_some())?;
+    let out = if args.place.given() {
+        args.place.directory("sweep")?
+    } else {
+        "results".into()
+    };
+    BuildArgs {
+        command: build.command.filter(|_| build.source.is_none()),
+    }
+    .run(is_quiet && args.build.command.is_some())?;
     let spec = resolved(&file, engine)?;
     let run = spec.first_run()?;
     let workload = has_workload.then_some(run.settings.workload);
@@ -102,11 +117,21 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
         machine::cores(args.runs.jobs.unwrap_or(NonZeroUsize::MIN)),
     ]);
     findings.extend([machine::timers(), machine::clock()]);
-    for finding in findings.iter().filter(|finding| !is_quiet || finding.severity != Severity::Fine) {
+    for finding in findings
+        .iter()
+        .filter(|finding| !is_quiet || finding.severity != Severity::Fine)
+    {
         outln!("{finding}");
     }
-    if let RunSpec { node: Node::Program(bin), env, .. } = &spec.first_run()? {
-        container::advice(bin, env).iter().for_each(|advice| out!("\n{advice}\n"));
+    if let RunSpec {
+        node: Node::Program(bin),
+        env,
+        ..
+    } = &spec.first_run()?
+    {
+        container::advice(bin, env)
+            .iter()
+            .for_each(|advice| out!("\n{advice}\n"));
     }
     let faults = findings.iter().filter(|finding| finding.is_fault()).count();
     if faults > 0 {
@@ -120,20 +145,29 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
 /// Returns the spec that `sweep` would execute. Without an `engine`, any that has the sweep's settings will do.
 fn resolved(file: &SpecFile, engine: Option<EngineKind>) -> anyhow::Result<SweepSpec> {
     let on = |engine| {
-        let spec = SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0);
+        let spec = SpecFile {
+            engine: Some(engine),
+            ..file.clone()
+        }
+        .resolve(engine, 0);
         let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
         ensure_runnable(&spec)?;
         anyhow::Ok(spec)
     };
     match engine {
         Some(engine) => on(engine),
-        None => on(EngineKind::Embedded).or_else(|error| on(EngineKind::Simulated).map_err(|_| error)),
+        None => {
+            on(EngineKind::Embedded).or_else(|error| on(EngineKind::Simulated).map_err(|_| error))
+        }
     }
 }
 
 async fn check_node(run: RunSpec, kept: &KeptNode, workload: Option<WorkloadKind>) -> Vec<Finding> {
     // The checks need a process, even for the bundled node, which the simulated engine runs in-process.
-    let run = RunSpec { engine: EngineKind::Embedded, ..run };
+    let run = RunSpec {
+        engine: EngineKind::Embedded,
+        ..run
+    };
     let command = Programs::of_process().context("cannot find the program bench-cli");
     match command.and_then(|programs| kept.command(&programs, &run)) {
         Ok(command) => {
@@ -153,13 +187,20 @@ async fn check_node(run: RunSpec, kept: &KeptNode, workload: Option<WorkloadKind
 
 /// Checks whether the node can run in simulated time, and whether its runs are reproducible there.
 fn simulated_time(node: &NodeCommand, settings: &Settings) -> Vec<Finding> {
-    let note = |text: String| Finding { severity: Severity::Note, ..Finding::fine("clock", text) };
-    let machine = probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
+    let note = |text: String| Finding {
+        severity: Severity::Note,
+        ..Finding::fine("clock", text)
+    };
+    let machine =
+        probe::can_simulate().map_err(|reason| format!("it cannot be simulated: {reason}"));
     match machine.and_then(|()| probe::simulates_workload(node, settings)) {
         Ok(()) => {
             let text = "this node runs in simulated time; test --real-time uses the real one";
             let notice = probe::address_notice().map(|notice| note(notice.to_owned()));
-            [Finding::fine("clock", text)].into_iter().chain(notice).collect()
+            [Finding::fine("clock", text)]
+                .into_iter()
+                .chain(notice)
+                .collect()
         }
         Err(reason) => vec![note(format!("this node runs in real time, since {reason}"))],
     }
@@ -175,7 +216,10 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
     let found = Places::of_process(args.maelstrom.clone()).find();
     let tools = tools::check(found.as_ref().ok().and_then(Option::as_ref));
     Ok(match found {
-        Ok(Some(launcher)) => [maelstrom::check(&launcher)].into_iter().chain(tools).collect(),
+        Ok(Some(launcher)) => [maelstrom::check(&launcher)]
+            .into_iter()
+            .chain(tools)
+            .collect(),
         Ok(None) => {
             const TEXT: &str = "not found in MAELSTROM, on PATH or in ./maelstrom";
             match engine {
@@ -183,7 +227,10 @@ fn check_maelstrom(args: &EngineArgs, engine: Option<EngineKind>) -> anyhow::Res
                     .into_iter()
                     .chain(tools)
                     .collect(),
-                None => vec![Finding::fine("maelstrom", "not installed; only --engine maelstrom needs it")],
+                None => vec![Finding::fine(
+                    "maelstrom",
+                    "not installed; only --engine maelstrom needs it",
+                )],
             }
         }
         Err(error) => {

@@ -74,19 +74,28 @@ pub(super) struct SubsetArgs {
 
 impl SubsetArgs {
     pub fn required(self) -> Required {
-        if self.subset { Required::Subset } else { Required::All }
+        if self.subset {
+            Required::Subset
+        } else {
+            Required::All
+        }
     }
 }
 
 /// Names a sweep by its folder, or by its file if that is not the `sweep.csv` of a folder.
 pub(super) fn name(sweep: &StoredSweep) -> String {
-    let folder =
-        sweep.csv.parent().filter(|folder| sweep.csv.ends_with(CSV_FILE) && *folder != Path::new(""));
+    let folder = sweep
+        .csv
+        .parent()
+        .filter(|folder| sweep.csv.ends_with(CSV_FILE) && *folder != Path::new(""));
     folder.unwrap_or(&sweep.csv).display().to_string()
 }
 
 /// Returns a sweep that has just ended in `directory` as it would be read from there.
-pub(super) fn stored(SweepResult { spec, records, .. }: SweepResult, directory: &Path) -> StoredSweep {
+pub(super) fn stored(
+    SweepResult { spec, records, .. }: SweepResult,
+    directory: &Path,
+) -> StoredSweep {
     StoredSweep {
         csv: directory.join(CSV_FILE),
         records,
@@ -118,7 +127,11 @@ pub(super) fn ungated_status(sweep: &StoredSweep, runs: &SweepRuns) -> ExitCode 
     if has_failed_or_no_result(runs) {
         return ExitCode::FAILURE;
     }
-    let killed = sweep.records.iter().filter(|record| record.is_undecided()).count();
+    let killed = sweep
+        .records
+        .iter()
+        .filter(|record| record.is_undecided())
+        .count();
     if killed > 0 {
         return super::sweep::undecided_status(killed);
     }
@@ -129,7 +142,11 @@ pub(super) fn ungated_status(sweep: &StoredSweep, runs: &SweepRuns) -> ExitCode 
 
 /// Returns whether the node has failed, or the runner has in a row of `sweep.csv`.
 pub(super) fn has_failed_or_no_result(runs: &SweepRuns) -> bool {
-    gate::has_failed(runs) || runs.grid().iter().any(|record| !record.is_result() && !record.is_undecided())
+    gate::has_failed(runs)
+        || runs
+            .grid()
+            .iter()
+            .any(|record| !record.is_result() && !record.is_undecided())
 }
 
 pub(super) fn print(gate: &Gate) {
@@ -138,7 +155,10 @@ pub(super) fn print(gate: &Gate) {
 
 pub(super) fn text(gate: &Gate) -> String {
     let (sentences, commands) = (sentences(gate), commands(gate));
-    let mut text: String = sentences.iter().map(|one| wrap::wrapped(one, output::prose_width())).collect();
+    let mut text: String = sentences
+        .iter()
+        .map(|one| wrap::wrapped(one, output::prose_width()))
+        .collect();
     for command in commands {
         let _ = writeln!(text, "  {command}");
     }
@@ -146,7 +166,10 @@ pub(super) fn text(gate: &Gate) -> String {
 }
 
 pub(super) fn markdown(gate: &Gate) -> String {
-    let mut text: String = sentences(gate).iter().map(|one| format!("**{}**\n\n", escape(one))).collect();
+    let mut text: String = sentences(gate)
+        .iter()
+        .map(|one| format!("**{}**\n\n", escape(one)))
+        .collect();
     for command in commands(gate) {
         let _ = writeln!(text, "    {command}\n");
     }
@@ -164,17 +187,28 @@ pub(super) fn json(gate: &Gate) -> serde_json::Value {
 
 fn sentences(gate: &Gate) -> Vec<String> {
     match gate {
-        Gate::Pass(covered) => covered.sentences().iter().map(|one| format!("passed: {one}")).collect(),
-        Gate::Fail(reasons) => reasons.iter().map(|one| format!("FAILED, since {one}")).collect(),
+        Gate::Pass(covered) => covered
+            .sentences()
+            .iter()
+            .map(|one| format!("passed: {one}"))
+            .collect(),
+        Gate::Fail(reasons) => reasons
+            .iter()
+            .map(|one| format!("FAILED, since {one}"))
+            .collect(),
         Gate::Undecided(Doubt { missing, commands }) if commands.is_empty() => {
             vec![format!("undecided: {missing}")]
         }
-        Gate::Undecided(Doubt { missing, .. }) => vec![format!("undecided: {missing}; to decide, run:")],
+        Gate::Undecided(Doubt { missing, .. }) => {
+            vec![format!("undecided: {missing}; to decide, run:")]
+        }
     }
 }
 
 fn commands(gate: &Gate) -> Vec<String> {
-    let Gate::Undecided(doubt) = gate else { return Vec::new() };
+    let Gate::Undecided(doubt) = gate else {
+        return Vec::new();
+    };
     doubt.commands.iter().map(as_typed).collect()
 }
 

@@ -61,7 +61,11 @@ pub(super) struct ImportArgs {
 }
 
 pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
-    let given = args.batch_timeout.as_deref().map(parse_timeouts).transpose()?;
+    let given = args
+        .batch_timeout
+        .as_deref()
+        .map(parse_timeouts)
+        .transpose()?;
     let stored = of_one_workload(import::find(&args.runs)?)?;
     ensure_free(&args.out, &stored)?;
     let mut found = Found::read(stored, given)?;
@@ -70,25 +74,45 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     }
     found.keep_verdicts()?;
     let timeouts = found.timeouts(args)?;
-    let Found { runs, mut records, .. } = found;
+    let Found {
+        runs, mut records, ..
+    } = found;
     import::set_timeouts(&mut records, &timeouts, args.label.as_deref());
     outln!("{}\n", listing(&runs, &records));
-    if records.iter().any(|record| record.series() != records[0].series()) {
+    if records
+        .iter()
+        .any(|record| record.series() != records[0].series())
+    {
         errln!(
             "note: the programs or their arguments differ, so each is a series; --label NAME makes them one"
         );
     }
     warn_of_order(&runs, &timeouts);
     import::write(&args.out, &records)?;
-    let own =
-        args.challenge.and_then(|it| Limits::CHALLENGES.into_iter().find(|limits| limits.name == it.name));
+    let own = args.challenge.and_then(|it| {
+        Limits::CHALLENGES
+            .into_iter()
+            .find(|limits| limits.name == it.name)
+    });
     let limits = args.limits.over(own.as_slice(), &records);
-    let sweep = Sweep { records: &records, spec: None, axis: None, limits: &limits };
+    let sweep = Sweep {
+        records: &records,
+        spec: None,
+        axis: None,
+        limits: &limits,
+    };
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     output::print(&conclusions, None, &args.out, Extent::Brief);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
-    write_all(sweep, &conclusions, &outputs, &FormatArgs::default(), Plots::Drawn)?.print(Extent::Brief);
+    write_all(
+        sweep,
+        &conclusions,
+        &outputs,
+        &FormatArgs::default(),
+        Plots::Drawn,
+    )?
+    .print(Extent::Brief);
     if let Some(offer) = offer_challenge(args, &records) {
         errln!("note: {offer}");
     }
@@ -108,7 +132,14 @@ struct Found {
 
 impl Found {
     fn read(runs: Vec<StoredRun>, given: Option<Timeouts>) -> anyhow::Result<Found> {
-        Ok(Found { records: runs.iter().map(StoredRun::record).collect::<Result<_, _>>()?, runs, given })
+        Ok(Found {
+            records: runs
+                .iter()
+                .map(StoredRun::record)
+                .collect::<Result<_, _>>()?,
+            runs,
+            given,
+        })
     }
 
     /// Drops the other runs, and their timeouts if the list has one for each run.
@@ -140,28 +171,51 @@ impl Found {
         );
         self.retain(|record| is_of(challenge, record));
         if self.records.len() < all {
-            errln!("left out: {} without the settings of {name}", count(all - self.records.len(), "run"));
+            errln!(
+                "left out: {} without the settings of {name}",
+                count(all - self.records.len(), "run")
+            );
         }
         Ok(())
     }
 
     /// Names and drops the runs that say nothing about their node.
     fn keep_verdicts(&mut self) -> anyhow::Result<()> {
-        let has_verdict =
-            |record: &RunRecord| !matches!(record.measured.status, Status::Unreadable | Status::Unknown);
-        for (run, record) in self.runs.iter().zip(&self.records).filter(|(_, record)| !has_verdict(record)) {
-            errln!("left out, without a verdict: {}: {}", run.path.display(), record.measured.reason);
+        let has_verdict = |record: &RunRecord| {
+            !matches!(record.measured.status, Status::Unreadable | Status::Unknown)
+        };
+        for (run, record) in self
+            .runs
+            .iter()
+            .zip(&self.records)
+            .filter(|(_, record)| !has_verdict(record))
+        {
+            errln!(
+                "left out, without a verdict: {}: {}",
+                run.path.display(),
+                record.measured.reason
+            );
         }
         self.retain(has_verdict);
-        ensure!(!self.runs.is_empty(), "no run has a verdict, so there is nothing to import");
+        ensure!(
+            !self.runs.is_empty(),
+            "no run has a verdict, so there is nothing to import"
+        );
         Ok(())
     }
 
     /// Returns the batch timeout of each run, or else asks for them.
     fn timeouts(&self, args: &ImportArgs) -> anyhow::Result<Timeouts> {
-        let Found { runs, records, given } = self;
+        let Found {
+            runs,
+            records,
+            given,
+        } = self;
         let specs: Vec<_> = records.iter().map(|record| &record.run).collect();
-        let of_batchers: Timeouts = specs.iter().map(|run| batcher::timeout_in(&run.env)).collect();
+        let of_batchers: Timeouts = specs
+            .iter()
+            .map(|run| batcher::timeout_in(&run.env))
+            .collect();
         let problem = match (given, import::logged_timeouts(&specs)) {
             (Some(timeouts), _) if timeouts.len() == runs.len() => return Ok(timeouts.clone()),
             (None, _) if of_batchers.iter().all(Option::is_some) => return Ok(of_batchers),
@@ -177,9 +231,16 @@ impl Found {
             count(runs.len(), "run"),
             listing(runs, records),
             command(&args.runs, &args.out),
-            args.challenge.map(|challenge| format!(" --challenge {}", challenge.name)).unwrap_or_default(),
-            (1..=runs.len()).map(|number| format!("T{number}")).collect::<Vec<_>>().join(","),
-            offer_challenge(args, records).map(|offer| format!("\n{offer}")).unwrap_or_default()
+            args.challenge
+                .map(|challenge| format!(" --challenge {}", challenge.name))
+                .unwrap_or_default(),
+            (1..=runs.len())
+                .map(|number| format!("T{number}"))
+                .collect::<Vec<_>>()
+                .join(","),
+            offer_challenge(args, records)
+                .map(|offer| format!("\n{offer}"))
+                .unwrap_or_default()
         )))
     }
 }
@@ -187,13 +248,19 @@ impl Found {
 /// Returns whether a run has the settings of `challenge`, in which the topology is free.
 fn is_of(challenge: &Challenge, record: &RunRecord) -> bool {
     record.run.has_settings()
-        && challenge.last_stage().differences(record.settings()).all(|setting| setting.name == "topology")
+        && challenge
+            .last_stage()
+            .differences(record.settings())
+            .all(|setting| setting.name == "topology")
 }
 
 /// Offers `--challenge` if only some of the runs have the settings of 3d and 3e.
 fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
     let challenge = Challenge::find("3e").filter(|_| args.challenge.is_none())?;
-    let own = records.iter().filter(|record| is_of(challenge, record)).count();
+    let own = records
+        .iter()
+        .filter(|record| is_of(challenge, record))
+        .count();
     let runs = count(own, "run");
     (1..records.len())
         .contains(&own)
@@ -202,13 +269,21 @@ fn offer_challenge(args: &ImportArgs, records: &[RunRecord]) -> Option<String> {
 
 /// Parses a list whose order and repetitions matter, unlike those of a sweep.
 fn parse_timeouts(list: &str) -> Result<Timeouts, UsageError> {
-    let parts = list.split(',').map(|part| Parameter::BatchTimeout.read(part));
+    let parts = list
+        .split(',')
+        .map(|part| Parameter::BatchTimeout.read(part));
     let parts = parts.collect::<anyhow::Result<Vec<_>>>();
-    let parts = parts.map_err(|error| UsageError::new(format!("invalid --batch-timeout: {error}")))?;
+    let parts =
+        parts.map_err(|error| UsageError::new(format!("invalid --batch-timeout: {error}")))?;
     let mut timeouts = Timeouts::new();
     for (text, choices) in list.split(',').zip(parts) {
         timeouts.extend(text.trim().eq_ignore_ascii_case("none").then_some(None));
-        timeouts.extend(choices.iter().filter_map(|choice| choice.value.as_duration()).map(Some));
+        timeouts.extend(
+            choices
+                .iter()
+                .filter_map(|choice| choice.value.as_duration())
+                .map(Some),
+        );
     }
     Ok(timeouts)
 }
@@ -217,7 +292,9 @@ fn parse_timeouts(list: &str) -> Result<Timeouts, UsageError> {
 fn of_one_workload(runs: Vec<StoredRun>) -> anyhow::Result<Vec<StoredRun>> {
     let workloads = runs.iter().map(|run| Ok(run.spec()?.settings.workload));
     let workloads = workloads.collect::<anyhow::Result<Vec<_>>>()?;
-    let Some(other) = workloads.iter().find(|other| **other != workloads[0]) else { return Ok(runs) };
+    let Some(other) = workloads.iter().find(|other| **other != workloads[0]) else {
+        return Ok(runs);
+    };
     ensure!(
         workloads.contains(&WorkloadKind::Broadcast),
         UsageError::new(format!(
@@ -225,18 +302,34 @@ fn of_one_workload(runs: Vec<StoredRun>) -> anyhow::Result<Vec<StoredRun>> {
             workloads[0]
         ))
     );
-    let kept = runs.into_iter().zip(&workloads).filter(|(_, workload)| **workload == WorkloadKind::Broadcast);
+    let kept = runs
+        .into_iter()
+        .zip(&workloads)
+        .filter(|(_, workload)| **workload == WorkloadKind::Broadcast);
     let kept: Vec<StoredRun> = kept.map(|(run, _)| run).collect();
-    errln!("left out: {} of other workloads than broadcast", count(workloads.len() - kept.len(), "run"));
+    errln!(
+        "left out: {} of other workloads than broadcast",
+        count(workloads.len() - kept.len(), "run")
+    );
     Ok(kept)
 }
 
 /// Checks that writing to `out` changes neither earlier results nor a store.
 fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
-    let refusal = |why: &str| UsageError::new(format!("{} {why}; give another --out", out.display()));
-    ensure!(!out.is_file() && files_in(out).is_empty(), refusal("exists already"));
-    let existing = std::path::absolute(out)?.ancestors().find_map(|folder| folder.canonicalize().ok());
-    let is_inside = |store: PathBuf| existing.as_ref().is_some_and(|folder| folder.starts_with(store));
+    let refusal =
+        |why: &str| UsageError::new(format!("{} {why}; give another --out", out.display()));
+    ensure!(
+        !out.is_file() && files_in(out).is_empty(),
+        refusal("exists already")
+    );
+    let existing = std::path::absolute(out)?
+        .ancestors()
+        .find_map(|folder| folder.canonicalize().ok());
+    let is_inside = |store: PathBuf| {
+        existing
+            .as_ref()
+            .is_some_and(|folder| folder.starts_with(store))
+    };
     ensure!(
         !runs.iter().filter_map(StoredRun::store).any(is_inside),
         refusal("is in the store, which is only read")
@@ -247,23 +340,55 @@ fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
 /// Formats the settings that all runs share, and a line for each run: its path, its batch timeout if it has one, what
 /// sets it apart, and its figures.
 fn listing(runs: &[StoredRun], records: &[RunRecord]) -> String {
-    let width = runs.iter().map(|run| run.path.display().to_string().chars().count()).max().unwrap_or(0);
-    let settings: Vec<Vec<String>> = records.iter().map(|record| names::settings([record])).collect();
+    let width = runs
+        .iter()
+        .map(|run| run.path.display().to_string().chars().count())
+        .max()
+        .unwrap_or(0);
+    let settings: Vec<Vec<String>> = records
+        .iter()
+        .map(|record| names::settings([record]))
+        .collect();
     let is_shared = |setting: &&String| settings.iter().all(|own| own.contains(setting));
-    let has_series = records.iter().any(|record| record.series() != records[0].series());
+    let has_series = records
+        .iter()
+        .any(|record| record.series() != records[0].series());
     let line = |((run, record), own): ((&StoredRun, &RunRecord), &Vec<String>)| {
-        let timeout = record.batch_timeout_ms().map(|ms| format!("{ms:>5} ms:  ")).unwrap_or_default();
+        let timeout = record
+            .batch_timeout_ms()
+            .map(|ms| format!("{ms:>5} ms:  "))
+            .unwrap_or_default();
         let series = has_series.then(|| record.series());
-        let differing = series.iter().chain(own.iter().filter(|setting| !is_shared(setting)));
+        let differing = series
+            .iter()
+            .chain(own.iter().filter(|setting| !is_shared(setting)));
         let differing = differing.map(String::as_str).collect::<Vec<_>>().join(", ");
-        let figures = record.metrics().filter(|_| record.is_ok()).map(check::figures);
+        let figures = record
+            .metrics()
+            .filter(|_| record.is_ok())
+            .map(check::figures);
         let figures = figures.unwrap_or_else(|| record.measured.status.to_string());
-        let differing = if differing.is_empty() { differing } else { format!(" ({differing})") };
-        format!("  {:width$}  {timeout}{figures}{differing}", run.path.display().to_string())
+        let differing = if differing.is_empty() {
+            differing
+        } else {
+            format!(" ({differing})")
+        };
+        format!(
+            "  {:width$}  {timeout}{figures}{differing}",
+            run.path.display().to_string()
+        )
     };
-    let shared: Vec<&str> = settings[0].iter().filter(is_shared).map(String::as_str).collect();
+    let shared: Vec<&str> = settings[0]
+        .iter()
+        .filter(is_shared)
+        .map(String::as_str)
+        .collect();
     let shared = (!shared.is_empty()).then(|| format!("  all: {}", shared.join(", ")));
-    shared.into_iter().chain(runs.iter().zip(records).zip(&settings).map(line)).collect::<Vec<_>>().join("\n")
+    shared
+        .into_iter()
+        .chain(runs.iter().zip(records).zip(&settings).map(line))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Warns if the runs are named after the timeouts, but in another order. A shell sorts `T100` before `T25`.
@@ -275,16 +400,26 @@ fn warn_of_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) {
             .filter_map(|part| part.parse().ok())
             .find(|ms| given.contains(ms))
     };
-    let Some(named) = runs.iter().map(named).collect::<Option<Vec<u128>>>() else { return };
+    let Some(named) = runs.iter().map(named).collect::<Option<Vec<u128>>>() else {
+        return;
+    };
     if named != given && given.iter().all(|ms| named.contains(ms)) {
-        let list = named.iter().map(u128::to_string).collect::<Vec<_>>().join(",");
+        let list = named
+            .iter()
+            .map(u128::to_string)
+            .collect::<Vec<_>>()
+            .join(",");
         errln!("warning: the names of the runs suggest another order: --batch-timeout {list}");
     }
 }
 
 fn command(runs: &[PathBuf], out: &Path) -> String {
     let runs: Vec<String> = runs.iter().map(|run| run.display().to_string()).collect();
-    format!("bench-cli import {} --out {}", shell::join(&runs), shell::path(out))
+    format!(
+        "bench-cli import {} --out {}",
+        shell::join(&runs),
+        shell::path(out)
+    )
 }
 
 /// Reads `path` if it is a typed table, with its horizontal axis, and says how. Returns `None` if it may be a sweep.
@@ -293,16 +428,36 @@ fn command(runs: &[PathBuf], out: &Path) -> String {
 /// If it holds stored runs, with the command that imports them; or if the table is incomplete.
 pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Option<Parameter>)>> {
     let csv = csv_of(path);
-    let may_be_runs = path.is_dir() && !csv.exists() || path.extension().is_some_and(|it| it == "edn");
+    let may_be_runs =
+        path.is_dir() && !csv.exists() || path.extension().is_some_and(|it| it == "edn");
     ensure!(
         !may_be_runs || StoredRun::all_in(path).is_empty(),
         "{} has no {CSV_FILE}, but stored runs; to make a sweep of them: {}",
         path.display(),
         command(&[path.to_owned()], Path::new(DEFAULT_OUT))
     );
-    let Some(typed::TypedTable { records, axis, notes }) = typed::read(&csv)? else { return Ok(None) };
+    let Some(typed::TypedTable {
+        records,
+        axis,
+        notes,
+    }) = typed::read(&csv)?
+    else {
+        return Ok(None);
+    };
     for note in notes {
-        errln!("{}", wrapped(&format!("{}: {note}", csv.display()), output::prose_width()).trim_end());
+        errln!(
+            "{}",
+            wrapped(&format!("{}: {note}", csv.display()), output::prose_width()).trim_end()
+        );
     }
-    Ok(Some((StoredSweep { csv, records, spec: None, torn_line: None, unread_latencies: 0 }, axis)))
+    Ok(Some((
+        StoredSweep {
+            csv,
+            records,
+            spec: None,
+            torn_line: None,
+            unread_latencies: 0,
+        },
+        axis,
+    )))
 }

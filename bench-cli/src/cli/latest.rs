@@ -13,12 +13,22 @@ use super::output::artifacts::{CONFIRMATION, PARITY_TEXT};
 fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
     let mut found = Vec::new();
     for parent in [Path::new("results"), Path::new("")] {
-        for entry in fs::read_dir(root.join(parent)).into_iter().flatten().flatten() {
+        for entry in fs::read_dir(root.join(parent))
+            .into_iter()
+            .flatten()
+            .flatten()
+        {
             let folder = entry.path();
             // These commands repeat a part of another sweep.
-            let is_repetition = [CONFIRMATION, PARITY_TEXT].iter().any(|name| folder.join(name).exists());
-            let csv = fs::metadata(folder.join(CSV_FILE)).ok().filter(|csv| csv.len() > 0 && !is_repetition);
-            found.extend(csv.and_then(|csv| Some((csv.modified().ok()?, parent.join(entry.file_name())))));
+            let is_repetition = [CONFIRMATION, PARITY_TEXT]
+                .iter()
+                .any(|name| folder.join(name).exists());
+            let csv = fs::metadata(folder.join(CSV_FILE))
+                .ok()
+                .filter(|csv| csv.len() > 0 && !is_repetition);
+            found.extend(
+                csv.and_then(|csv| Some((csv.modified().ok()?, parent.join(entry.file_name())))),
+            );
         }
     }
     found.sort();
@@ -28,7 +38,9 @@ fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
 pub(super) fn sweep(root: &Path) -> Result<PathBuf, UsageError> {
     let latest = by_age(root).pop().map(|(_, folder)| folder);
     latest.ok_or_else(|| {
-        UsageError::new("there is no sweep in results or this folder; name one: bench-cli plot SWEEP")
+        UsageError::new(
+            "there is no sweep in results or this folder; name one: bench-cli plot SWEEP",
+        )
     })
 }
 
@@ -57,17 +69,31 @@ mod tests {
             let folder = root.path().join(name);
             fs::create_dir_all(&folder).unwrap();
             fs::write(folder.join(CSV_FILE), "rows").unwrap();
-            let csv = fs::File::options().write(true).open(folder.join(CSV_FILE)).unwrap();
-            csv.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds)).unwrap();
+            let csv = fs::File::options()
+                .write(true)
+                .open(folder.join(CSV_FILE))
+                .unwrap();
+            csv.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds))
+                .unwrap();
         };
         add("results/old", 1);
         assert!(
-            two_sweeps(root.path()).unwrap_err().to_string().starts_with("results/old is the only sweep")
+            two_sweeps(root.path())
+                .unwrap_err()
+                .to_string()
+                .starts_with("results/old is the only sweep")
         );
-        for (name, seconds) in [("results/before", 2), ("after", 3), ("results/confirmed", 4)] {
+        for (name, seconds) in [
+            ("results/before", 2),
+            ("after", 3),
+            ("results/confirmed", 4),
+        ] {
             add(name, seconds);
         }
         fs::write(root.path().join("results/confirmed").join(CONFIRMATION), "").unwrap();
-        assert_eq!(two_sweeps(root.path()).unwrap(), ["results/before", "after"].map(PathBuf::from));
+        assert_eq!(
+            two_sweeps(root.path()).unwrap(),
+            ["results/before", "after"].map(PathBuf::from)
+        );
     }
 }

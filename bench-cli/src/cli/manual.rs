@@ -48,7 +48,9 @@ pub struct ManArgs {
 
 /// Prints one manual page, or writes all of them.
 pub fn man(args: &ManArgs) -> anyhow::Result<ExitCode> {
-    let Some(folder) = &args.out else { return print(&page(described(args.command.as_deref())?)?) };
+    let Some(folder) = &args.out else {
+        return print(&page(described(args.command.as_deref())?)?);
+    };
     write_pages(folder).with_context(|| format!("cannot write to --out {}", folder.display()))?;
     Ok(ExitCode::SUCCESS)
 }
@@ -57,17 +59,27 @@ fn write_pages(folder: &Path) -> anyhow::Result<()> {
     let program = described(None)?;
     fs::create_dir_all(folder)?;
     for command in program.get_subcommands() {
-        fs::write(folder.join(format!("{PROGRAM}-{}.1", command.get_name())), page(command.clone())?)?;
+        fs::write(
+            folder.join(format!("{PROGRAM}-{}.1", command.get_name())),
+            page(command.clone())?,
+        )?;
     }
-    Ok(fs::write(folder.join(format!("{PROGRAM}.1")), page(program)?)?)
+    Ok(fs::write(
+        folder.join(format!("{PROGRAM}.1")),
+        page(program)?,
+    )?)
 }
 
 fn page(command: clap::Command) -> anyhow::Result<String> {
     let mut text = Vec::new();
-    clap_mangen::Man::new(command).render(&mut text).context("cannot write the page")?;
+    clap_mangen::Man::new(command)
+        .render(&mut text)
+        .context("cannot write the page")?;
     // Refer to `bench-cli man NAME` instead of `bench-cli-NAME(1)`, which may not be installed.
     let command = |line: &str| {
-        let name = line.strip_prefix("bench\\-cli\\-").and_then(|line| line.strip_suffix("(1)"));
+        let name = line
+            .strip_prefix("bench\\-cli\\-")
+            .and_then(|line| line.strip_suffix("(1)"));
         name.map_or_else(|| line.to_owned(), |name| format!("bench\\-cli man {name}")) + "\n"
     };
     Ok(String::from_utf8(text)?.lines().map(command).collect())
@@ -84,7 +96,12 @@ fn described(name: Option<&str>) -> anyhow::Result<clap::Command> {
     program.build();
     let Some(name) = name else { return Ok(program) };
     let command = program.find_subcommand(name).cloned();
-    let unknown = || format!("there is no command {name:?}; {} help lists them", invocation::program());
+    let unknown = || {
+        format!(
+            "there is no command {name:?}; {} help lists them",
+            invocation::program()
+        )
+    };
     command.ok_or_else(|| UsageError::new(unknown()).into())
 }
 
@@ -96,16 +113,22 @@ fn program() -> clap::Command {
         "node" => Some(node::command::command().name("node")),
         _ => None,
     };
-    Cli::command().after_help("`bench-cli help COMMAND` shows the full help of a command.").mut_subcommands(
-        |command| {
-            let Some(own) = own_parser(&command) else { return command.hide(false) };
+    Cli::command()
+        .after_help("`bench-cli help COMMAND` shows the full help of a command.")
+        .mut_subcommands(|command| {
+            let Some(own) = own_parser(&command) else {
+                return command.hide(false);
+            };
             // The list of subcommands shows the short description; the subcommand's own page, the long one.
-            let long = own.get_long_about().or(own.get_about()).cloned().unwrap_or_default();
+            let long = own
+                .get_long_about()
+                .or(own.get_about())
+                .cloned()
+                .unwrap_or_default();
             own.long_about(long)
                 .about(command.get_about().cloned().unwrap_or_default())
                 .display_order(command.get_display_order())
-        },
-    )
+        })
 }
 
 /// Returns the clap definition of a subcommand. For `test`, the other subcommands are not built, which saves
@@ -120,8 +143,13 @@ pub(super) fn command(name: &str) -> Option<clap::Command> {
 /// Returns the long flags of a subcommand, without the leading dashes.
 pub(super) fn flags(command: &str) -> Vec<String> {
     let program = program();
-    let flags = program.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
-    flags.filter_map(|flag| flag.get_long().map(str::to_owned)).collect()
+    let flags = program
+        .find_subcommand(command)
+        .into_iter()
+        .flat_map(clap::Command::get_arguments);
+    flags
+        .filter_map(|flag| flag.get_long().map(str::to_owned))
+        .collect()
 }
 
 fn print(text: &str) -> anyhow::Result<ExitCode> {

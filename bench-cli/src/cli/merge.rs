@@ -60,15 +60,24 @@ pub struct MergeArgs {
 /// Merges the shards and writes the reports. Exits with 1 if a run is missing or failed.
 pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     let out = &args.out;
-    let shards = if args.shards.is_empty() { merge::shards_in(out)? } else { args.shards.clone() };
+    let shards = if args.shards.is_empty() {
+        merge::shards_in(out)?
+    } else {
+        args.shards.clone()
+    };
     artifacts::ensure_no_foreign_files(out)?;
     if args.force {
         folder::ensure_owned_by_sweep(out, &[])?;
         artifacts::remove(out)?;
     }
-    let merged = merge::merge_reporting(out, &shards, args.force, |warning| errln!("warning: {warning}"))?;
+    let merged = merge::merge_reporting(out, &shards, args.force, |warning| {
+        errln!("warning: {warning}")
+    })?;
     for (csv, line) in &merged.torn {
-        errln!("warning: line {line} of {} is cut off and left out", csv.display());
+        errln!(
+            "warning: line {line} of {} is cut off and left out",
+            csv.display()
+        );
     }
     if merged.builds > 1 {
         errln!(
@@ -87,24 +96,41 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     }
     .publish(sweep)?;
     let all = count(sweep.planned, "run");
-    outln!("merged {}: {} of {all}", count(shards.len(), "shard"), sweep.records.len());
+    outln!(
+        "merged {}: {} of {all}",
+        count(shards.len(), "shard"),
+        sweep.records.len()
+    );
     if merged.doubled > 0 {
-        outln!("left out {} of runs that were recorded more than once", count(merged.doubled, "record"));
+        outln!(
+            "left out {} of runs that were recorded more than once",
+            count(merged.doubled, "record")
+        );
     }
     for missing in &merged.missing {
         outln!("{}", describe(missing, out));
     }
     if sweep.stopped {
-        outln!("then merge again; to execute all missing runs here instead:\n  {}", command(out, ""));
+        outln!(
+            "then merge again; to execute all missing runs here instead:\n  {}",
+            command(out, "")
+        );
     }
     let lacks_runs = sweep.stopped;
     let stored = gate::stored(merged.sweep, out);
     let runs = SweepRuns::read(&stored);
-    if let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) {
+    if let Some(answer) = args
+        .fail_if
+        .evaluate(&stored, &runs, &args.limits, |sweep| sweep)
+    {
         gate::print(&answer);
         return Ok(gate::exit_status_of(&runs, &answer));
     }
-    Ok(if lacks_runs { ExitCode::FAILURE } else { gate::ungated_status(&stored, &runs) })
+    Ok(if lacks_runs {
+        ExitCode::FAILURE
+    } else {
+        gate::ungated_status(&stored, &runs)
+    })
 }
 
 /// Lists the missing runs, with the command that executes them if they belong to a known shard.
@@ -113,7 +139,9 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
     match shard {
         Some(shard) => {
             let command = command(out, &format!(" --shard {shard}"));
-            format!("shard {shard} lacks {lacking}: {names}; to execute the rest of it:\n  {command}")
+            format!(
+                "shard {shard} lacks {lacking}: {names}; to execute the rest of it:\n  {command}"
+            )
         }
         None => format!("{lacking} missing: {names}"),
     }
@@ -122,5 +150,8 @@ fn describe(Missing { shard, runs }: &Missing, out: &Path) -> String {
 /// Returns the command that resumes the sweep in `out`. `shard` is empty or ` --shard I/N`.
 fn command(out: &Path, shard: &str) -> String {
     let (spec, out) = (shell::path(&out.join(SPEC_FILE)), shell::path(out));
-    format!("{} sweep --spec {spec} --out {out}{shard}", invocation::program())
+    format!(
+        "{} sweep --spec {spec} --out {out}{shard}",
+        invocation::program()
+    )
 }

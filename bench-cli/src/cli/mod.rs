@@ -121,9 +121,11 @@ pub fn run() -> ExitCode {
         Ok(cli) => cli,
         Err(error) if error.use_stderr() => usage::with_tip(error).exit(),
         Err(help) => {
-            let printed = help
-                .print()
-                .or_else(|error| (error.kind() == io::ErrorKind::BrokenPipe).then_some(()).ok_or(error));
+            let printed = help.print().or_else(|error| {
+                (error.kind() == io::ErrorKind::BrokenPipe)
+                    .then_some(())
+                    .ok_or(error)
+            });
             return with_output(printed, ExitCode::SUCCESS, ExitCode::FAILURE);
         }
     };
@@ -160,7 +162,11 @@ pub fn run() -> ExitCode {
 fn with_output(written: io::Result<()>, status: ExitCode, failure: ExitCode) -> ExitCode {
     let Err(error) = written else { return status };
     errln!("error: cannot write to stdout: {error}");
-    if status == ExitCode::SUCCESS { failure } else { status }
+    if status == ExitCode::SUCCESS {
+        failure
+    } else {
+        status
+    }
 }
 
 /// Handles the invocations by which a sweep starts its own executable: as a node, as the runner (`test`), or as
@@ -197,7 +203,9 @@ pub fn run_as_child() -> Option<ExitCode> {
     let command = arguments.next()?;
     if command == NODE_COMMAND {
         // Start the node before any other setup, such as logging, because each run starts many nodes.
-        return Some(node::command::main(std::iter::once(command).chain(arguments)));
+        return Some(node::command::main(
+            std::iter::once(command).chain(arguments),
+        ));
     }
     crate::logging::start();
     if let Some(status) = init::run() {
@@ -217,7 +225,11 @@ pub fn run_as_child() -> Option<ExitCode> {
         usage::warn_of_overridden(manual::command);
         let status = guarded(|| test::main(arguments));
         // Status 1 would say that the node is invalid.
-        return Some(with_output(terminal::finish_stdout(), status, ExitCode::from(CRASHED_STATUS)));
+        return Some(with_output(
+            terminal::finish_stdout(),
+            status,
+            ExitCode::from(CRASHED_STATUS),
+        ));
     }
     (command == guard::COMMAND).then(|| {
         guard::main();
@@ -229,7 +241,9 @@ pub fn run_as_child() -> Option<ExitCode> {
 fn guarded<T>(work: impl FnOnce() -> T) -> T {
     let guard = std::env::current_exe().and_then(|program| Guard::start(&program));
     if let Err(error) = &guard {
-        errln!("warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running");
+        errln!(
+            "warning: cannot start a guard ({error}); if bench-cli is killed, nodes may be left running"
+        );
     }
     with_builds(work)
 }
@@ -259,23 +273,41 @@ mod tests {
     fn a_flag_of_one_command_is_accepted_by_its_siblings_or_refused_with_a_reason() {
         let commands = SIBLINGS.map(|name| (name, manual::command(name).unwrap()));
         let mut flags: BTreeSet<String> = SHARED.split_whitespace().map(str::to_owned).collect();
-        for arg in commands.iter().flat_map(|(_, command)| command.get_arguments()) {
-            let names = arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default());
-            let names = names.map(|name| format!("--{name}")).chain(arg.get_short().map(|c| format!("-{c}")));
+        for arg in commands
+            .iter()
+            .flat_map(|(_, command)| command.get_arguments())
+        {
+            let names = arg
+                .get_long()
+                .into_iter()
+                .chain(arg.get_all_aliases().unwrap_or_default());
+            let names = names
+                .map(|name| format!("--{name}"))
+                .chain(arg.get_short().map(|c| format!("-{c}")));
             flags.extend(names.filter(|_| !arg.is_hide_set()));
         }
         assert!(flags.len() > 80, "{flags:?}");
         for (name, mut command) in commands {
             for flag in &flags {
-                let Err(error) = command.try_get_matches_from_mut([name, flag]) else { continue };
+                let Err(error) = command.try_get_matches_from_mut([name, flag]) else {
+                    continue;
+                };
                 // Any other error is about the missing value or `--bin`.
                 if error.kind() == ErrorKind::UnknownArgument {
-                    assert!(!SHARED.split_whitespace().any(|own| own == flag), "{name} lacks {flag}");
+                    assert!(
+                        !SHARED.split_whitespace().any(|own| own == flag),
+                        "{name} lacks {flag}"
+                    );
                     let text = refusal::explained(name, error).to_string();
-                    let tips: Vec<&str> = text.lines().filter(|line| line.contains("tip: ")).collect();
-                    let is_reason =
-                        |tip: &str| tip.contains(&format!("tip: {name} ")) && !tip.contains("no such");
-                    assert!(matches!(tips[..], [tip] if is_reason(tip)), "{name} {flag}: {text}");
+                    let tips: Vec<&str> =
+                        text.lines().filter(|line| line.contains("tip: ")).collect();
+                    let is_reason = |tip: &str| {
+                        tip.contains(&format!("tip: {name} ")) && !tip.contains("no such")
+                    };
+                    assert!(
+                        matches!(tips[..], [tip] if is_reason(tip)),
+                        "{name} {flag}: {text}"
+                    );
                 }
             }
         }
@@ -283,18 +315,39 @@ mod tests {
 
     #[test]
     fn one_error_names_all_flags_that_a_command_refuses() {
-        let words =
-            ["soak", "--name", "a", "--seed", "1", "--max-latency=1s", "--", "--format"].map(str::to_owned);
+        let words = [
+            "soak",
+            "--name",
+            "a",
+            "--seed",
+            "1",
+            "--max-latency=1s",
+            "--",
+            "--format",
+        ]
+        .map(str::to_owned);
         let command = manual::command("soak").unwrap();
-        let error = refusal::explained("soak", command.clone().try_get_matches_from(&words).unwrap_err());
+        let error = refusal::explained(
+            "soak",
+            command.clone().try_get_matches_from(&words).unwrap_err(),
+        );
         let text = refusal::with_other_flags(&command, &words, error).to_string();
-        assert!(text.contains("--max-latency is refused, too: soak varies"), "{text}");
+        assert!(
+            text.contains("--max-latency is refused, too: soak varies"),
+            "{text}"
+        );
         assert_eq!(text.matches("tip: ").count(), 2, "{text}");
     }
 
     #[test]
     fn no_error_advises_to_pass_a_flag_as_a_value() {
-        for line in ["sweep --threshold", "tune --quite", "plot -q", "compare -v", "check --jobs"] {
+        for line in [
+            "sweep --threshold",
+            "tune --quite",
+            "plot -q",
+            "compare -v",
+            "check --jobs",
+        ] {
             let words: Vec<&str> = line.split(' ').collect();
             let error = Cli::try_parse_from([&["bench-cli"], &words[..]].concat()).unwrap_err();
             let text = refusal::explained(words[0], error).to_string();
@@ -307,7 +360,9 @@ mod tests {
     fn examples_fit_a_terminal() {
         let mut examples = 0;
         for command in Cli::command().get_subcommands() {
-            let texts = [command.get_after_help(), command.get_after_long_help()].into_iter().flatten();
+            let texts = [command.get_after_help(), command.get_after_long_help()]
+                .into_iter()
+                .flatten();
             let text = texts.map(|text| format!("{text}\n")).collect::<String>();
             for example in text.lines().filter(|line| line.starts_with("  ")) {
                 assert!(example.chars().count() <= 80, "{example}");

@@ -92,8 +92,11 @@ pub struct ParityArgs {
 }
 
 /// The values of `--reference`.
-const NODES: [(&str, RecordedNodes); 3] =
-    [("article", RecordedNodes::Article), ("tree", RecordedNodes::Tree), ("both", RecordedNodes::Both)];
+const NODES: [(&str, RecordedNodes); 3] = [
+    ("article", RecordedNodes::Article),
+    ("tree", RecordedNodes::Tree),
+    ("both", RecordedNodes::Both),
+];
 
 /// Compares a new or stored sweep with the reference. A failure has the exit status 1.
 pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
@@ -109,12 +112,23 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         Some(stored) => Some(stored.records.clone()),
         None => args.sweep(&reference)?,
     };
-    let Some(records) = records else { return Ok(ExitCode::from(INTERRUPTED)) };
-    let recorded = args.recorded.as_deref().map(StoredSweep::rows).transpose()?;
+    let Some(records) = records else {
+        return Ok(ExitCode::from(INTERRUPTED));
+    };
+    let recorded = args
+        .recorded
+        .as_deref()
+        .map(StoredSweep::rows)
+        .transpose()?;
     // A new sweep is read back, so that commands can extend it.
-    let measured = stored.map(Ok).or_else(|| args.out.as_deref().map(StoredSweep::rows)).transpose()?;
+    let measured = stored
+        .map(Ok)
+        .or_else(|| args.out.as_deref().map(StoredSweep::rows))
+        .transpose()?;
     let recorded_runs = SweepRuns::from_rows(&reference.records);
-    let measured_runs = measured.as_ref().map_or_else(|| SweepRuns::from_rows(&records), SweepRuns::read);
+    let measured_runs = measured
+        .as_ref()
+        .map_or_else(|| SweepRuns::from_rows(&records), SweepRuns::read);
     let answer = bench_sweep::gate::parity(
         &gated(recorded.as_ref(), "the recorded runs", &recorded_runs),
         &gated(measured.as_ref(), "the new sweep", &measured_runs),
@@ -129,15 +143,28 @@ pub fn run(args: &ParityArgs) -> anyhow::Result<ExitCode> {
         "there is nothing to compare: no run that passed has the strategy and the batch timeout of a run in {}",
         reference.name
     );
-    let engine = records.first().map_or("", |record| record.run.engine.name());
+    let engine = records
+        .first()
+        .map_or("", |record| record.run.engine.name());
     let text = |width| {
-        terminal::parity::text(&parity, &reference.name, engine, &records, width) + &gate::text(&answer)
+        terminal::parity::text(&parity, &reference.name, engine, &records, width)
+            + &gate::text(&answer)
     };
     out!("{}", text(output::prose_width()));
     if let Some(out) = &args.out {
-        artifacts::write(out, [(PARITY_TEXT, text(usize::MAX)), (PARITY_CSV, data::parity::csv(&parity)?)])?;
+        artifacts::write(
+            out,
+            [
+                (PARITY_TEXT, text(usize::MAX)),
+                (PARITY_CSV, data::parity::csv(&parity)?),
+            ],
+        )?;
     }
-    Ok(if let Gate::Fail(_) = answer { ExitCode::FAILURE } else { gate::exit_status([&answer]) })
+    Ok(if let Gate::Fail(_) = answer {
+        ExitCode::FAILURE
+    } else {
+        gate::exit_status([&answer])
+    })
 }
 
 /// Returns the sweep for the gate: `stored` if it has a folder, or else `runs` under `name`.

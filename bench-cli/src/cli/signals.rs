@@ -29,7 +29,9 @@ pub(super) fn mark_runs_finished() {
 /// Installs the signal handlers. The first signal prints `notice` and requests [`Stop::Soon`]; the second
 /// requests [`Stop::Now`].
 pub fn listen(notice: &'static str) -> std::io::Result<StopSignal> {
-    let stopping = [SIGINT, SIGTERM].into_iter().chain((!signals::is_hup_ignored()).then_some(SIGHUP));
+    let stopping = [SIGINT, SIGTERM]
+        .into_iter()
+        .chain((!signals::is_hup_ignored()).then_some(SIGHUP));
     let mut signals = Signals::new(stopping)?;
     signals::take_over();
     let (sender, receiver) = watch::channel(Stop::No);

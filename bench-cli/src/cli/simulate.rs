@@ -74,8 +74,15 @@ pub struct SimulateArgs {
 impl SimulateArgs {
     /// Builds the simulation that the flags describe.
     fn case(&self) -> anyhow::Result<Case> {
-        let config = node::Config { strategy: self.strategy, batch_timeout: self.batch_timeout };
-        let storage = if self.no_log { Storage::Memory } else { Storage::Log };
+        let config = node::Config {
+            strategy: self.strategy,
+            batch_timeout: self.batch_timeout,
+        };
+        let storage = if self.no_log {
+            Storage::Memory
+        } else {
+            Storage::Log
+        };
         Ok(Case {
             settings: self.settings.applied_to(Settings::default())?,
             config,
@@ -95,26 +102,46 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     no_effect::of_settings(&args.settings, std::slice::from_ref(&case.settings));
     anyhow::ensure!(
         !case.settings.nemesis.faults.has_power_loss(),
-        UsageError::new("--nemesis power needs a node with files; use bench-cli test --bin glomers-node")
+        UsageError::new(
+            "--nemesis power needs a node with files; use bench-cli test --bin glomers-node"
+        )
     );
-    if args.no_log && !case.settings.nemesis.faults.contains(bench_harness::settings::Fault::Kill) {
+    if args.no_log
+        && !case
+            .settings
+            .nemesis
+            .faults
+            .contains(bench_harness::settings::Fault::Kill)
+    {
         no_effect::warn("--no-log", "without --nemesis kill");
     }
     // Runs are deterministic, so `check` and `simulate` see the same run.
-    let checked = if args.check { case.check().map(|_| ()) } else { Ok(()) };
+    let checked = if args.check {
+        case.check().map(|_| ())
+    } else {
+        Ok(())
+    };
     if let Err(failure @ CaseFailure::Panicked(_)) = checked {
         bail!("{failure}");
     }
     // Only run.html needs the message journal, so record it only with --out.
     let finished = case.simulate(args.out.is_some())?;
     let results = LazyCell::new(|| {
-        results::results(&finished.history, finished.counts, &finished.report, results::Plots::Skipped)
-            .pretty()
+        results::results(
+            &finished.history,
+            finished.counts,
+            &finished.report,
+            results::Plots::Skipped,
+        )
+        .pretty()
     });
     if let Some(out) = &args.out {
         let mut history = Vec::new();
         history::file::write_edn(&finished.history, &mut history)?;
-        let sent = finished.journal.as_ref().map(|journal| Traffic::of(&finished.history, journal));
+        let sent = finished
+            .journal
+            .as_ref()
+            .map(|journal| Traffic::of(&finished.history, journal));
         let page = RunPage {
             title: &case.command(),
             validity: finished.report.validity(),
@@ -123,7 +150,10 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
             sent: sent.as_ref(),
             problems: "",
         };
-        artifacts::write(out, [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())])?;
+        artifacts::write(
+            out,
+            [(HISTORY, history.as_slice()), (RESULTS, results.as_bytes())],
+        )?;
         // Remove any explanation that an earlier, failed run left in the folder.
         let _ = std::fs::remove_file(out.join(bench_runner::explain::EXPLANATION_FILE));
         artifacts::write(out, page.stored_files())?;
@@ -133,7 +163,11 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
     } else {
         out!("{}", summary(&case, &finished));
         if let Some(out) = &args.out {
-            outln!("wrote {HISTORY}, {RESULTS} and {} into {}", FILE, out.display());
+            outln!(
+                "wrote {HISTORY}, {RESULTS} and {} into {}",
+                FILE,
+                out.display()
+            );
         }
     }
     if let Err(failure) = checked {
@@ -144,7 +178,12 @@ pub fn run(args: &SimulateArgs) -> anyhow::Result<ExitCode> {
 
 /// Summarizes the run's verdict and metrics in a few lines.
 fn summary(case: &Case, finished: &SimulatedRun) -> String {
-    let Case { settings, config, seed, .. } = case;
+    let Case {
+        settings,
+        config,
+        seed,
+        ..
+    } = case;
     let metrics = finished.metrics();
     let mut lines = vec![format!(
         "{}, batch timeout {} ms, {}, seed {seed}: {}",
@@ -157,14 +196,17 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
             Validity::Unknown => "unknown",
         }
     )];
-    let number = |ratio: Option<f64>| ratio.map_or_else(|| "no".to_owned(), |ratio| format!("{ratio:.2}"));
+    let number =
+        |ratio: Option<f64>| ratio.map_or_else(|| "no".to_owned(), |ratio| format!("{ratio:.2}"));
     lines.push(format!(
         "  messages        {} per operation between nodes, {} with clients",
         number(metrics.msgs_per_op),
         number(metrics.msgs_per_op_all)
     ));
     lines.push(match metrics.stable {
-        Some(StableLatencies { p50, p95, p99, max, .. }) => {
+        Some(StableLatencies {
+            p50, p95, p99, max, ..
+        }) => {
             let [p50, p95, p99, max] = [p50, p95, p99, max].map(|latency| latency.as_millis());
             format!("  stable latency  median {p50} ms, p95 {p95} ms, p99 {p99} ms, max {max} ms")
         }
@@ -178,17 +220,27 @@ fn summary(case: &Case, finished: &SimulatedRun) -> String {
         "  values          {} broadcast, {} stable, {} lost, {} never read",
         metrics.attempt_count, metrics.stable_count, metrics.lost_count, metrics.never_read_count
     ));
-    let missing = checker::missing_values(&finished.history, settings.client_count(), settings.node_count);
-    let missing =
-        missing.map(|missing| wrap::wrapped(&format!("  missing         {missing}"), prose_width()));
+    let missing = checker::missing_values(
+        &finished.history,
+        settings.client_count(),
+        settings.node_count,
+    );
+    let missing = missing
+        .map(|missing| wrap::wrapped(&format!("  missing         {missing}"), prose_width()));
     lines.join("\n") + "\n" + &missing.unwrap_or_default()
 }
 
 /// Fails if `folder` holds a sweep or an earlier run.
 fn ensure_no_earlier_run(folder: &Path) -> anyhow::Result<()> {
-    match [HISTORY, RESULTS, CSV_FILE].into_iter().find(|name| folder.join(name).exists()) {
+    match [HISTORY, RESULTS, CSV_FILE]
+        .into_iter()
+        .find(|name| folder.join(name).exists())
+    {
         None => Ok(()),
-        Some(name) => bail!("there is {} already; give another --out", folder.join(name).display()),
+        Some(name) => bail!(
+            "there is {} already; give another --out",
+            folder.join(name).display()
+        ),
     }
 }
 
@@ -217,7 +269,11 @@ mod tests {
                 // defaults.
                 case.settings.nemesis = Nemesis {
                     faults: Faults::NONE,
-                    ..args.settings.applied_to(Settings::default()).unwrap().nemesis
+                    ..args
+                        .settings
+                        .applied_to(Settings::default())
+                        .unwrap()
+                        .nemesis
                 };
             }
             assert_eq!(args.case().unwrap(), case, "{command}");

@@ -26,8 +26,10 @@ pub(super) struct Sweeps {
 impl Sweeps {
     pub fn read(paths: &[PathBuf], given: Vec<Limits>) -> anyhow::Result<Sweeps> {
         let csvs: Vec<PathBuf> = paths.iter().map(|path| csv_of(path)).collect();
-        let (stored, axes): (Vec<StoredSweep>, _) =
-            csvs.iter().map(|csv| super::sweep::read_with_axis(csv)).collect::<Result<_, _>>()?;
+        let (stored, axes): (Vec<StoredSweep>, _) = csvs
+            .iter()
+            .map(|csv| super::sweep::read_with_axis(csv))
+            .collect::<Result<_, _>>()?;
         let first = stored[0].spec.as_ref().filter(|_| !given.is_empty());
         let given = Goal::overlaid(first.map_or(&[], |spec| &spec.limits), &given);
         Ok(Sweeps {
@@ -53,9 +55,16 @@ impl Sweeps {
 
     /// Returns the given limits, else the first that are stored and the challenges of the others, else the challenges' if they apply to the first sweep.
     pub fn limits(&self) -> Vec<Limits> {
-        let stored = self.stored.iter().filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
-        let is_challenge = |record: &RunRecord| Conditions::of(record.settings()) == Conditions::Challenge;
-        match std::iter::once(&self.given).chain(stored).find(|limits| !limits.is_empty()) {
+        let stored = self
+            .stored
+            .iter()
+            .filter_map(|sweep| Some(&sweep.spec.as_ref()?.limits));
+        let is_challenge =
+            |record: &RunRecord| Conditions::of(record.settings()) == Conditions::Challenge;
+        match std::iter::once(&self.given)
+            .chain(stored)
+            .find(|limits| !limits.is_empty())
+        {
             Some(first) => {
                 let mut all = first.clone();
                 if self.given.is_empty() {
@@ -66,14 +75,17 @@ impl Sweeps {
                         .flat_map(|spec| &spec.limits);
                     let names: BTreeSet<&str> = others.map(|limits| limits.name).collect();
                     let is_missing = |challenge: &Limits| {
-                        names.contains(challenge.name) && first.iter().all(|own| own.name != challenge.name)
+                        names.contains(challenge.name)
+                            && first.iter().all(|own| own.name != challenge.name)
                     };
                     all.extend(Limits::CHALLENGES.into_iter().filter(is_missing));
                     if all.len() > first.len() {
                         all.sort_by_key(|limits| limits.name);
                     }
                 }
-                all.iter().map(|limits| limits.at(self.records().map(RunRecord::settings))).collect()
+                all.iter()
+                    .map(|limits| limits.at(self.records().map(RunRecord::settings)))
+                    .collect()
             }
             None if self.stored[0].records.iter().all(is_challenge) => Limits::CHALLENGES.to_vec(),
             None => Vec::new(),
@@ -83,7 +95,11 @@ impl Sweeps {
     pub fn combine(&self, view: View<'_>) -> Combined<'_> {
         let mut parts = Vec::new();
         for ((runs, label), axis) in self.runs.iter().zip(&self.labels).zip(&self.axes) {
-            parts.push(Part { label, runs, axis: axis.as_ref() });
+            parts.push(Part {
+                label,
+                runs,
+                axis: axis.as_ref(),
+            });
         }
         Combined::new(&parts, view)
     }
@@ -106,7 +122,10 @@ mod tests {
     fn sweeps_are_called_by_their_folders_where_that_tells_them_apart() {
         let labels = |paths: &[&str]| labels(&paths.iter().map(PathBuf::from).collect::<Vec<_>>());
         assert_eq!(labels(&["a/x/sweep.csv", "y/sweep.csv"]), ["x", "y"]);
-        assert_eq!(labels(&["a/x/sweep.csv", "b/x/sweep.csv"]), ["a/x/sweep.csv", "b/x/sweep.csv"]);
+        assert_eq!(
+            labels(&["a/x/sweep.csv", "b/x/sweep.csv"]),
+            ["a/x/sweep.csv", "b/x/sweep.csv"]
+        );
         assert_eq!(labels(&["one.csv", "two.csv"]), ["one.csv", "two.csv"]);
     }
 }

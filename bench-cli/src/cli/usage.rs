@@ -29,9 +29,16 @@ pub(super) fn arguments() -> Vec<OsString> {
 
 /// Finds the path that is the value of no flag, if no flag names the node.
 fn bare_source(words: &[OsString]) -> Option<usize> {
-    let words: Vec<_> =
-        words.iter().map(|word| word.to_string_lossy()).take_while(|word| word != "--").collect();
-    let has = |flag: &str| words.iter().any(|word| word.split('=').next() == Some(flag));
+    let words: Vec<_> = words
+        .iter()
+        .map(|word| word.to_string_lossy())
+        .take_while(|word| word != "--")
+        .collect();
+    let has = |flag: &str| {
+        words
+            .iter()
+            .any(|word| word.split('=').next() == Some(flag))
+    };
     // Under Maelstrom, `test` gives such a word to the program of --bin.
     if !["sweep", "test"].contains(&words.get(1)?.as_ref())
         || has("--source")
@@ -40,26 +47,40 @@ fn bare_source(words: &[OsString]) -> Option<usize> {
         return None;
     }
     let is_path = |word: &str| !word.starts_with('-') && Path::new(word).exists();
-    (2..words.len()).find(|&index| is_path(&words[index]) && !may_take_value(&words[1], &words[index - 1]))
+    (2..words.len())
+        .find(|&index| is_path(&words[index]) && !may_take_value(&words[1], &words[index - 1]))
 }
 
 fn may_take_value(command: &str, word: &str) -> bool {
     let cli = <super::Cli as clap::CommandFactory>::command();
-    let flags = cli.find_subcommand(command).into_iter().flat_map(clap::Command::get_arguments);
-    let is_switch = flags.filter(|flag| !flag.get_action().takes_values()).any(|flag| {
-        flag.get_long().is_some_and(|long| word == format!("--{long}"))
-            || flag.get_short().is_some_and(|short| word == format!("-{short}"))
-    });
+    let flags = cli
+        .find_subcommand(command)
+        .into_iter()
+        .flat_map(clap::Command::get_arguments);
+    let is_switch = flags
+        .filter(|flag| !flag.get_action().takes_values())
+        .any(|flag| {
+            flag.get_long()
+                .is_some_and(|long| word == format!("--{long}"))
+                || flag
+                    .get_short()
+                    .is_some_and(|short| word == format!("-{short}"))
+        });
     word.starts_with('-') && !word.contains('=') && !is_switch
 }
 
 /// Explains an unknown flag, or an unexpected argument that may be the rest of an unquoted value with a space.
 pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
-    let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let words: Vec<String> = std::env::args_os()
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
     let name = words.get(1).map_or("", String::as_str);
     if error.kind() == ErrorKind::InvalidSubcommand && name == "replay" {
         let tip = "to replay a plan: bench-cli test --replay PLAN --bin NODE";
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
         return error;
     }
     let stray = match error.get(ContextKind::InvalidArg) {
@@ -67,34 +88,49 @@ pub(super) fn with_tip(mut error: clap::Error) -> clap::Error {
         _ if error.kind() != ErrorKind::UnknownArgument => return error,
         _ => {
             let error = refusal::explained(name, error);
-            let Some(command) = super::manual::command(name) else { return error };
+            let Some(command) = super::manual::command(name) else {
+                return error;
+            };
             return refusal::with_other_flags(&command, &words, error);
         }
     };
     if error.kind() == ErrorKind::UnknownArgument {
-        let bin =
-            words.windows(3).find(|three| three[0] == "--bin" && three[2] == stray).map(|three| &three[1]);
+        let bin = words
+            .windows(3)
+            .find(|three| three[0] == "--bin" && three[2] == stray)
+            .map(|three| &three[1]);
         let build = bin.and_then(|bin| build_instead(&format!("{bin} {stray}")));
         let tip = if Challenge::from_names(&stray).is_ok() {
             format!("to name a challenge, write --challenge {stray}")
         } else if let Some(build) = build {
             format!("--bin takes a program, not a command that builds it: {build}")
         } else if let Some((bin, rest)) = bin.and_then(|bin| node_command(bin, &[stray])) {
-            format!("--bin takes one file; write --bin {bin} --node-args {}", shell::quote(&rest))
+            format!(
+                "--bin takes one file; write --bin {bin} --node-args {}",
+                shell::quote(&rest)
+            )
         } else {
             "lists and durations have no spaces, such as 50,100 or 5min; quote other values that contain spaces"
                 .to_owned()
         };
-        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
     }
     error
 }
 
 /// Suggests the right flags if `--bin` of `test` got a command instead of a file.
 pub(super) fn advice(bin: &str, args: &[String]) -> Option<String> {
-    let command = std::iter::once(bin).chain(args.iter().map(String::as_str)).collect::<Vec<_>>().join(" ");
+    let command = std::iter::once(bin)
+        .chain(args.iter().map(String::as_str))
+        .collect::<Vec<_>>()
+        .join(" ");
     if let Some(build) = build_instead(&command) {
-        return Some(format!("{command} builds a program, and --bin takes the program. To fix it: {build}"));
+        return Some(format!(
+            "{command} builds a program, and --bin takes the program. To fix it: {build}"
+        ));
     }
     let (program, rest) = node_command(bin, args)?;
     Some(format!(
@@ -109,7 +145,11 @@ pub(super) fn advice(bin: &str, args: &[String]) -> Option<String> {
 pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String)> {
     let words = shlex::split(bin).filter(|_| !Path::new(bin).exists())?;
     let (program, rest) = words.split_first()?;
-    let program = if is_executable(Path::new(program)) { program.into() } else { on_path(program)? };
+    let program = if is_executable(Path::new(program)) {
+        program.into()
+    } else {
+        on_path(program)?
+    };
     let whole = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let rest = rest.iter().chain(more).map(|word| match Path::new(word) {
         path if path.exists() => whole(path).display().to_string(),
@@ -124,8 +164,10 @@ pub(super) fn node_command(bin: &str, more: &[String]) -> Option<(String, String
 /// from a web page. `test` would otherwise pass them on to the node without comment. `flags` returns the long
 /// flags of a subcommand.
 pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
-    let words: Vec<String> =
-        std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    let words: Vec<String> = std::env::args_os()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
     for (word, flag) in with_wrong_dash(&words, flags) {
         errln!("warning: {word} is not the flag --{flag}, which begins with two hyphens");
     }
@@ -134,8 +176,12 @@ pub(super) fn warn_of_dashes(flags: impl Fn(&str) -> Vec<String>) {
 /// Warns about flags that a later flag overrides, and about placeholders that are not expanded. `definition`
 /// returns the clap definition of a subcommand, given its name.
 pub(super) fn warn_of_overridden(definition: impl Fn(&str) -> Option<clap::Command>) {
-    let mut words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
-    let Some(command) = words.next().and_then(|name| definition(&name)) else { return };
+    let mut words = std::env::args_os()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned());
+    let Some(command) = words.next().and_then(|name| definition(&name)) else {
+        return;
+    };
     for warning in overridden::warnings(&command, &words.collect::<Vec<_>>()) {
         errln!("warning: {warning}");
     }
@@ -145,8 +191,13 @@ pub(super) fn warn_of_overridden(definition: impl Fn(&str) -> Option<clap::Comma
 fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec<(&str, &str)> {
     const DASHES: [char; 7] = ['-', '\u{2010}', '\u{2011}', '\u{2012}', '–', '—', '−'];
     // Arguments after `--` belong to the node.
-    let own = words.iter().take_while(|word| *word != "--").zip(words.iter().skip(1));
-    let own = own.filter(|(before, _)| *before != "--node-args").map(|(_, word)| word.as_str());
+    let own = words
+        .iter()
+        .take_while(|word| *word != "--")
+        .zip(words.iter().skip(1));
+    let own = own
+        .filter(|(before, _)| *before != "--node-args")
+        .map(|(_, word)| word.as_str());
     let dashed = own.filter_map(|word| {
         let bare = word.trim_start_matches(DASHES);
         let is_right = bare.len() == word.len() || word.strip_prefix("--") == Some(bare);
@@ -165,7 +216,11 @@ pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
     if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
         return ExitCode::from(super::signals::INTERRUPTED);
     }
-    if error.is::<UsageError>() { ExitCode::from(WRONG_USAGE) } else { ExitCode::FAILURE }
+    if error.is::<UsageError>() {
+        ExitCode::from(WRONG_USAGE)
+    } else {
+        ExitCode::FAILURE
+    }
 }
 
 #[cfg(test)]
@@ -180,13 +235,27 @@ mod tests {
         let found = |line: &str| {
             let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
             let found = with_wrong_dash(&words, flags);
-            found.into_iter().map(|(word, flag)| format!("{word} {flag}")).collect::<Vec<_>>().join(", ")
+            found
+                .into_iter()
+                .map(|(word, flag)| format!("{word} {flag}"))
+                .collect::<Vec<_>>()
+                .join(", ")
         };
-        assert_eq!(found("test -w broadcast –nemesis partition"), "–nemesis nemesis");
-        assert_eq!(found("test -nemesis=kill —rate 5"), "-nemesis=kill nemesis, —rate rate");
-        for right in
-            ["test -w broadcast --rate -5", "test -- -rate 5", "sweep --node-args -rate", "-x", "a -q"]
-        {
+        assert_eq!(
+            found("test -w broadcast –nemesis partition"),
+            "–nemesis nemesis"
+        );
+        assert_eq!(
+            found("test -nemesis=kill —rate 5"),
+            "-nemesis=kill nemesis, —rate rate"
+        );
+        for right in [
+            "test -w broadcast --rate -5",
+            "test -- -rate 5",
+            "sweep --node-args -rate",
+            "-x",
+            "a -q",
+        ] {
             assert_eq!(found(right), "");
         }
     }
@@ -194,26 +263,42 @@ mod tests {
     #[test]
     fn a_command_as_a_node_is_typed_with_whole_paths() {
         let more = ["a b".to_owned()];
-        let command = |bin: &str| node_command(bin, &more).map(|(bin, rest)| format!("{bin} {rest}"));
+        let command =
+            |bin: &str| node_command(bin, &more).map(|(bin, rest)| format!("{bin} {rest}"));
         let sh = on_path("sh").unwrap();
         let here = std::env::current_dir().unwrap();
         let expected = format!("{} {}/Cargo.toml -x 'a b'", sh.display(), here.display());
         assert_eq!(command("sh Cargo.toml -x"), Some(expected));
         assert_eq!(
-            (command("no-such-program x"), command("Cargo.toml"), node_command("sh", &[])),
+            (
+                command("no-such-program x"),
+                command("Cargo.toml"),
+                node_command("sh", &[])
+            ),
             (None, None, None)
         );
     }
 
     #[test]
     fn a_command_that_builds_a_node_is_to_be_run_before() {
-        let args = |args: &str| args.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let args = |args: &str| {
+            args.split_whitespace()
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
+        };
         for (bin, more) in [("go run .", ""), ("go", "run .")] {
             let advice = advice(bin, &args(more)).unwrap();
             assert!(advice.starts_with("go run . builds a program"), "{advice}");
-            assert!(advice.ends_with("go build -o my-node .; then --bin ./my-node"), "{advice}");
+            assert!(
+                advice.ends_with("go build -o my-node .; then --bin ./my-node"),
+                "{advice}"
+            );
         }
-        assert!(advice("sh", &args("node.sh")).unwrap().contains("Put its arguments last"));
+        assert!(
+            advice("sh", &args("node.sh"))
+                .unwrap()
+                .contains("Put its arguments last")
+        );
         assert_eq!(advice("no-such-program", &[]), None);
     }
 
@@ -221,7 +306,10 @@ mod tests {
     fn a_usage_error_is_recognized_below_its_context() {
         let typed: anyhow::Result<()> = Err(UsageError::new("--x is not --y").into());
         let error = typed.context("while reading").unwrap_err();
-        assert_eq!(format!("{:?}", exit_status(&error)), format!("{:?}", ExitCode::from(2)));
+        assert_eq!(
+            format!("{:?}", exit_status(&error)),
+            format!("{:?}", ExitCode::from(2))
+        );
         assert_eq!(format!("{error:#}"), "while reading: --x is not --y");
     }
 }

@@ -6,14 +6,15 @@ pub use bench_sweep::analysis::{
 
 pub mod advice {
     pub use bench_sweep::analysis::advice::{
-        Advice, Assessed, BestConfiguration, NextSweep, PROOF, Predicted, Verdict, assess, is_evidence,
+        Advice, Assessed, BestConfiguration, NextSweep, PROOF, Predicted, Verdict, assess,
+        is_evidence,
     };
 }
 
 pub mod compare {
     pub use bench_sweep::analysis::compare::{
-        CompareOptions as Question, Conclusion, Difference, NEGLIGIBLE, NewFailure, Role, SIGNIFICANCE,
-        compare, new_failures,
+        CompareOptions as Question, Conclusion, Difference, NEGLIGIBLE, NewFailure, Role,
+        SIGNIFICANCE, compare, new_failures,
     };
 }
 
@@ -44,16 +45,26 @@ pub mod confirm {
         pub fn against(recommended: Recommended, series: &[Series<'_>]) -> Confirmation {
             let assessed = &recommended.assessed;
             let runs = assessed.runs(series);
-            let lateness = series.iter().find(|series| series.name == assessed.series).and_then(|series| {
-                let configuration =
-                    Series { name: assessed.configuration(), records: runs.clone(), ..series.clone() };
-                Warning::lateness(&[configuration]).pop()
-            });
+            let lateness = series
+                .iter()
+                .find(|series| series.name == assessed.series)
+                .and_then(|series| {
+                    let configuration = Series {
+                        name: assessed.configuration(),
+                        records: runs.clone(),
+                        ..series.clone()
+                    };
+                    Warning::lateness(&[configuration]).pop()
+                });
             Confirmation {
                 runs: runs.len(),
-                below: runs.iter().filter(|run| recommended.limits.are_met_by(run)).count(),
+                below: runs
+                    .iter()
+                    .filter(|run| recommended.limits.are_met_by(run))
+                    .count(),
                 lateness,
-                figures: Metric::ALL.map(|metric| Spread::of(runs.iter().filter_map(|run| metric.of(run)))),
+                figures: Metric::ALL
+                    .map(|metric| Spread::of(runs.iter().filter_map(|run| metric.of(run)))),
                 recommended,
             }
         }
@@ -90,7 +101,9 @@ pub mod pareto {
 }
 
 pub mod parity {
-    pub use bench_sweep::analysis::parity::{MedianRatio as Comparison, MedianRatio, Parity, Tolerance};
+    pub use bench_sweep::analysis::parity::{
+        MedianRatio as Comparison, MedianRatio, Parity, Tolerance,
+    };
     use bench_sweep::record::RunRecord;
 
     /// Compares the medians as [`Parity::of`] does, but with the caller's tolerance.
@@ -101,7 +114,12 @@ pub mod parity {
         tolerance: Tolerance,
     ) -> Vec<MedianRatio<'a>> {
         let ratios = Parity::of(recorded, measured).ratios.into_iter();
-        ratios.map(|ratio| MedianRatio { limit: tolerance.of(ratio.figure), ..ratio }).collect()
+        ratios
+            .map(|ratio| MedianRatio {
+                limit: tolerance.of(ratio.figure),
+                ..ratio
+            })
+            .collect()
     }
 }
 

@@ -12,7 +12,10 @@ pub mod confirm {
     /// Compares each recommendation with its runs among `records`.
     pub fn compare(recommended: Vec<Recommended>, records: &[RunRecord]) -> Vec<Confirmation> {
         let series = Series::group(records);
-        recommended.into_iter().map(|one| Confirmation::against(one, &series)).collect()
+        recommended
+            .into_iter()
+            .map(|one| Confirmation::against(one, &series))
+            .collect()
     }
 }
 
@@ -100,16 +103,18 @@ pub mod soak {
 
 pub mod sweep {
     pub use bench_sweep::campaign::sweep::{
-        CSV_FILE, CannotResume, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer, Options, Pace,
-        Plan, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded, SweepResult as Ended, commands,
-        ended_runs, ensure_runnable as refuse_impossible, expected_duration, extended, pending_runs as left,
-        run, run_chosen, validate, validate_chosen,
+        CSV_FILE, CannotResume, Event, Existing, Jobs, Keep, KeptNode, MeasuredJobs, Observer,
+        Options, Pace, Plan, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded,
+        SweepResult as Ended, commands, ended_runs, ensure_runnable as refuse_impossible,
+        expected_duration, extended, pending_runs as left, run, run_chosen, validate,
+        validate_chosen,
     };
 
     pub mod folder {
         pub use bench_sweep::campaign::sweep::folder::{
-            COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep as Recorded, csv_of,
-            engine_in, ensure_owned_by_sweep as refuse_others_files, files_in, shard_folder, spec_in,
+            COPY_FOLDER, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER,
+            StoredSweep as Recorded, csv_of, engine_in,
+            ensure_owned_by_sweep as refuse_others_files, files_in, shard_folder, spec_in,
         };
     }
 
@@ -120,6 +125,7 @@ pub mod sweep {
 
 pub mod tune {
     pub use bench_sweep::campaign::tune::{
-        Budget, Ending, Outlook, Recommendation, TuneResult as Found, TuneResult, TuneSpec, check_runs, run,
+        Budget, Ending, Outlook, Recommendation, TuneResult as Found, TuneResult, TuneSpec,
+        check_runs, run,
     };
 }

@@ -6,9 +6,10 @@ pub mod address {
 
 pub mod checker {
     pub use bench_harness::checker::{
-        AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult as Verdict,
-        WorkloadResult, acknowledged, known_to_clients, messages_per_operation, missed_by_final_reads,
-        missing_values, never_successful, operation_latencies,
+        AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity,
+        WorkloadResult as Verdict, WorkloadResult, acknowledged, known_to_clients,
+        messages_per_operation, missed_by_final_reads, missing_values, never_successful,
+        operation_latencies,
     };
     pub use bench_harness::verdict::check;
 
@@ -18,16 +19,16 @@ pub mod checker {
 
     pub mod story {
         pub use bench_harness::checker::counterexample::{
-            CAUSES_FIRST, Counterexample as Story, Diagram as Picture, Diagram, ValueRow as Row, ValueRow,
-            WitnessOp as Moment, error_in_words, list, merged, never_successful, problem,
+            CAUSES_FIRST, Counterexample as Story, Diagram as Picture, Diagram, ValueRow as Row,
+            ValueRow, WitnessOp as Moment, error_in_words, list, merged, never_successful, problem,
         };
     }
 }
 
 pub mod delays {
     pub use bench_harness::network::delays::{
-        DISPATCH_LATENESS, DelayDistribution, DeliveryTiming, HostDelays, RecentDeliveries, StageDelays,
-        dispatch_lateness_share,
+        DISPATCH_LATENESS, DelayDistribution, DeliveryTiming, HostDelays, RecentDeliveries,
+        StageDelays, dispatch_lateness_share,
     };
 }
 
@@ -41,8 +42,9 @@ pub mod generator {
 
 pub mod history {
     pub use bench_harness::history::{
-        Element, Function, History, Invocation as Operation, LogId, Op as Event, Op, OpType as Kind, OpValue,
-        OperationError as Failure, OperationError, Process, ReadValue, TIMED_OUT,
+        Element, Function, History, Invocation as Operation, LogId, Op as Event, Op,
+        OpType as Kind, OpValue, OperationError as Failure, OperationError, Process, ReadValue,
+        TIMED_OUT,
     };
 }
 
@@ -70,7 +72,9 @@ pub mod launch {
 }
 
 pub mod maelstrom_timing {
-    pub use bench_harness::network::delays::{DISPATCH_LATENESS, DeliveryTiming, dispatch_lateness_share};
+    pub use bench_harness::network::delays::{
+        DISPATCH_LATENESS, DeliveryTiming, dispatch_lateness_share,
+    };
 }
 
 pub mod message_counts {
@@ -86,7 +90,9 @@ pub mod partition {
 }
 
 pub mod payload {
-    pub use bench_harness::payload::{Call, Malformed, Payload, Reply, Shape, error_meaning, fields, short};
+    pub use bench_harness::payload::{
+        Call, Malformed, Payload, Reply, Shape, error_meaning, fields, short,
+    };
 }
 
 pub mod results {

@@ -9,8 +9,11 @@ use crate::cli::flags::limits::LimitArgs;
 impl LimitArgs {
     /// Like [`LimitArgs::for_runs`], for runs that are grouped.
     pub fn for_series(&self, series: &[Series<'_>], spec: Option<&SweepSpec>) -> Vec<Limits> {
-        let records: Vec<RunRecord> =
-            series.iter().flat_map(|one| one.records.iter().copied()).cloned().collect();
+        let records: Vec<RunRecord> = series
+            .iter()
+            .flat_map(|one| one.records.iter().copied())
+            .cloned()
+            .collect();
         self.for_runs(&records, spec)
     }
 }

@@ -92,7 +92,7 @@ pub mod store {
 
 pub mod style {
     pub use bench_report::plot::style::{
-        BOLD, Colour, DARK, FAMILIES, FAMILY, GRID, INK, LIGHT, LINE, Look, MUTED, Marker, PALE, REGULAR,
-        WHITE, between, darker, of, of_series, of_strategy,
+        BOLD, Colour, DARK, FAMILIES, FAMILY, GRID, INK, LIGHT, LINE, Look, MUTED, Marker, PALE,
+        REGULAR, WHITE, between, darker, of, of_series, of_strategy,
     };
 }

@@ -1,8 +1,8 @@
 //! `bench_cli::record` of earlier releases.
 
 pub use bench_sweep::record::{
-    Distribution, Measured, Metrics as Figures, Outcome, Quantile, RunRecord, StableLatencies, Status,
-    Validity,
+    Distribution, Measured, Metrics as Figures, Outcome, Quantile, RunRecord, StableLatencies,
+    Status, Validity,
 };
 
 pub mod columns {

@@ -1,6 +1,8 @@
 //! `bench_cli::report` of earlier releases.
 
-pub use bench_report::{Picture, RunsDone as Progress, RunsDone, Sweep, SweepReport as Report, SweepReport};
+pub use bench_report::{
+    Picture, RunsDone as Progress, RunsDone, Sweep, SweepReport as Report, SweepReport,
+};
 
 pub mod advice {
     pub use bench_report::advice::{Answer, Described, answers};
@@ -61,7 +63,7 @@ pub mod sheet {
 
 pub mod summary {
     pub use bench_report::summary::{
-        ABOVE_MODEL, EFFECTS_LEGEND, Part, axis_title, effects, fits, fits_legend, parts, points, range,
-        sentence, spread, text,
+        ABOVE_MODEL, EFFECTS_LEGEND, Part, axis_title, effects, fits, fits_legend, parts, points,
+        range, sentence, spread, text,
     };
 }

@@ -30,7 +30,9 @@ pub mod journal {
 }
 
 pub mod json {
-    pub use bench_runner::wire::message::{BadLine, Body, NodeMessage as Line, NodeMessage, parse_line};
+    pub use bench_runner::wire::message::{
+        BadLine, Body, NodeMessage as Line, NodeMessage, parse_line,
+    };
 }
 
 pub mod lateness {
@@ -48,5 +50,7 @@ pub mod probe {
 }
 
 pub mod program {
-    pub use bench_runner::program::{Unrunnable, build_instead, is_executable, on_path, working_directory};
+    pub use bench_runner::program::{
+        Unrunnable, build_instead, is_executable, on_path, working_directory,
+    };
 }

@@ -44,7 +44,9 @@ pub mod node {
 }
 
 pub mod parameter {
-    pub use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY, strategy};
+    pub use bench_sweep::spec::parameter::{
+        BATCH_TIMEOUT, NO_BATCH_TIMEOUT, Parameter, STRATEGY, strategy,
+    };
 }
 
 pub mod run {

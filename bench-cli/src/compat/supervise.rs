@@ -9,7 +9,9 @@ pub mod init {
 }
 
 pub mod orphans {
-    pub use bench_runner::process::orphans::{VARIABLE, end, end_all_of, end_run, identity, is_marked, mark};
+    pub use bench_runner::process::orphans::{
+        VARIABLE, end, end_all_of, end_run, identity, is_marked, mark,
+    };
 }
 
 pub mod process {

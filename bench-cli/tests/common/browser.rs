@@ -15,11 +15,24 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
     let start = || {
         let profile = tempfile::tempdir().unwrap();
         Command::new(chromium)
-            .args(["--headless", "--disable-gpu", "--disable-quic", "--no-first-run"])
-            .args(["--disable-background-networking", "--disable-component-update", "--disable-sync"])
+            .args([
+                "--headless",
+                "--disable-gpu",
+                "--disable-quic",
+                "--no-first-run",
+            ])
+            .args([
+                "--disable-background-networking",
+                "--disable-component-update",
+                "--disable-sync",
+            ])
             .args(["--enable-logging=stderr", "--dump-dom"])
             // Chromium's sandbox does not work as root.
-            .args(rustix::process::geteuid().is_root().then_some("--no-sandbox"))
+            .args(
+                rustix::process::geteuid()
+                    .is_root()
+                    .then_some("--no-sandbox"),
+            )
             .args(more)
             .arg(format!("--user-data-dir={}", profile.path().display()))
             .arg(url)
@@ -33,9 +46,18 @@ pub fn opened_with(chromium: &Path, url: &str, more: &[&str]) -> (String, Vec<St
             output = start();
         }
     }
-    assert!(output.status.success(), "{}: {}", output.status, String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}: {}",
+        output.status,
+        String::from_utf8_lossy(&output.stderr)
+    );
     let said = String::from_utf8_lossy(&output.stderr);
-    let console = said.lines().filter(|line| line.contains("CONSOLE")).map(String::from).collect();
+    let console = said
+        .lines()
+        .filter(|line| line.contains("CONSOLE"))
+        .map(String::from)
+        .collect();
     (String::from_utf8(output.stdout).unwrap(), console)
 }
 

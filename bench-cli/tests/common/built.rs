@@ -19,9 +19,20 @@ pub fn edited_go_program(source: &Path, edits: &[(&str, &str)]) -> PathBuf {
         code = code.replace(old, new);
     }
     let version = Command::new("go").arg("version").output().unwrap().stdout;
-    built_once(source.file_stem().unwrap().to_str().unwrap(), (&code, version), |program| {
-        let copy = program.with_file_name(source.file_name().unwrap());
-        fs::write(&copy, &code).unwrap();
-        assert!(Command::new("go").args(["build", "-o"]).args([program, &copy]).status().unwrap().success());
-    })
+    built_once(
+        source.file_stem().unwrap().to_str().unwrap(),
+        (&code, version),
+        |program| {
+            let copy = program.with_file_name(source.file_name().unwrap());
+            fs::write(&copy, &code).unwrap();
+            assert!(
+                Command::new("go")
+                    .args(["build", "-o"])
+                    .args([program, &copy])
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+        },
+    )
 }

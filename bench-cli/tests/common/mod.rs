@@ -31,7 +31,9 @@ pub fn fixture_node(name: &str) -> PathBuf {
 }
 
 pub fn example_node(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/nodes").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("examples/nodes")
+        .join(name)
 }
 
 /// Returns the root of the workspace.
@@ -63,7 +65,9 @@ pub fn tools() -> OsString {
 
 /// Returns the path of bench-cli as it appears in the commands that it prints.
 pub fn called() -> String {
-    assert_cmd::cargo::cargo_bin!("bench-cli").display().to_string()
+    assert_cmd::cargo::cargo_bin!("bench-cli")
+        .display()
+        .to_string()
 }
 
 /// Makes child processes start with the default dispositions of SIGHUP and SIGINT, which `nohup` and a background job
@@ -72,8 +76,11 @@ fn reset_signals_of_children() {
     static RESET: Once = Once::new();
     RESET.call_once(|| {
         for signal in [SIGHUP, SIGINT] {
-            let is_ignored =
-                Command::new("sh").args(["-c", &format!("kill -{signal} $$")]).status().unwrap().success();
+            let is_ignored = Command::new("sh")
+                .args(["-c", &format!("kill -{signal} $$")])
+                .status()
+                .unwrap()
+                .success();
             if is_ignored {
                 signal_hook::flag::register(signal, Arc::default()).unwrap();
             }
@@ -87,16 +94,25 @@ pub fn bench_cli() -> Command {
     // A figure in which a label covers another then fails the command.
     command.env("BENCH_CLI_STRICT_PLOTS", "1");
     // Ask pyenv once, and not in each test.
-    command.envs(bench_runner::program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
+    command.envs(
+        bench_runner::program::PATH_WITHOUT_PYENV
+            .iter()
+            .map(|path| ("PATH", path)),
+    );
     command
 }
 
 /// Like [`bench_cli`] with `args`, but draws no plots, which would take longer than all else in a small run.
 pub fn without_plots<'a>(args: impl IntoIterator<Item = &'a str>) -> Command {
     let mut args = args.into_iter().peekable();
-    let draws = args.peek().is_some_and(|name| ["sweep", "tune", "merge", "test"].contains(name));
+    let draws = args
+        .peek()
+        .is_some_and(|name| ["sweep", "tune", "merge", "test"].contains(name));
     let mut command = bench_cli();
-    command.args(args.next()).args(draws.then_some("--no-plots")).args(args);
+    command
+        .args(args.next())
+        .args(draws.then_some("--no-plots"))
+        .args(args);
     command
 }
 
@@ -124,8 +140,14 @@ pub fn timeless(folder: &Path) -> Vec<RunRecord> {
 /// Writes records in the format of `sweep.csv`.
 pub fn write_csv(path: &Path, records: &[RunRecord]) {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
-    let lines = records.iter().flat_map(|record| columns::line(record, &parameters));
-    let text: Vec<u8> = (columns::header(&parameters) + "\n").into_bytes().into_iter().chain(lines).collect();
+    let lines = records
+        .iter()
+        .flat_map(|record| columns::line(record, &parameters));
+    let text: Vec<u8> = (columns::header(&parameters) + "\n")
+        .into_bytes()
+        .into_iter()
+        .chain(lines)
+        .collect();
     fs::write(path, text).unwrap();
 }
 
@@ -136,17 +158,26 @@ pub fn built_node() -> PathBuf {
 
 /// Runs bench-cli in `folder` and waits for it. `args` is split at white space.
 pub fn bench(folder: &Path, args: &str) -> Output {
-    without_plots(args.split_whitespace()).current_dir(folder).output().unwrap()
+    without_plots(args.split_whitespace())
+        .current_dir(folder)
+        .output()
+        .unwrap()
 }
 
 /// Like [`bench`], but draws the plots.
 pub fn bench_with_plots(folder: &Path, args: &str) -> Output {
-    bench_cli().args(args.split_whitespace()).current_dir(folder).output().unwrap()
+    bench_cli()
+        .args(args.split_whitespace())
+        .current_dir(folder)
+        .output()
+        .unwrap()
 }
 
 /// Creates a temporary folder in memory, where there is such a place. A sweep syncs each row to its disk.
 pub fn folder_in_memory() -> TempDir {
-    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
+    tempfile::tempdir_in("/dev/shm")
+        .or_else(|_| tempfile::tempdir())
+        .unwrap()
 }
 
 /// A temporary working directory for bench-cli.
@@ -172,8 +203,11 @@ impl Place {
     }
 
     pub fn bench(&self, args: &[&str]) -> Command {
-        let mut command =
-            if self.1 == Plots::Skipped { without_plots(args.iter().copied()) } else { bench_cli() };
+        let mut command = if self.1 == Plots::Skipped {
+            without_plots(args.iter().copied())
+        } else {
+            bench_cli()
+        };
         if self.1 == Plots::Drawn {
             command.args(args);
         }
@@ -183,7 +217,12 @@ impl Place {
 
     pub fn sweep(&self, args: &[&str]) -> Command {
         let mut command = self.bench(&["sweep", "--out", "out", "--maelstrom"]);
-        command.arg(fake()).arg("--bin").arg(cat()).args(args).env("PATH", tools());
+        command
+            .arg(fake())
+            .arg("--bin")
+            .arg(cat())
+            .args(args)
+            .env("PATH", tools());
         command
     }
 
@@ -204,7 +243,10 @@ pub fn stderr(output: &Output) -> String {
 
 /// Checks that a process exists and is not a zombie.
 pub fn is_running(pid: &str) -> bool {
-    let output = Command::new("ps").args(["-o", "stat=", "-p", pid]).output().unwrap();
+    let output = Command::new("ps")
+        .args(["-o", "stat=", "-p", pid])
+        .output()
+        .unwrap();
     let state = stdout(&output);
     !state.trim().is_empty() && !state.trim().starts_with('Z')
 }
@@ -238,7 +280,16 @@ pub fn copy_folder(from: &Path, to: &Path) {
 /// Copies a program with `cp`. If this process wrote the copy, a child that another test forks meanwhile
 /// could inherit the file descriptor, and executing the copy would fail with `ETXTBSY`.
 pub fn copy_program(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-p").args([from, to]).status().unwrap().success(), "{}", to.display());
+    assert!(
+        Command::new("cp")
+            .arg("-p")
+            .args([from, to])
+            .status()
+            .unwrap()
+            .success(),
+        "{}",
+        to.display()
+    );
 }
 
 /// Writes an executable file.
@@ -251,22 +302,52 @@ pub fn program(path: &Path, text: &str) {
 
 pub fn cli_with(args: &[&str]) -> Command {
     let mut command = bench_cli();
-    command.args(args).env_remove("MAELSTROM").stdin(Stdio::null());
+    command
+        .args(args)
+        .env_remove("MAELSTROM")
+        .stdin(Stdio::null());
     command
 }
 
 /// Runs a sweep of the bundled node in simulated time: two batch timeouts, two repetitions.
 pub fn small_sweep(place: &Place, out: &str, flags: &[&str]) -> std::process::Output {
-    let sweep = ["sweep", "--engine", "simulated", "--seed", "1", "--time-limit", "2s", "--node-count", "5"];
-    let points = ["--batch-timeouts", "50,400", "--repetitions", "2", "-q", "--out", out];
-    place.bench(&[&sweep[..], &points, flags].concat()).output().unwrap()
+    let sweep = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--seed",
+        "1",
+        "--time-limit",
+        "2s",
+        "--node-count",
+        "5",
+    ];
+    let points = [
+        "--batch-timeouts",
+        "50,400",
+        "--repetitions",
+        "2",
+        "-q",
+        "--out",
+        out,
+    ];
+    place
+        .bench(&[&sweep[..], &points, flags].concat())
+        .output()
+        .unwrap()
 }
 
 /// Starts a sweep whose second run never ends; `kind` is a case of `fake-maelstrom`. Returns the sweep and
 /// the process id of that run's node, once the node is running.
 pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, String) {
     let started = place.path("started");
-    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    assert!(
+        Command::new("mkfifo")
+            .arg(&started)
+            .status()
+            .unwrap()
+            .success()
+    );
     let sweep = place
         .sweep(&["--batch-timeouts", "50,100,200", "--repetitions", "1"])
         .args(args)
@@ -283,7 +364,13 @@ pub fn start_stuck_sweep(place: &Place, kind: &str, args: &[&str]) -> (Child, St
 }
 
 pub fn kill(signal: &str, pid: &str) {
-    assert!(Command::new("kill").args([&format!("-{signal}"), pid]).status().unwrap().success());
+    assert!(
+        Command::new("kill")
+            .args([&format!("-{signal}"), pid])
+            .status()
+            .unwrap()
+            .success()
+    );
 }
 
 /// A running bench-cli and its temporary working directory.
@@ -311,7 +398,10 @@ fn spawn(mut command: Command) -> Started {
 
 impl Started {
     pub fn finish(self) -> (Output, TempDir) {
-        (self.child.wait_with_output().expect("a finished command"), self.folder)
+        (
+            self.child.wait_with_output().expect("a finished command"),
+            self.folder,
+        )
     }
 }
 
@@ -352,7 +442,17 @@ pub fn tune_relay(place: &Path, engine: &str, args: &[&str]) -> Command {
         "--node-args",
         "{hops} {pause_ms}",
     ]);
-    tune.args("--node-count 2 --rate 10 --time-limit 1s --latency 10ms --seed 1".split_whitespace());
-    tune.args(["--max-latency", "2s", "--repetitions", "2", "--keep", "failed"]).args(args);
+    tune.args(
+        "--node-count 2 --rate 10 --time-limit 1s --latency 10ms --seed 1".split_whitespace(),
+    );
+    tune.args([
+        "--max-latency",
+        "2s",
+        "--repetitions",
+        "2",
+        "--keep",
+        "failed",
+    ])
+    .args(args);
     tune
 }

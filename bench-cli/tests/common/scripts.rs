@@ -6,7 +6,10 @@ use super::{copy_program, fixture_node, program};
 
 /// Writes a node in Python that has imported `json` and `sys`.
 pub fn write_python_node(path: &Path, code: &str) {
-    program(path, &format!("#!/usr/bin/env -S python3 -S\nimport json, sys\n{code}"));
+    program(
+        path,
+        &format!("#!/usr/bin/env -S python3 -S\nimport json, sys\n{code}"),
+    );
 }
 
 /// Writes a shell script that executes `lines`, and then `node` with the words of `arguments`.
@@ -14,7 +17,10 @@ pub fn write_python_node(path: &Path, code: &str) {
 /// As a `--source`, it is varied and patched like any other, but needs no build for each value.
 pub fn write_shell_node(path: &Path, lines: &str, node: &Path, arguments: &str) {
     // `--source` takes a script for a node if it names a reply.
-    program(path, &format!("#!/bin/sh\n# Answers with init_ok.\n{lines}\nexec {node:?} {arguments}\n"));
+    program(
+        path,
+        &format!("#!/bin/sh\n# Answers with init_ok.\n{lines}\nexec {node:?} {arguments}\n"),
+    );
 }
 
 /// Copies `node.py`, which misbehaves as the name of its file says.

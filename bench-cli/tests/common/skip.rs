@@ -15,9 +15,13 @@ pub fn require(needs: &str, is_available: bool) -> bool {
             std::env::var_os(REQUIRE_TOOLS).is_none(),
             "{REQUIRE_TOOLS} is set, but this test lacks {needs}"
         );
-        let test = std::thread::current().name().unwrap_or("a-thread").to_owned();
+        let test = std::thread::current()
+            .name()
+            .unwrap_or("a-thread")
+            .to_owned();
         // Unlike `eprintln!`, this is not captured by the test harness. `test-pool` reads it.
-        let _ = std::io::stderr().write_all(format!("skipped {test}, which needs {needs}\n").as_bytes());
+        let _ = std::io::stderr()
+            .write_all(format!("skipped {test}, which needs {needs}\n").as_bytes());
     }
     is_available
 }

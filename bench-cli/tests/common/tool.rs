@@ -31,30 +31,42 @@ pub fn has(tool: Tool) -> bool {
     let (needs, probe): (&str, &str) = match tool {
         Tool::Python => ("Python (apt install python3)", "python3 --version"),
         Tool::Pandas => ("pandas (pip install pandas)", &finds_module("pandas")),
-        Tool::Statsmodels => ("statsmodels (pip install statsmodels)", &finds_module("statsmodels")),
+        Tool::Statsmodels => (
+            "statsmodels (pip install statsmodels)",
+            &finds_module("statsmodels"),
+        ),
         Tool::Go => ("Go (apt install golang-go)", "go version"),
         Tool::Node => ("Node.js (apt install nodejs)", "node --version"),
         Tool::CCompiler => ("a C compiler (apt install gcc)", "cc --version"),
         Tool::Make => ("make (apt install make)", "make --version"),
-        Tool::Shell(name) => (&format!("{name} (apt install {name})"), &format!("command -v {name}")),
-        Tool::GnuParallel => {
-            ("GNU parallel (apt install parallel)", "parallel --version | grep '^GNU parallel'")
-        }
+        Tool::Shell(name) => (
+            &format!("{name} (apt install {name})"),
+            &format!("command -v {name}"),
+        ),
+        Tool::GnuParallel => (
+            "GNU parallel (apt install parallel)",
+            "parallel --version | grep '^GNU parallel'",
+        ),
         // Without a configuration, some of these fail even to print their version.
         Tool::Slurm => (
             "Slurm and root (apt install slurm-wlm munge)",
             "for p in slurmctld slurmd sbatch munged; do command -v $p || exit 1; done; [ $(id -u) = 0 ]",
         ),
         Tool::Root => ("root", "[ $(id -u) = 0 ]"),
-        Tool::Mount => {
-            ("a mount namespace (unshare -rm)", "unshare -rm mount -t tmpfs -o size=64k none /mnt")
-        }
-        Tool::PidNamespace => {
-            ("a PID namespace (unshare --pid, as root)", "unshare --pid --fork --mount-proc true")
-        }
+        Tool::Mount => (
+            "a mount namespace (unshare -rm)",
+            "unshare -rm mount -t tmpfs -o size=64k none /mnt",
+        ),
+        Tool::PidNamespace => (
+            "a PID namespace (unshare --pid, as root)",
+            "unshare --pid --fork --mount-proc true",
+        ),
         Tool::NetworkNamespace => ("a network namespace (unshare -rn)", "unshare -rn true"),
     };
-    let output = Command::new("sh").args(["-c", probe]).stdin(Stdio::null()).output();
+    let output = Command::new("sh")
+        .args(["-c", probe])
+        .stdin(Stdio::null())
+        .output();
     require(needs, output.is_ok_and(|output| output.status.success()))
 }
 

@@ -38,11 +38,17 @@ fn place() -> Option<Place> {
 /// Returns the exit status, and the output with single spaces between its words.
 fn said(output: &Output) -> (i32, String) {
     let text = stdout(output) + &stderr(output);
-    (output.status.code().unwrap(), text.split_whitespace().collect::<Vec<_>>().join(" "))
+    (
+        output.status.code().unwrap(),
+        text.split_whitespace().collect::<Vec<_>>().join(" "),
+    )
 }
 
 fn start(place: &Place, command: &str, fault: &str) -> Child {
-    let words: Vec<&str> = command.split_whitespace().chain(["--bin", "./node", "--", fault]).collect();
+    let words: Vec<&str> = command
+        .split_whitespace()
+        .chain(["--bin", "./node", "--", fault])
+        .collect();
     let mut bench = place.bench(&words);
     bench
         .env("PATH", tools())
@@ -61,10 +67,18 @@ fn run(place: &Place, command: &str, fault: &str) -> (i32, String) {
 struct Statuses([i32; 4]);
 
 /// Runs one row of the matrix. Only our own runner knows of the fault if it `needs_runner`.
-fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses, needs_runner: bool) {
+fn row(
+    fault: &str,
+    words: &str,
+    Statuses([test, strict, soak, sweep]): Statuses,
+    needs_runner: bool,
+) {
     let Some(place) = place() else { return };
     let cell = |command: &str, (status, text): (i32, String), expected: i32| {
-        assert!(status == expected && text.contains(words), "{fault}, {command}: status {status}, {text}");
+        assert!(
+            status == expected && text.contains(words),
+            "{fault}, {command}: status {status}, {text}"
+        );
         text
     };
     let command = |command: &str, expected| cell(command, run(&place, command, fault), expected);
@@ -77,30 +91,60 @@ fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses
     assert_eq!(text.starts_with("Test passed, but "), test == 0, "{text}");
     let stored = fs::read_to_string(place.path("store/latest/findings.json")).unwrap();
     assert!(stored.contains(words), "{stored}");
-    cell("check", said(&place.bench(&["check", "store"]).output().unwrap()), test.min(1));
+    cell(
+        "check",
+        said(&place.bench(&["check", "store"]).output().unwrap()),
+        test.min(1),
+    );
     command(&format!("test -q --strict {RUN}"), strict);
 
     let operations = (1..=9).map(|at| {
         format!(
             "{}s client 0 {}\n",
             6 * at,
-            if at % 2 == 0 { "read".to_owned() } else { format!("broadcast {at}") }
+            if at % 2 == 0 {
+                "read".to_owned()
+            } else {
+                format!("broadcast {at}")
+            }
         )
     });
-    fs::write(place.path("plan"), format!("test {RUN}\n{}", operations.collect::<String>())).unwrap();
+    fs::write(
+        place.path("plan"),
+        format!("test {RUN}\n{}", operations.collect::<String>()),
+    )
+    .unwrap();
     // A plan may be too small for each type of operation to succeed, but without a read it has checked nothing.
-    command("test -q --replay plan", if fault == "refuses" { 2 } else { strict });
+    command(
+        "test -q --replay plan",
+        if fault == "refuses" { 2 } else { strict },
+    );
 
     let text = command(&format!("{SOAK} --node-count 1 --for 6s"), soak);
     if let Some((_, again)) = text.split_once("To repeat this run: ") {
         let mut shell = Command::new("sh");
-        cell(again, said(&shell.args(["-c", again]).current_dir(&place.0).output().unwrap()), strict);
+        cell(
+            again,
+            said(
+                &shell
+                    .args(["-c", again])
+                    .current_dir(&place.0)
+                    .output()
+                    .unwrap(),
+            ),
+            strict,
+        );
     }
 
-    command(&format!("sweep --engine simulated {RUN} {ONE_RUN} --out simulated"), sweep);
-    let tune =
-        "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --repetitions 2 --budget 6";
-    command(&format!("tune --engine simulated {RUN} {tune} --skip-preflight --out tuned"), sweep);
+    command(
+        &format!("sweep --engine simulated {RUN} {ONE_RUN} --out simulated"),
+        sweep,
+    );
+    let tune = "--param k=1,2 --node-env K={k} --batch-timeout none --max-latency 9s --repetitions 2 --budget 6";
+    command(
+        &format!("tune --engine simulated {RUN} {tune} --skip-preflight --out tuned"),
+        sweep,
+    );
     if !needs_runner {
         let run = RUN.replace("--seed 1", "");
         command(
@@ -108,7 +152,11 @@ fn row(fault: &str, words: &str, Statuses([test, strict, soak, sweep]): Statuses
             sweep,
         );
     }
-    cell(&embedded, said(&sleeping.wait_with_output().unwrap()), sweep);
+    cell(
+        &embedded,
+        said(&sleeping.wait_with_output().unwrap()),
+        sweep,
+    );
 }
 
 #[test]
@@ -118,17 +166,32 @@ fn a_lost_value_fails_every_command() {
 
 #[test]
 fn a_crash_fails_every_command() {
-    row("crash", "Node n0 crashed with exit status 3", Statuses([255, 255, 1, 1]), false);
+    row(
+        "crash",
+        "Node n0 crashed with exit status 3",
+        Statuses([255, 255, 1, 1]),
+        false,
+    );
 }
 
 #[test]
 fn a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
-    row("race", "n0 reported a data race", Statuses([0, 1, 1, 1]), false);
+    row(
+        "race",
+        "n0 reported a data race",
+        Statuses([0, 1, 1, 1]),
+        false,
+    );
 }
 
 #[test]
 fn a_deadlock_of_one_request_type_fails_soak_and_replays() {
-    row("deadlock", "n0 stopped answering broadcast", Statuses([0, 1, 1, 0]), false);
+    row(
+        "deadlock",
+        "n0 stopped answering broadcast",
+        Statuses([0, 1, 1, 0]),
+        false,
+    );
 }
 
 #[test]
@@ -143,17 +206,32 @@ fn a_stray_line_is_named_by_every_command() {
 
 #[test]
 fn a_node_that_refuses_every_read_fails_every_command() {
-    row("refuses", "no read operation succeeded", Statuses([1, 1, 1, 1]), false);
+    row(
+        "refuses",
+        "no read operation succeeded",
+        Statuses([1, 1, 1, 1]),
+        false,
+    );
 }
 
 #[test]
 fn a_survived_panic_is_a_warning_everywhere() {
-    row("panic", "n0 reported an error on STDERR: panic: boom", Statuses([0, 0, 0, 0]), false);
+    row(
+        "panic",
+        "n0 reported an error on STDERR: panic: boom",
+        Statuses([0, 0, 0, 0]),
+        false,
+    );
 }
 
 #[test]
 fn a_second_init_ok_is_a_warning_everywhere() {
-    row("init-twice", "n0 answered init twice", Statuses([0, 0, 0, 0]), true);
+    row(
+        "init-twice",
+        "n0 answered init twice",
+        Statuses([0, 0, 0, 0]),
+        true,
+    );
 }
 
 #[test]
@@ -173,53 +251,104 @@ fn a_crash_during_the_check_for_deadlocks_excuses_nothing() {
     let Some(place) = place() else { return };
     let crash = "after the run: Node n0 crashed with exit status 2";
     for (command, fault, expected, words) in [
-        (format!("test -q {RUN}"), "watchdog", 0, "but n0 stopped answering broadcast"),
+        (
+            format!("test -q {RUN}"),
+            "watchdog",
+            0,
+            "but n0 stopped answering broadcast",
+        ),
         (format!("test -q --strict {RUN}"), "watchdog", 1, crash),
-        (format!("test -q --strict {RUN}"), "dies-of-repeat", 2, "but Maelstrom repeats no request"),
-        (format!("{SOAK} --node-count 1"), "dies-of-repeat", 4, "To repeat the first: "),
+        (
+            format!("test -q --strict {RUN}"),
+            "dies-of-repeat",
+            2,
+            "but Maelstrom repeats no request",
+        ),
+        (
+            format!("{SOAK} --node-count 1"),
+            "dies-of-repeat",
+            4,
+            "To repeat the first: ",
+        ),
     ] {
         let (status, text) = run(&place, &command, fault);
-        assert!(status == expected && text.contains(words), "{fault}, {command}: status {status}, {text}");
+        assert!(
+            status == expected && text.contains(words),
+            "{fault}, {command}: status {status}, {text}"
+        );
     }
 }
 
 #[test]
 fn a_failure_that_does_not_repeat_is_reported_and_stored() {
     let Some(place) = place() else { return };
-    let soak = format!("{SOAK} --node-count 1 --node-env MARK={}", place.path("mark").display());
+    let soak = format!(
+        "{SOAK} --node-count 1 --node-env MARK={}",
+        place.path("mark").display()
+    );
     let (status, text) = run(&place, &soak, "once");
-    assert!(status == 1 && text.contains("Run 1 failed") && text.contains("did not repeat"), "{text}");
+    assert!(
+        status == 1 && text.contains("Run 1 failed") && text.contains("did not repeat"),
+        "{text}"
+    );
     let (status, text) = said(&place.bench(&["check", "store"]).output().unwrap());
-    assert!(status == 1 && text.contains("Node n0 crashed with exit status 3"), "{text}");
+    assert!(
+        status == 1 && text.contains("Node n0 crashed with exit status 3"),
+        "{text}"
+    );
 }
 
 #[test]
 fn a_warning_of_soak_comes_with_its_command() {
     let Some(place) = place() else { return };
     let (status, text) = run(&place, &format!("{SOAK} --node-count 1"), "panic");
-    let again = text.split_once("To repeat the first: ").unwrap().1.split_once(" -- panic").unwrap().0;
-    let again =
-        Command::new("sh").args(["-c", &format!("{again} -q -- panic")]).current_dir(&place.0).output();
-    assert!(status == 0 && said(&again.unwrap()).1.contains("passed, but n0 reported an error"), "{text}");
+    let again = text
+        .split_once("To repeat the first: ")
+        .unwrap()
+        .1
+        .split_once(" -- panic")
+        .unwrap()
+        .0;
+    let again = Command::new("sh")
+        .args(["-c", &format!("{again} -q -- panic")])
+        .current_dir(&place.0)
+        .output();
+    assert!(
+        status == 0
+            && said(&again.unwrap())
+                .1
+                .contains("passed, but n0 reported an error"),
+        "{text}"
+    );
 }
 
 #[test]
 fn a_sweep_stops_once_its_first_runs_fail_alike_and_then_resumes() {
     let Some(place) = place() else { return };
-    let sweep =
-        format!("sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --repetitions 2 --jobs 1 --out out");
+    let sweep = format!(
+        "sweep --engine simulated {RUN} --batch-timeout 1,2,3,4 --repetitions 2 --jobs 1 --out out"
+    );
     for fault in ["loses", "crash"] {
         let (status, text) = run(&place, &format!("{sweep} --force"), fault);
-        assert!(status == 1 && text.contains("the first 4 runs all failed alike"), "{text}");
+        assert!(
+            status == 1 && text.contains("the first 4 runs all failed alike"),
+            "{text}"
+        );
         assert_eq!(place.records().len(), 4);
     }
-    assert_eq!((run(&place, &sweep, "crash").0, place.records().len()), (1, 8));
+    assert_eq!(
+        (run(&place, &sweep, "crash").0, place.records().len()),
+        (1, 8)
+    );
 }
 
 #[test]
 fn a_crashed_run_deletes_only_its_own_folder() {
     let Some(place) = place() else { return };
-    assert_eq!(run(&place, &format!("test -q {RUN} --max-operations 0"), "none").0, 2);
+    assert_eq!(
+        run(&place, &format!("test -q {RUN} --max-operations 0"), "none").0,
+        2
+    );
     let other = place.path("store/latest").canonicalize().unwrap();
     // While the crashing test runs, the link moves back to the other run.
     let wrapper = format!(
@@ -229,10 +358,23 @@ fn a_crashed_run_deletes_only_its_own_folder() {
     );
     program(&place.path("wrapper"), &wrapper);
     let words = format!("test -q {RUN} --keep none --bin ./wrapper");
-    assert_eq!(said(&place.bench(&words.split(' ').collect::<Vec<_>>()).output().unwrap()).0, 255);
-    let runs = fs::read_dir(place.path("store/broadcast")).unwrap().map(|entry| entry.unwrap().path());
     assert_eq!(
-        runs.filter(|path| !path.is_symlink()).map(|path| path.canonicalize().unwrap()).collect::<Vec<_>>(),
+        said(
+            &place
+                .bench(&words.split(' ').collect::<Vec<_>>())
+                .output()
+                .unwrap()
+        )
+        .0,
+        255
+    );
+    let runs = fs::read_dir(place.path("store/broadcast"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    assert_eq!(
+        runs.filter(|path| !path.is_symlink())
+            .map(|path| path.canonicalize().unwrap())
+            .collect::<Vec<_>>(),
         [other]
     );
 }

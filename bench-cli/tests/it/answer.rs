@@ -13,8 +13,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, records};
 use crate::source::says;
 
-const NODE: &str =
-    "--source . --vary FLUSH_MS --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
+const NODE: &str = "--source . --vary FLUSH_MS --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
 
 /// The edit after which `flood.go` loses what a partition drops.
 const NO_RESENDING: (&str, &str) = ("resends = true", "resends = false");
@@ -28,11 +27,21 @@ fn flood_in_go() -> Place {
 
 /// Returns a place with a script that has the timeout of `flood.go`, which is built only once.
 fn flood(edits: &[(&str, &str)]) -> Place {
-    let from_argument =
-        ("const flushEvery = 120 * time.Millisecond", "var flushEvery, _ = time.ParseDuration(os.Args[1])");
-    let node = edited_go_program(&fixture_node("source/flood.go"), &[&[from_argument], edits].concat());
+    let from_argument = (
+        "const flushEvery = 120 * time.Millisecond",
+        "var flushEvery, _ = time.ParseDuration(os.Args[1])",
+    );
+    let node = edited_go_program(
+        &fixture_node("source/flood.go"),
+        &[&[from_argument], edits].concat(),
+    );
     let place = Place::new();
-    write_shell_node(&place.path("flood.sh"), "FLUSH_MS=120", &node, "${FLUSH_MS}ms");
+    write_shell_node(
+        &place.path("flood.sh"),
+        "FLUSH_MS=120",
+        &node,
+        "${FLUSH_MS}ms",
+    );
     place
 }
 
@@ -51,9 +60,14 @@ fn a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
         let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 120 --runs 3");
         let said = unwrapped(&says(&place, &sweep, 0, ""));
         assert!(said.contains("with partitions it loses values"), "{said}");
-        records(&place.path("out/answer/long-cut"))[0].measured.status
+        records(&place.path("out/answer/long-cut"))[0]
+            .measured
+            .status
     });
-    assert!(statuses.contains(&Status::Invalid) && statuses.contains(&Status::LostValues), "{statuses:?}");
+    assert!(
+        statuses.contains(&Status::Invalid) && statuses.contains(&Status::LostValues),
+        "{statuses:?}"
+    );
 }
 
 #[test]
@@ -82,7 +96,10 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
         "{said}"
     );
     let ms: u64 = answer.split(' ').nth(2).unwrap().parse().unwrap();
-    assert!((1200..2000).contains(&ms) && ms.is_multiple_of(50), "{said}");
+    assert!(
+        (1200..2000).contains(&ms) && ms.is_multiple_of(50),
+        "{said}"
+    );
     assert!(
         read("summary.md")
             .lines()
@@ -91,14 +108,24 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     assert!(read("best.patch").contains(&format!("+FLUSH_MS={ms}\n")));
     assert_eq!(read("best.patch"), first_patch);
     assert_eq!(records(&place.path("out")).len(), 14);
-    assert!(read("summary.md").contains(answer) && read("report.html").contains("git apply out/best.patch"));
+    assert!(
+        read("summary.md").contains(answer)
+            && read("report.html").contains("git apply out/best.patch")
+    );
 
     let fresh = records(&place.path("out/answer/search/check-1"));
     for command in [&sweep, "plot out -o fit.svg", "confirm out --runs 2"] {
-        assert!(unwrapped(&says(&place, command, 0, "best.patch")).contains(answer), "{command}");
+        assert!(
+            unwrapped(&says(&place, command, 0, "best.patch")).contains(answer),
+            "{command}"
+        );
     }
     assert_eq!(records(&place.path("out/answer/search/check-1")), fresh);
-    assert!(fs::read_to_string(place.path("fit.svg")).unwrap().contains(">not fitted<"));
+    assert!(
+        fs::read_to_string(place.path("fit.svg"))
+            .unwrap()
+            .contains(">not fitted<")
+    );
 
     says(
         &place,
@@ -106,7 +133,12 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
         0,
         "git apply out/answer/patches/batch_timeout-500ms.patch",
     );
-    says(&place, "plot out --max-latency 750ms", 0, "git apply out/best.patch");
+    says(
+        &place,
+        "plot out --max-latency 750ms",
+        0,
+        "git apply out/best.patch",
+    );
     assert!(read("best.patch").contains("+FLUSH_MS=500\n"));
 
     for own_file in ["best-old.patch", "answer/notes.md"] {
@@ -114,7 +146,10 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
     }
     says(&place, "plot out", 0, "git apply out/best.patch");
     says(&place, &format!("{sweep} --force"), 1, "answer/notes.md");
-    assert_eq!([read("best-old.patch"), read("answer/notes.md")], ["mine"; 2]);
+    assert_eq!(
+        [read("best-old.patch"), read("answer/notes.md")],
+        ["mine"; 2]
+    );
 }
 
 #[test]
@@ -129,7 +164,11 @@ fn no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
         unwrapped(&said).contains("keep your 120 ms") && !place.path("out/best.patch").exists(),
         "{said}"
     );
-    let flags = said.lines().find_map(|line| line.split_once("bench-cli test ")).unwrap().1;
+    let flags = said
+        .lines()
+        .find_map(|line| line.split_once("bench-cli test "))
+        .unwrap()
+        .1;
     says(&place, &format!("test {flags}"), 1, "Lost value");
 }
 
@@ -139,27 +178,54 @@ fn too_many_hops_lead_to_another_topology_that_passes() {
         return;
     }
     let place = flood(&[NO_RESENDING]);
-    let sweep =
-        format!("sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms");
+    let sweep = format!(
+        "sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms"
+    );
     let said = says(&place, &sweep, 0, "no timeout can pass");
     assert!(
-        said.contains("missed: max") && unwrapped(&said).contains("over 6 hops. It needs fewer hops"),
+        said.contains("missed: max")
+            && unwrapped(&said).contains("over 6 hops. It needs fewer hops"),
         "{said}"
     );
-    let flags = said.lines().find_map(|line| line.split_once("bench-cli sweep ")).unwrap().1;
-    says(&place, &format!("sweep {flags}"), 0, "passes with the fewest messages");
+    let flags = said
+        .lines()
+        .find_map(|line| line.split_once("bench-cli sweep "))
+        .unwrap()
+        .1;
+    says(
+        &place,
+        &format!("sweep {flags}"),
+        0,
+        "passes with the fewest messages",
+    );
     // The slowest route has 600 ms on the network, but reads see less.
-    let said = says(&place, "plot out --max-latency 595ms -o fit.svg", 0, "no measured configuration passes");
-    assert!(unwrapped(&said).contains("over 6 hops") && !said.contains("It needs"), "{said}");
+    let said = says(
+        &place,
+        "plot out --max-latency 595ms -o fit.svg",
+        0,
+        "no measured configuration passes",
+    );
+    assert!(
+        unwrapped(&said).contains("over 6 hops") && !said.contains("It needs"),
+        "{said}"
+    );
 }
 
 /// Starts `sweep`, and interrupts it once it has printed `sign`. Returns its exit status and what it printed after that.
 fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String) {
     let mut command = place.bench(&sweep.split(' ').collect::<Vec<_>>());
-    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR")).stdout(Stdio::null()).stderr(Stdio::piped());
+    command
+        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
-    assert!(lines.any(|line| line.starts_with(sign)), "the sweep never printed {sign}");
+    let mut lines = BufReader::new(child.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+    assert!(
+        lines.any(|line| line.starts_with(sign)),
+        "the sweep never printed {sign}"
+    );
     kill("INT", &child.id().to_string());
     let rest = lines.collect::<Vec<_>>().join("\n");
     (child.wait().unwrap().code(), rest)
@@ -171,14 +237,24 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
         return;
     }
     let place = flood(&[]);
-    let sweep =
-        format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots").replace("--vary FLUSH_MS ", "");
+    let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --runs 2 --no-plots")
+        .replace("--vary FLUSH_MS ", "");
     let in_go = flood_in_go();
-    let later_phases = ["[1/", "search: try", "check: 1", "The other runs"].map(|sign| (&place, sign));
-    for (place, sign) in [(&in_go, "building: go build")].into_iter().chain(later_phases) {
+    let later_phases =
+        ["[1/", "search: try", "check: 1", "The other runs"].map(|sign| (&place, sign));
+    for (place, sign) in [(&in_go, "building: go build")]
+        .into_iter()
+        .chain(later_phases)
+    {
         let (status, said) = interrupt_at(place, &sweep, sign);
-        assert!(status == Some(130) && said.contains("interrupted"), "{sign}: {status:?}\n{said}");
-        assert!(said.contains("to resume") || !place.path("out/sweep.csv").exists(), "{sign}: {said}");
+        assert!(
+            status == Some(130) && said.contains("interrupted"),
+            "{sign}: {status:?}\n{said}"
+        );
+        assert!(
+            said.contains("to resume") || !place.path("out/sweep.csv").exists(),
+            "{sign}: {said}"
+        );
     }
     // The interrupted build does not keep the next command from its runs.
     interrupt_at(&in_go, &sweep, "[1/");
@@ -192,10 +268,23 @@ fn answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
     }
     let place = flood(&[]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --no-plots");
-    let said = says(&place, &format!("{sweep} --answer-only --fail-if unmet"), 0, "git apply out/best.patch");
+    let said = says(
+        &place,
+        &format!("{sweep} --answer-only --fail-if unmet"),
+        0,
+        "git apply out/best.patch",
+    );
     assert!(!said.contains("unfinished"), "{said}");
     assert_eq!(records(&place.path("out")).len(), 1);
-    assert!(!says(&place, "plot out --fail-if unmet", 0, "git apply out/best.patch").contains("unfinished"));
+    assert!(
+        !says(
+            &place,
+            "plot out --fail-if unmet",
+            0,
+            "git apply out/best.patch"
+        )
+        .contains("unfinished")
+    );
     says(&place, &sweep, 0, "git apply out/best.patch");
     assert_eq!(records(&place.path("out")).len(), 21);
 }

@@ -11,7 +11,8 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, records, stdout};
 use crate::source::says;
 
-const SMALL: &str = "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";
+const SMALL: &str =
+    "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";
 
 /// Returns a place with a script that starts `forward.go`, which is built only once.
 fn forwarder(edits: &[(&str, &str)]) -> Place {
@@ -35,19 +36,40 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     }
     let place = forwarder(&[]);
     let limits = "--max-msgs-per-op 2 --max-latency 2s --batch-timeout 200,300";
-    let sweep = format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
+    let sweep =
+        format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
     let said = says(&place, &sweep, 3, "no batch timeout");
-    let forecast = "batching would pass. Send each peer one message every 300 ms, with the replies in it";
+    let forecast =
+        "batching would pass. Send each peer one message every 300 ms, with the replies in it";
     assert_says(
         &said,
-        &["as it is written, the node misses the limit on msgs/op by", "makes 2 hops", forecast],
+        &[
+            "as it is written, the node misses the limit on msgs/op by",
+            "makes 2 hops",
+            forecast,
+        ],
     );
     let last_screen = &said[..said.find("FAILED").unwrap()];
-    assert!(last_screen.split_whitespace().count() <= 200, "{last_screen}");
-    assert!(!said.contains("git apply") && !place.path("out/best.patch").exists(), "{said}");
-    assert!(records(&place.path("out")).iter().all(|record| !record.run.has_batcher()));
+    assert!(
+        last_screen.split_whitespace().count() <= 200,
+        "{last_screen}"
+    );
+    assert!(
+        !said.contains("git apply") && !place.path("out/best.patch").exists(),
+        "{said}"
+    );
+    assert!(
+        records(&place.path("out"))
+            .iter()
+            .all(|record| !record.run.has_batcher())
+    );
     let batched = records(&place.path("out/answer/batcher"));
-    assert!(batched.len() == 4 && batched.iter().all(|record| record.series().ends_with(" with a batcher")));
+    assert!(
+        batched.len() == 4
+            && batched
+                .iter()
+                .all(|record| record.series().ends_with(" with a batcher"))
+    );
     for report in ["summary.md", "report.html"] {
         assert_says(
             &fs::read_to_string(place.path("out").join(report)).unwrap(),
@@ -56,18 +78,33 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     }
 
     for plot in ["latency-fit", "msgs-per-op", "frontier"] {
-        says(&place, &format!("plot out --plot {plot} -o {plot}.svg"), 0, "drew");
+        says(
+            &place,
+            &format!("plot out --plot {plot} -o {plot}.svg"),
+            0,
+            "drew",
+        );
         let svg = fs::read_to_string(place.path(&format!("{plot}.svg"))).unwrap();
         assert!(
-            svg.contains("(forecast)") && svg.contains(">no batching") && !svg.contains("node count"),
+            svg.contains("(forecast)")
+                && svg.contains(">no batching")
+                && !svg.contains("node count"),
             "{plot}"
         );
     }
 
     let resumed = "sweep --spec out --out out --no-plots";
-    assert_says(&says(&place, resumed, 0, "batching would pass"), &[forecast]);
+    assert_says(
+        &says(&place, resumed, 0, "batching would pass"),
+        &[forecast],
+    );
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
-    says(&place, "sweep --spec out --out out --batcher", 1, "--batcher: not given there, given now");
+    says(
+        &place,
+        "sweep --spec out --out out --batcher",
+        1,
+        "--batcher: not given there, given now",
+    );
     // Asked for, the batcher is what the gate judges.
     says(
         &place,
@@ -76,14 +113,35 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         "batching would pass",
     );
     assert!(!says(&place, "plot out batched -o both.svg", 0, " with a batcher").contains('→'));
-    let designs =
-        place.bench(&["plot", "out", "batched", "--format", "markdown", "-o", "both.svg"]).output().unwrap();
+    let designs = place
+        .bench(&[
+            "plot", "out", "batched", "--format", "markdown", "-o", "both.svg",
+        ])
+        .output()
+        .unwrap();
     let designs = stdout(&designs);
-    assert!(designs.lines().count() == 4 && designs.contains("| no batching |"), "{designs}");
-    assert!(fs::read_to_string(place.path("both.svg")).unwrap().contains(">no batching: "));
+    assert!(
+        designs.lines().count() == 4 && designs.contains("| no batching |"),
+        "{designs}"
+    );
+    assert!(
+        fs::read_to_string(place.path("both.svg"))
+            .unwrap()
+            .contains(">no batching: ")
+    );
     fs::write(place.path("designs.md"), designs).unwrap();
-    says(&place, "plot designs.md -o designs.svg", 0, "\"timeout\" as batch timeout");
-    says(&place, &format!("{sweep} --force --batch-timeout none"), 3, "sweep --spec out --batcher");
+    says(
+        &place,
+        "plot designs.md -o designs.svg",
+        0,
+        "\"timeout\" as batch timeout",
+    );
+    says(
+        &place,
+        &format!("{sweep} --force --batch-timeout none"),
+        3,
+        "sweep --spec out --batcher",
+    );
     assert!(!place.path("out/answer/batcher").exists());
 }
 
@@ -97,8 +155,14 @@ fn the_line_of_a_forecast_has_three_timeouts() {
     let sweep = format!("sweep --source . {SMALL} --node-count 2 {limits} --out out");
     says(&place, &sweep, 0, "if your node batched");
     let batched = records(&place.path("out/answer/batcher"));
-    let timeouts: BTreeSet<u64> = batched.iter().filter_map(|record| record.run.batch_timeout_ms()).collect();
-    assert!(timeouts.len() == 3 && timeouts.iter().all(|ms| *ms < 300), "{timeouts:?}");
+    let timeouts: BTreeSet<u64> = batched
+        .iter()
+        .filter_map(|record| record.run.batch_timeout_ms())
+        .collect();
+    assert!(
+        timeouts.len() == 3 && timeouts.iter().all(|ms| *ms < 300),
+        "{timeouts:?}"
+    );
     assert!(!says(&place, &sweep, 0, "if your node batched").contains("unfinished"));
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
 }
@@ -110,26 +174,67 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
     }
     let sweep = |flags: &str| format!("sweep --source . {SMALL} --out out --force {flags}");
     let place = forwarder(&[]);
-    let passing = says(&place, &sweep("--node-count 2 --max-msgs-per-op 9"), 0, "--spec out --batcher");
-    assert_says(&passing, &["as it is written, the node passes", "To see what batching would save"]);
+    let passing = says(
+        &place,
+        &sweep("--node-count 2 --max-msgs-per-op 9"),
+        0,
+        "--spec out --batcher",
+    );
+    assert_says(
+        &passing,
+        &[
+            "as it is written, the node passes",
+            "To see what batching would save",
+        ],
+    );
     let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
     let slow = says(&place, &sweep(far), 0, "Forecast for a tree");
-    assert_says(&slow, &["It needs fewer hops", "a tree with four children for each node"]);
+    assert_says(
+        &slow,
+        &[
+            "It needs fewer hops",
+            "a tree with four children for each node",
+        ],
+    );
     assert!(!place.path("out/answer/batcher").exists());
     assert_eq!(records(&place.path("out/answer/tree4")).len(), 4);
     for no_advice in ["--topology grid", "--batch-timeout none"] {
-        assert!(!says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is").contains("Forecast"));
+        assert!(
+            !says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is")
+                .contains("Forecast")
+        );
     }
-    let short = says(&place, &sweep("--node-count 9 --latency 300 --limit 3d"), 0, "--time-limit 20");
-    assert!(!short.contains("It needs") && !short.contains("tree4"), "{short}");
+    let short = says(
+        &place,
+        &sweep("--node-count 9 --latency 300 --limit 3d"),
+        0,
+        "--time-limit 20",
+    );
+    assert!(
+        !short.contains("It needs") && !short.contains("tree4"),
+        "{short}"
+    );
 
     let lossy = forwarder(&[("peer != request.Src", "peer != request.Src && value%7 != 3")]);
-    let lost =
-        says(&lossy, &sweep("--node-count 3 --max-msgs-per-op 0.1"), 1, "as it is written, the node fails");
-    let flags = lost.lines().find_map(|line| line.split_once("bench-cli test ")).unwrap().1;
+    let lost = says(
+        &lossy,
+        &sweep("--node-count 3 --max-msgs-per-op 0.1"),
+        1,
+        "as it is written, the node fails",
+    );
+    let flags = lost
+        .lines()
+        .find_map(|line| line.split_once("bench-cli test "))
+        .unwrap()
+        .1;
     says(&lossy, &format!("test {flags}"), 1, "Lost value");
     assert_says(
-        &says(&lossy, &format!("test {flags} --batcher --batch-timeout 100"), 1, "Lost"),
+        &says(
+            &lossy,
+            &format!("test {flags} --batcher --batch-timeout 100"),
+            1,
+            "Lost",
+        ),
         &["never sent"],
     );
     says(&lossy, "tune --source . --challenge 3e", 2, "add --batcher");
@@ -139,18 +244,40 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
 fn a_retry_timer_is_varied_like_any_other() {
     let place = Place::new();
     fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
-    let sweep =
-        format!("sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out");
+    let sweep = format!(
+        "sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out"
+    );
     let said = says(&place, &sweep, 0, "git apply");
     assert_says(&said, &["RESEND_SECONDS", "at 400 ms passes"]);
-    let too_short = sweep.replace("400", "50,400").replace("--out out", "--latency 100 --out short");
-    let said = says(&place, &too_short.replace("per-op 4", "per-op 0.1"), 0, "no ");
-    assert_says(&said, &["a round trip takes 200 ms", "That wait is set at node.py:"]);
-    assert!(!said.contains("delays no value"), "two timeouts are too few to show that: {said}");
+    let too_short = sweep
+        .replace("400", "50,400")
+        .replace("--out out", "--latency 100 --out short");
+    let said = says(
+        &place,
+        &too_short.replace("per-op 4", "per-op 0.1"),
+        0,
+        "no ",
+    );
+    assert_says(
+        &said,
+        &["a round trip takes 200 ms", "That wait is set at node.py:"],
+    );
+    assert!(
+        !said.contains("delays no value"),
+        "two timeouts are too few to show that: {said}"
+    );
 
     let test = "test -w broadcast --source . --node-count 2 --latency 10 --rate 20 --time-limit 1 --recovery 2 --no-plots --seed 1";
-    let said = says(&place, &format!("{test} --batcher --batch-timeout 200"), 0, "WARN");
-    assert_says(&said, &["are sent again while their answers wait in the batcher"]);
+    let said = says(
+        &place,
+        &format!("{test} --batcher --batch-timeout 200"),
+        0,
+        "WARN",
+    );
+    assert_says(
+        &said,
+        &["are sent again while their answers wait in the batcher"],
+    );
 }
 
 #[test]
@@ -172,6 +299,14 @@ fn what_goes_wrong_behind_the_batcher_is_reported_as_the_nodes() {
         let test = format!(
             "test -w echo --bin ./node --node-count 2 --time-limit {seconds} --latency 60000 --no-plots"
         );
-        assert_says(&says(&place, &format!("{test} --batcher --batch-timeout 100"), status, ""), &[report]);
+        assert_says(
+            &says(
+                &place,
+                &format!("{test} --batcher --batch-timeout 100"),
+                status,
+                "",
+            ),
+            &[report],
+        );
     }
 }

@@ -11,20 +11,40 @@ fn recommended_configurations_are_run_again() {
     let confirm = "confirm out/sweep.csv --max-latency 300ms --repetitions 4";
     let output = bench(place.path(), confirm);
     let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{said}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     let rows: Vec<&str> = said.lines().skip(2).take(3).map(str::trim_start).collect();
-    for (row, start) in rows.iter().zip(["max < 300 ms, fewest messages:", "hub at 100 ms ", "4 of 4 runs"]) {
+    for (row, start) in rows.iter().zip([
+        "max < 300 ms, fewest messages:",
+        "hub at 100 ms ",
+        "4 of 4 runs",
+    ]) {
         assert!(row.starts_with(start), "{said}");
     }
-    assert!(said.lines().take(8).all(|line| line.chars().count() <= 80), "{said}");
+    assert!(
+        said.lines().take(8).all(|line| line.chars().count() <= 80),
+        "{said}"
+    );
     assert!(said.ends_with("confirmed\n"), "{said}");
     let table = std::fs::read_to_string(place.path().join("out/confirm/confirm.md")).unwrap();
-    assert!(table.contains("| max \\< 300 ms, lowest latency: | msgs/op |"), "{table}");
+    assert!(
+        table.contains("| max \\< 300 ms, lowest latency: | msgs/op |"),
+        "{table}"
+    );
     assert!(table.contains("| direct at 0 ms | median |"), "{table}");
-    assert!(table.contains(&format!("bench-cli {confirm} --out out/confirm\n")), "{table}");
+    assert!(
+        table.contains(&format!("bench-cli {confirm} --out out/confirm\n")),
+        "{table}"
+    );
     // Commands on the terminal begin with the path by which bench-cli was called.
     let none = bench(place.path(), "confirm out/sweep.csv --max-latency 1ms");
-    let plot = format!("to measure next: {} plot out/sweep.csv --max-latency 1ms", common::called());
+    let plot = format!(
+        "to measure next: {} plot out/sweep.csv --max-latency 1ms",
+        common::called()
+    );
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
     let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
     let next = format!("\n    {} sweep --spec out --out out ", common::called());
@@ -38,8 +58,8 @@ fn recommended_configurations_are_run_again() {
     let rows = common::records(&place.path().join("out/confirm"));
     assert_eq!(rows.len(), 2 * 4);
     assert!(
-        rows.iter()
-            .all(|row| row.settings().node_count == 5 && [0, 100].contains(&row.batch_timeout_ms().unwrap()))
+        rows.iter().all(|row| row.settings().node_count == 5
+            && [0, 100].contains(&row.batch_timeout_ms().unwrap()))
     );
 
     // With a slower network, the recommendation no longer holds, and the exit status is 1.
@@ -47,9 +67,16 @@ fn recommended_configurations_are_run_again() {
         .unwrap()
         .replace(",20,constant,", ",250,constant,");
     std::fs::write(place.path().join("worse.csv"), worse).unwrap();
-    let output = bench(place.path(), "confirm worse.csv --max-latency 300ms --repetitions 2 --out worse");
+    let output = bench(
+        place.path(),
+        "confirm worse.csv --max-latency 300ms --repetitions 2 --out worse",
+    );
     assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
-    assert!(stdout(&output).contains("0 of 2 runs"), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("0 of 2 runs"),
+        "{}",
+        stdout(&output)
+    );
 }
 
 /// Neither the sweep's own runs nor the confirmation of an earlier sweep count as a confirmation.
@@ -60,26 +87,44 @@ fn a_sweep_is_confirmed_by_newer_runs_alone() {
                  --batch-timeouts 0,100,400 --repetitions 5 --seed 1 --out out -q";
     assert!(bench(place.path(), sweep).status.success());
     let said = |args: &str| {
-        let output = bench(place.path(), &format!("confirm out --max-latency 300ms --repetitions 2 {args}"));
-        (output.status.success(), String::from_utf8_lossy(&output.stderr).into_owned())
+        let output = bench(
+            place.path(),
+            &format!("confirm out --max-latency 300ms --repetitions 2 {args}"),
+        );
+        (
+            output.status.success(),
+            String::from_utf8_lossy(&output.stderr).into_owned(),
+        )
     };
     for same in ["out", "./out", "out/../out"] {
         let (success, refused) = said(&format!("--out {same}"));
-        assert!(!success && refused.contains("cannot confirm itself"), "{refused}");
+        assert!(
+            !success && refused.contains("cannot confirm itself"),
+            "{refused}"
+        );
     }
     assert!(said("").0 && said("").0, "a search resumes its own runs");
     assert_eq!(said("--quiet"), (true, String::new()));
     let (success, warned) = said("--quiet --keep none --run-timeout 1min");
-    assert!(success && warned.lines().all(|line| line.contains("has no effect")), "{warned}");
+    assert!(
+        success && warned.lines().all(|line| line.contains("has no effect")),
+        "{warned}"
+    );
 
     // Pretend that the sweep was repeated after its confirmation.
     let csv = place.path().join("out/sweep.csv");
     let redone = std::fs::read_to_string(&csv).unwrap();
-    let started = common::records(&place.path().join("out"))[0].measured.started_at.unwrap();
+    let started = common::records(&place.path().join("out"))[0]
+        .measured
+        .started_at
+        .unwrap();
     let year = format!("{}-", started.strftime("%Y"));
     std::fs::write(&csv, redone.replace(&format!(",{year}"), ",9000-")).unwrap();
     let (success, refused) = said("");
-    assert!(!success && refused.contains("4 runs in out/confirm/sweep.csv are older"), "{refused}");
+    assert!(
+        !success && refused.contains("4 runs in out/confirm/sweep.csv are older"),
+        "{refused}"
+    );
     // --force and a new folder both start a confirmation without old runs, so no dates are compared.
     assert!(said("--force").0 && said("--out other").0);
 }
@@ -90,16 +135,22 @@ fn confirm_needs_the_directory_of_the_node_and_warns_if_the_node_changed() {
     let place = Place::new();
     let script = format!("#!/bin/sh\nexec '{}' node\n", common::called());
     common::program(&place.path("node"), &script);
-    let sweep =
-        "sweep --engine simulated --bin ./node --node-count 2 --time-limit 1s --batch-timeout 50 --out out";
+    let sweep = "sweep --engine simulated --bin ./node --node-count 2 --time-limit 1s --batch-timeout 50 --out out";
     assert!(common::bench(place.0.path(), sweep).status.success());
     for command in ["sweep --spec . --out again", "confirm . --max-latency 5s"] {
         let said = stderr(&common::bench(&place.path("out"), command));
-        assert!(said.contains("./node is in ") && said.contains("run this command there"), "{said}");
+        assert!(
+            said.contains("./node is in ") && said.contains("run this command there"),
+            "{said}"
+        );
     }
     let warns = || {
-        let output = common::bench(place.0.path(), "confirm out --max-latency 5s --repetitions 2 --force");
-        (common::stdout(&output) + &stderr(&output)).contains("the node has changed since the sweep")
+        let output = common::bench(
+            place.0.path(),
+            "confirm out --max-latency 5s --repetitions 2 --force",
+        );
+        (common::stdout(&output) + &stderr(&output))
+            .contains("the node has changed since the sweep")
     };
     assert!(!warns());
     common::program(&place.path("node"), &format!("{script}# changed\n"));

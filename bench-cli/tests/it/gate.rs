@@ -13,18 +13,28 @@ use crate::common::{
 #[track_caller]
 fn assert_ends(output: &Output, status: i32, said: &str) {
     let text = stdout(output) + &stderr(output);
-    assert!(output.status.code() == Some(status) && text.contains(said), "{}: {text}", output.status);
+    assert!(
+        output.status.code() == Some(status) && text.contains(said),
+        "{}: {text}",
+        output.status
+    );
 }
 
 /// Runs the commands that an undecided gate printed.
 fn follow_advice(place: &Place, output: &Output) {
     let said = stdout(output);
-    let commands =
-        said.split_once("to decide, run:\n").unwrap().1.lines().take_while(|line| line.starts_with("  "));
+    let commands = said
+        .split_once("to decide, run:\n")
+        .unwrap()
+        .1
+        .lines()
+        .take_while(|line| line.starts_with("  "));
     for command in commands {
         let mut shell = Command::new("sh");
-        let output =
-            shell.args(["-c", &format!("{command} --no-plots")]).current_dir(place.0.path()).output();
+        let output = shell
+            .args(["-c", &format!("{command} --no-plots")])
+            .current_dir(place.0.path())
+            .output();
         assert_ends(&output.unwrap(), 0, "");
     }
 }
@@ -32,10 +42,25 @@ fn follow_advice(place: &Place, output: &Output) {
 #[test]
 fn the_command_of_an_undecided_gate_decides_it() {
     let place = Place::new();
-    let run = |line: &str| place.bench(&line.split(' ').collect::<Vec<_>>()).output().unwrap();
+    let run = |line: &str| {
+        place
+            .bench(&line.split(' ').collect::<Vec<_>>())
+            .output()
+            .unwrap()
+    };
     let sweep = "sweep --engine simulated --seed 1 --time-limit 5s --node-count 5 -q";
-    assert_ends(&run(&format!("{sweep} --batch-timeout 200,400 --out old")), 0, "");
-    assert_ends(&run(&format!("{sweep} --batch-timeout 200 --repetitions 1 --out new")), 0, "");
+    assert_ends(
+        &run(&format!("{sweep} --batch-timeout 200,400 --out old")),
+        0,
+        "",
+    );
+    assert_ends(
+        &run(&format!(
+            "{sweep} --batch-timeout 200 --repetitions 1 --out new"
+        )),
+        0,
+        "",
+    );
     let compare = || run("compare old new --fail-on-regression");
     for missing in ["new lacks hub at 400 ms of old", "single runs"] {
         assert_ends(&compare(), 4, &format!("undecided: {missing}"));
@@ -45,36 +70,83 @@ fn the_command_of_an_undecided_gate_decides_it() {
 
     let rows = records(&place.path("new"));
     write_csv(&place.path("new/sweep.csv"), &rows[..0]);
-    assert_ends(&compare(), 4, "undecided: new is unfinished: 0 of 6 runs are done");
+    assert_ends(
+        &compare(),
+        4,
+        "undecided: new is unfinished: 0 of 6 runs are done",
+    );
     write_csv(&place.path("new/sweep.csv"), &rows[..5]);
     assert_ends(&run("compare old new"), 0, "new is unfinished");
-    assert_ends(&run("plot old new --fail-on-regression"), 4, "undecided: new is unfinished");
+    assert_ends(
+        &run("plot old new --fail-on-regression"),
+        4,
+        "undecided: new is unfinished",
+    );
     let json = run("compare old new --fail-on-regression --format json");
     assert_eq!(
         serde_json::from_slice::<serde_json::Value>(&json.stdout).unwrap()[0]["gate"]["answer"],
         "undecided"
     );
     let plot = || run("plot new -o one.svg --fail-if msgs_per_op>100");
-    assert_ends(&plot(), 4, "undecided: new is unfinished: 5 of 6 runs are done");
+    assert_ends(
+        &plot(),
+        4,
+        "undecided: new is unfinished: 5 of 6 runs are done",
+    );
     follow_advice(&place, &plot());
     assert_ends(&plot(), 0, "passed: msgs_per_op > 100 holds nowhere");
 
-    assert_ends(&run(&format!("{sweep} --batch-timeout 200 --out part")), 0, "");
-    assert_ends(&run("parity --recorded old --from part"), 4, "undecided: part lacks hub at 400 ms of old");
-    assert_ends(&run("compare old part --fail-on-regression --subset"), 0, "1 configuration)");
-    assert_ends(&run("parity --recorded old --from part --subset"), 0, "passed: ");
+    assert_ends(
+        &run(&format!("{sweep} --batch-timeout 200 --out part")),
+        0,
+        "",
+    );
+    assert_ends(
+        &run("parity --recorded old --from part"),
+        4,
+        "undecided: part lacks hub at 400 ms of old",
+    );
+    assert_ends(
+        &run("compare old part --fail-on-regression --subset"),
+        0,
+        "1 configuration)",
+    );
+    assert_ends(
+        &run("parity --recorded old --from part --subset"),
+        0,
+        "passed: ",
+    );
 }
 
 #[test]
 fn shards_are_gated_when_they_are_merged() {
     let place = Place::new();
-    let shard = |shard, condition| small_sweep(&place, "out", &["--shard", shard, "--fail-if", condition]);
+    let shard =
+        |shard, condition| small_sweep(&place, "out", &["--shard", shard, "--fail-if", condition]);
     let merge = |condition| {
-        place.bench(&["merge", "out", "--max-latency", "1ms", "--fail-if", condition]).output().unwrap()
+        place
+            .bench(&[
+                "merge",
+                "out",
+                "--max-latency",
+                "1ms",
+                "--fail-if",
+                condition,
+            ])
+            .output()
+            .unwrap()
     };
     assert_ends(&shard("1/2", "every:msgs_per_op > 100"), 0, "passed: ");
-    assert_ends(&merge("msgs_per_op > 100"), 4, "undecided: out is unfinished: 2 of 4 runs are done");
-    assert_ends(&shard("2/2", "msgs_per_op > 100"), 4, "bench-cli merge out\n");
+    assert_ends(
+        &merge("msgs_per_op > 100"),
+        4,
+        "undecided: out is unfinished: 2 of 4 runs are done",
+    );
+    assert_ends(
+        &shard("2/2", "msgs_per_op > 100"),
+        4,
+        "bench-cli merge out\n",
+    );
     assert_ends(&merge("msgs_per_op > 100"), 0, "passed: ");
     assert_ends(&merge("unmet"), 3, "no configuration meets max < 1 ms");
 }
@@ -83,7 +155,10 @@ fn shards_are_gated_when_they_are_merged() {
 fn workflow_steps() -> Vec<String> {
     let manual = fs::read_to_string(repository().join("bench-cli/docs/ci.md")).unwrap();
     let script = |rest: &str| {
-        rest.lines().take_while(|line| line.starts_with("          ")).collect::<Vec<_>>().join("\n")
+        rest.lines()
+            .take_while(|line| line.starts_with("          "))
+            .collect::<Vec<_>>()
+            .join("\n")
     };
     manual.split("run: |\n").skip(1).map(script).collect()
 }
@@ -106,13 +181,22 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
         let git = "git() { command git -c user.name=n -c user.email=n@example.org \"$@\"; }";
         let script = format!("{git}\nbench-cli() {{ '{}' \"$@\"; }}\n{script}", called());
         let mut bash = Command::new("bash");
-        bash.args(["-ec", &script]).current_dir(place.path("repo")).env("SWEEP", &flags);
-        bash.env("GITHUB_STEP_SUMMARY", "summary.md").output().unwrap()
+        bash.args(["-ec", &script])
+            .current_dir(place.path("repo"))
+            .env("SWEEP", &flags);
+        bash.env("GITHUB_STEP_SUMMARY", "summary.md")
+            .output()
+            .unwrap()
     };
     fs::create_dir(place.path("repo")).unwrap();
     let edit_node = |lines: &str| {
         let lines = format!("GIVEN=$BATCH_TIMEOUT_MS\n{lines}");
-        write_shell_node(&place.path("repo/node.sh"), &lines, &node, "--batch-timeout ${WAIT_MS}ms");
+        write_shell_node(
+            &place.path("repo/node.sh"),
+            &lines,
+            &node,
+            "--batch-timeout ${WAIT_MS}ms",
+        );
     };
     edit_node("WAIT_MS=$GIVEN");
     assert_ends(
@@ -122,28 +206,55 @@ fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     );
     assert_ends(&shell(&steps[0]), 0, "");
     for (lines, statuses, said) in [
-        ("WAIT_MS=$((GIVEN))", [0, 0], "**passed: messages and latency are no worse "),
-        ("WAIT_MS=$((2 * GIVEN))", [0, 3], "**FAILED, since my-node is worse: "),
+        (
+            "WAIT_MS=$((GIVEN))",
+            [0, 0],
+            "**passed: messages and latency are no worse ",
+        ),
+        (
+            "WAIT_MS=$((2 * GIVEN))",
+            [0, 3],
+            "**FAILED, since my-node is worse: ",
+        ),
         (
             "WAIT_MS=$GIVEN\n[ $WAIT_MS != 400 ] || exit 2",
             [1, 3],
             "**FAILED, since my-node at 400 ms failed in ",
         ),
-        ("WAIT_MS=1500", [0, 4], "**undecided: base reads its batch timeout, but change has "),
+        (
+            "WAIT_MS=1500",
+            [0, 4],
+            "**undecided: base reads its batch timeout, but change has ",
+        ),
         // The sweep ends early, since the node ignores the timeout, and has no constant in its place.
-        ("WAIT_MS=$((0xc9))", [0, 4], "**undecided: change is unfinished: "),
+        (
+            "WAIT_MS=$((0xc9))",
+            [0, 4],
+            "**undecided: change is unfinished: ",
+        ),
     ] {
         edit_node(lines);
         assert_ends(&shell("rm -rf results/change summary.md"), 0, "");
         assert_ends(&shell(&steps[1]), statuses[0], "");
         assert_ends(&shell(&steps[2]), statuses[1], "");
         let summary = fs::read_to_string(place.path("repo/summary.md")).unwrap();
-        assert!(summary.starts_with(said) && summary.contains("\n| series |"), "{summary}");
+        assert!(
+            summary.starts_with(said) && summary.contains("\n| series |"),
+            "{summary}"
+        );
         if statuses == [0, 0] {
-            assert_ends(&shell(&format!("{}\ntest -s results/change/benchmark.json", steps[3])), 0, "");
+            assert_ends(
+                &shell(&format!(
+                    "{}\ntest -s results/change/benchmark.json",
+                    steps[3]
+                )),
+                0,
+                "",
+            );
         }
     }
-    let stopped =
-        shell("bench-cli sweep $SWEEP --source . --out results/stopped --fail-if 'msgs_per_op > 100'");
+    let stopped = shell(
+        "bench-cli sweep $SWEEP --source . --out results/stopped --fail-if 'msgs_per_op > 100'",
+    );
     assert_ends(&stopped, 4, "--skip-preflight\n");
 }

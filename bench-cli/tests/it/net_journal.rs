@@ -32,7 +32,10 @@ fn copied(name: &str) -> Place {
     for folder in ["", "net-journal"] {
         let target = place.path("run").join(folder);
         fs::create_dir_all(&target).unwrap();
-        for file in listing::paths(&recording(name).join(folder)).iter().filter(|path| path.is_file()) {
+        for file in listing::paths(&recording(name).join(folder))
+            .iter()
+            .filter(|path| path.is_file())
+        {
             fs::copy(file, target.join(file.file_name().unwrap())).unwrap();
         }
     }
@@ -50,16 +53,30 @@ fn bodies_are_the_json_that_the_node_wrote() {
     let journal = net_journal::read(&run, &mut history).unwrap();
     // The values stand behind big integers.
     let median = routes::follow(&history, &journal).unwrap().median;
-    assert_eq!((median.hops, median.waited_ms, median.network_ms), (2, 385, 100));
-    let text = &journal.messages().iter().max_by_key(|message| message.body.len()).unwrap().body;
+    assert_eq!(
+        (median.hops, median.waited_ms, median.network_ms),
+        (2, 385, 100)
+    );
+    let text = &journal
+        .messages()
+        .iter()
+        .max_by_key(|message| message.body.len())
+        .unwrap()
+        .body;
     let body: Value = serde_json::from_str(text).unwrap();
-    assert_eq!(body["split"], format!("{}😀{}", "x".repeat(65533), "y".repeat(10)));
+    assert_eq!(
+        body["split"],
+        format!("{}😀{}", "x".repeat(65533), "y".repeat(10))
+    );
     assert_eq!(
         body["nested"],
         json!({"a": {"b": [{"c": null}, [], {}, [[true, false]]]}, "": "", "a/b": "slash"})
     );
     assert_eq!(body["with/slash"], "a key with a namespace");
-    assert!(text.contains(&format!(",-9223372036854775809,1{0},-1{0}]", "0".repeat(30))));
+    assert!(text.contains(&format!(
+        ",-9223372036854775809,1{0},-1{0}]",
+        "0".repeat(30)
+    )));
 }
 
 #[test]
@@ -67,13 +84,20 @@ fn each_operation_has_its_request_and_each_loss_its_cause() {
     let run = recording("partition");
     let mut history = history(&run);
     let journal = net_journal::read(&run, &mut history).unwrap();
-    let lost: Vec<Loss> = journal.messages().iter().filter_map(|message| Some(message.lost?.1)).collect();
+    let lost: Vec<Loss> = journal
+        .messages()
+        .iter()
+        .filter_map(|message| Some(message.lost?.1))
+        .collect();
     assert_eq!(lost, [Loss::Partition; 76]);
     for (invocation, completion) in history.operations() {
         // The origin of the history's clock is known to about a millisecond.
         let during = invocation.time - 1_000_000..completion.unwrap().time;
         let client = format!("c{}", invocation.process);
-        let mut requests = journal.others().iter().filter(|it| matches!(it.src, Address::Client(_)));
+        let mut requests = journal
+            .others()
+            .iter()
+            .filter(|it| matches!(it.src, Address::Client(_)));
         assert!(
             requests.any(|it| during.contains(&it.sent) && it.src.to_string() == client),
             "{invocation:?}"
@@ -87,10 +111,20 @@ fn check_has_routes_and_a_page_with_the_messages() {
     let output = bench(place.0.path(), "check run --page why.html");
     let said = on_one_line(&stderr(&output));
     assert_eq!(output.status.code(), Some(0), "{said}");
-    assert!(said.contains("takes 3 hops: it waits 420 ms in nodes, and 164 ms on the network."), "{said}");
-    assert!(said.contains("0, went n2 → n0 → n1 → n4: 6910 ms in nodes, and 164 ms"), "{said}");
+    assert!(
+        said.contains("takes 3 hops: it waits 420 ms in nodes, and 164 ms on the network."),
+        "{said}"
+    );
+    assert!(
+        said.contains("0, went n2 → n0 → n1 → n4: 6910 ms in nodes, and 164 ms"),
+        "{said}"
+    );
     let page = fs::read_to_string(place.path("why.html")).unwrap();
-    assert!(page.contains("gossip_ok") && page.contains("\"follow\":\"0\"") && !page.contains("node-logs/"));
+    assert!(
+        page.contains("gossip_ok")
+            && page.contains("\"follow\":\"0\"")
+            && !page.contains("node-logs/")
+    );
 }
 
 #[test]
@@ -101,27 +135,42 @@ fn check_explains_a_lost_value_with_the_messages() {
         true => line.replace("[0 ", "[") + "\n",
         false => format!("{line}\n"),
     };
-    fs::write(place.path("run/history.edn"), text.lines().map(forget).collect::<String>()).unwrap();
+    fs::write(
+        place.path("run/history.edn"),
+        text.lines().map(forget).collect::<String>(),
+    )
+    .unwrap();
     let said = on_one_line(&stderr(&bench(place.0.path(), "check run")));
-    assert!(said.contains("n2 got 0 from n1, and did not keep it."), "{said}");
+    assert!(
+        said.contains("n2 got 0 from n1, and did not keep it."),
+        "{said}"
+    );
 }
 
 #[test]
 fn a_bad_journal_costs_one_line_and_an_interrupted_run_is_named() {
     let place = copied("odd-bodies");
     let (run, file) = (place.path("run"), place.path("run/net-journal/12.fressian"));
-    let (whole, results) = (fs::read(&file).unwrap(), stdout(&bench(place.0.path(), "check run")));
+    let (whole, results) = (
+        fs::read(&file).unwrap(),
+        stdout(&bench(place.0.path(), "check run")),
+    );
     let error = || net_journal::read(&run, &mut History::default()).unwrap_err();
     fs::File::create(&file).unwrap().set_len(1 << 30).unwrap();
     assert_eq!(error(), Error::TooLarge);
     let unknown = Error::Unknown("net-journal/12.fressian".to_owned());
-    for (bytes, expected) in
-        [(&b"text"[..], unknown), (b"", Error::Incomplete), (&whole[..99], Error::Incomplete)]
-    {
+    for (bytes, expected) in [
+        (&b"text"[..], unknown),
+        (b"", Error::Incomplete),
+        (&whole[..99], Error::Incomplete),
+    ] {
         fs::write(&file, bytes).unwrap();
         assert_eq!(error(), expected);
     }
-    assert_eq!(net_journal::decode(&[b""], &mut History::default()).unwrap_err(), Error::Empty);
+    assert_eq!(
+        net_journal::decode(&[b""], &mut History::default()).unwrap_err(),
+        Error::Empty
+    );
 
     let output = bench(place.0.path(), "check run");
     assert_eq!((output.status.code(), stdout(&output)), (Some(0), results));
@@ -129,10 +178,16 @@ fn a_bad_journal_costs_one_line_and_an_interrupted_run_is_named() {
         stderr(&output).trim(),
         "Note: the messages are left out, since net-journal is incomplete.\n\n1.21 msgs/op, median 136 ms, max 407 ms"
     );
-    ["history.edn", "results.edn"].iter().for_each(|name| fs::remove_file(run.join(name)).unwrap());
+    ["history.edn", "results.edn"]
+        .iter()
+        .for_each(|name| fs::remove_file(run.join(name)).unwrap());
     let output = bench(place.0.path(), "check run");
     assert_eq!(output.status.code(), Some(254));
-    assert!(stderr(&output).contains("was interrupted"), "{}", stderr(&output));
+    assert!(
+        stderr(&output).contains("was interrupted"),
+        "{}",
+        stderr(&output)
+    );
 }
 
 #[test]
@@ -149,21 +204,39 @@ fn a_sweep_under_maelstrom_has_routes_and_lateness() {
              --batch-timeout 100 --repetitions 1 --keep none --force --out out -v {flags} --bin"
         );
         let args: Vec<&str> = args.split_whitespace().collect();
-        let output = place.bench(&args).arg(cat()).env("PATH", tools()).output().unwrap();
+        let output = place
+            .bench(&args)
+            .arg(cat())
+            .env("PATH", tools())
+            .output()
+            .unwrap();
         let measured = place.records().remove(0).measured;
         let lateness = (measured.late, measured.timer_p99.map(|p99| p99.as_micros()));
-        (on_one_line(&stdout(&output)), fs::read_to_string(place.path("out/routes.csv")).unwrap(), lateness)
+        (
+            on_one_line(&stdout(&output)),
+            fs::read_to_string(place.path("out/routes.csv")).unwrap(),
+            lateness,
+        )
     };
     let (said, routes, lateness) = sweep("");
     assert!(said.contains("3 hops"), "{said}");
-    assert!(routes.contains(",3,420,164,3,6910,164,0,n2 n0 n1 n4,414,0,412,gossip_ok,"), "{routes}");
+    assert!(
+        routes.contains(",3,420,164,3,6910,164,0,n2 n0 n1 n4,414,0,412,gossip_ok,"),
+        "{routes}"
+    );
     assert_eq!(lateness, (Some(false), Some(17_116)));
     assert_eq!(sweep("--latency-dist uniform").2, (None, None));
 
     fs::write(place.path("run/net-journal/12.fressian"), "").unwrap();
     let (said, _, lateness) = sweep("");
-    assert!(said.contains("Values cannot be followed, since net-journal is incomplete."), "{said}");
-    assert_eq!((lateness, place.records()[0].latencies().is_some()), ((None, None), true));
+    assert!(
+        said.contains("Values cannot be followed, since net-journal is incomplete."),
+        "{said}"
+    );
+    assert_eq!(
+        (lateness, place.records()[0].latencies().is_some()),
+        ((None, None), true)
+    );
 }
 
 /// The history and the files of the smaller recording.
@@ -171,7 +244,10 @@ static SMALL: LazyLock<(History, Vec<Vec<u8>>)> = LazyLock::new(|| {
     let run = recording("odd-bodies");
     let mut paths = listing::paths(&run.join("net-journal"));
     paths.sort();
-    (history(&run), paths.iter().map(|path| fs::read(path).unwrap()).collect())
+    (
+        history(&run),
+        paths.iter().map(|path| fs::read(path).unwrap()).collect(),
+    )
 });
 
 proptest! {

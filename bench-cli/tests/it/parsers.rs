@@ -108,7 +108,11 @@ fn any_line() -> impl Strategy<Value = Vec<u8>> {
     let field = "(\"(type|msg_id|in_reply_to|message|node_id|node_ids|values|seq|ack|messages)\":\
                  (null|-?[0-9]{1,20}(\\.5)?|\"(init|read|broadcast|topology|n0|é)\"|\\[\\]|\\[\"n0\",\"n1\"\\]|\\{\\}),?){0,5}";
     let message = ("(c1|n0|n1|)", field).prop_map(|(src, fields)| {
-        format!(r#"{{"src":"{src}","dest":"n0","body":{{{}}}}}"#, fields.trim_end_matches(',')).into_bytes()
+        format!(
+            r#"{{"src":"{src}","dest":"n0","body":{{{}}}}}"#,
+            fields.trim_end_matches(',')
+        )
+        .into_bytes()
     });
     prop_oneof![message, prop::collection::vec(any::<u8>(), 0..60)]
 }

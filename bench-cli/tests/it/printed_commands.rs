@@ -26,7 +26,12 @@ fn place_with_node(timeout: &str) -> Place {
 
 fn shell(place: &Place, command: &str) -> Output {
     let mut shell = Command::new("sh");
-    shell.args(["-c", command]).current_dir(place.0.path()).env_remove("MAELSTROM").output().unwrap()
+    shell
+        .args(["-c", command])
+        .current_dir(place.0.path())
+        .env_remove("MAELSTROM")
+        .output()
+        .unwrap()
 }
 
 /// Runs bench-cli with `args`, and returns the commands in its output.
@@ -35,7 +40,11 @@ fn printed_by(place: &Place, args: &str) -> Vec<String> {
     let said = stdout(&output) + &stderr(&output);
     let command = |line: &str| {
         let before = &line[..line.find(&format!("{} ", common::called()))?];
-        Some(line[before.rfind(": ").map_or(0, |colon| colon + 2)..].trim().to_owned())
+        Some(
+            line[before.rfind(": ").map_or(0, |colon| colon + 2)..]
+                .trim()
+                .to_owned(),
+        )
     };
     let commands: Vec<String> = said.lines().filter_map(command).collect();
     assert!(!commands.is_empty(), "{args} printed no command: {said}");
@@ -46,7 +55,13 @@ fn printed_by(place: &Place, args: &str) -> Vec<String> {
 fn timeouts_in(place: &Place, command: &str, status: i32) -> Vec<u64> {
     fs::write(place.path("seen"), "").unwrap();
     let output = shell(place, command);
-    assert_eq!(output.status.code(), Some(status), "{command}: {}{}", stdout(&output), stderr(&output));
+    assert_eq!(
+        output.status.code(),
+        Some(status),
+        "{command}: {}{}",
+        stdout(&output),
+        stderr(&output)
+    );
     let seen = fs::read_to_string(place.path("seen")).unwrap();
     let mut seen: Vec<u64> = seen.lines().map(|line| line.parse().unwrap()).collect();
     seen.sort_unstable();
@@ -57,8 +72,14 @@ fn timeouts_in(place: &Place, command: &str, status: i32) -> Vec<u64> {
 #[test]
 fn the_commands_of_tune_give_the_node_the_recommended_value() {
     for (timeout, flags) in [
-        ("${1#-batch=}", "--batch-timeout 50,300 --node-args '-batch={batch_timeout_ms}'"),
-        ("$WAIT", "--batch-timeout 50,300 --node-env 'WAIT={batch_timeout_ms}'"),
+        (
+            "${1#-batch=}",
+            "--batch-timeout 50,300 --node-args '-batch={batch_timeout_ms}'",
+        ),
+        (
+            "$WAIT",
+            "--batch-timeout 50,300 --node-env 'WAIT={batch_timeout_ms}'",
+        ),
         ("$BATCH_TIMEOUT_MS", "--batch-timeout 50,300"),
         ("$2", "--param wait=50,300 --node-args '--wait {wait}'"),
     ] {
@@ -67,13 +88,18 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
             "tune {SMALL} --bin './my node' {flags} --max-latency 9s --repetitions 2 --out best --no-plots"
         );
         let commands = printed_by(&place, &tune);
-        let [sweep, test, further] = &commands[..] else { panic!("{commands:?}") };
+        let [sweep, test, further] = &commands[..] else {
+            panic!("{commands:?}")
+        };
         let [sweep, further] = [sweep, further].map(|command| format!("{command} --no-plots"));
         for command in [&sweep, test] {
             assert_eq!(timeouts_in(&place, command, 0), [300], "{command}");
         }
         // The best value is the edge of the range, and the last command goes beyond it.
-        assert!(timeouts_in(&place, &further, 0).contains(&1200), "{further}");
+        assert!(
+            timeouts_in(&place, &further, 0).contains(&1200),
+            "{further}"
+        );
     }
 }
 
@@ -81,25 +107,38 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
 fn the_commands_of_the_other_subcommands_run_as_printed() {
     let place = place_with_node("$1");
     let node = "--bin './my node' --node-args '{batch_timeout_ms}'";
-    let sweep =
-        format!("sweep {SMALL} {node} --batch-timeout 400 --repetitions 1 --max-latency 3ms --out 'v 1'");
+    let sweep = format!(
+        "sweep {SMALL} {node} --batch-timeout 400 --repetitions 1 --max-latency 3ms --out 'v 1'"
+    );
     let next = printed_by(&place, &sweep);
 
     for command in printed_by(&place, "confirm 'v 1' --max-latency 2ms") {
         let output = shell(&place, &command);
-        assert!(output.status.success() && stdout(&output).contains("max < 2 ms"), "{command}: {output:?}");
+        assert!(
+            output.status.success() && stdout(&output).contains("max < 2 ms"),
+            "{command}: {output:?}"
+        );
     }
 
     let spec = fs::read_to_string(place.path("v 1/sweep.toml")).unwrap();
     assert!(shell(&place, "cp -r 'v 1' 'v 2'").status.success());
-    fs::write(place.path("v 2/sweep.toml"), spec.replace("repetitions = 1", "repetitions = 2")).unwrap();
+    fs::write(
+        place.path("v 2/sweep.toml"),
+        spec.replace("repetitions = 1", "repetitions = 2"),
+    )
+    .unwrap();
     for command in printed_by(&place, "compare 'v 1' 'v 2'") {
         assert_eq!(timeouts_in(&place, &command, 0), [400]);
         assert_eq!(common::records(&place.path("v 2")).len(), 2);
     }
 
     for command in next {
-        assert!(timeouts_in(&place, &command, 0).iter().any(|&timeout| timeout < 3), "{command}");
+        assert!(
+            timeouts_in(&place, &command, 0)
+                .iter()
+                .any(|&timeout| timeout < 3),
+            "{command}"
+        );
     }
 
     // With this timeout, the node forwards nothing before the run ends.

@@ -22,17 +22,34 @@ impl Server {
     }
 
     fn spawn(serve: &mut std::process::Command) -> Server {
-        let mut process = serve.args(["--bind", "127.0.0.1:0"]).stdout(Stdio::piped()).spawn().unwrap();
+        let mut process = serve
+            .args(["--bind", "127.0.0.1:0"])
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut line = String::new();
-        BufReader::new(process.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
-        let port = line.split("127.0.0.1:").nth(1).unwrap().split('/').next().unwrap();
-        Server { port: port.parse().unwrap(), process }
+        BufReader::new(process.stdout.as_mut().unwrap())
+            .read_line(&mut line)
+            .unwrap();
+        let port = line
+            .split("127.0.0.1:")
+            .nth(1)
+            .unwrap()
+            .split('/')
+            .next()
+            .unwrap();
+        Server {
+            port: port.parse().unwrap(),
+            process,
+        }
     }
 
     /// Sends a raw HTTP request, and returns the raw response.
     fn raw(&self, request: &str) -> String {
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
+        stream
+            .set_read_timeout(Some(Duration::from_secs(20)))
+            .unwrap();
         stream.write_all(request.as_bytes()).unwrap();
         let mut answer = Vec::new();
         stream.read_to_end(&mut answer).unwrap();
@@ -40,7 +57,9 @@ impl Server {
     }
 
     fn request(&self, method: &str, path: &str, host: &str) -> String {
-        self.raw(&format!("{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n"))
+        self.raw(&format!(
+            "{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n"
+        ))
     }
 
     fn get(&self, path: &str) -> String {
@@ -69,19 +88,40 @@ impl Drop for Server {
 }
 
 fn status(answer: &str) -> u16 {
-    answer.split(' ').nth(1).unwrap_or_default().parse().unwrap_or_default()
+    answer
+        .split(' ')
+        .nth(1)
+        .unwrap_or_default()
+        .parse()
+        .unwrap_or_default()
 }
 
 /// Creates a folder with two sweeps: a simulated one, and one by the fake Maelstrom, whose runs have logs.
 fn served() -> Place {
     let place = Place::with_plots();
-    let simulated =
-        ["sweep", "--engine", "simulated", "--out", "all/virtual", "--batch-timeouts", "50,100,200"];
-    let output =
-        place.bench(&simulated).args(["--repetitions", "2", "--time-limit", "2s", "-q"]).output().unwrap();
+    let simulated = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--out",
+        "all/virtual",
+        "--batch-timeouts",
+        "50,100,200",
+    ];
+    let output = place
+        .bench(&simulated)
+        .args(["--repetitions", "2", "--time-limit", "2s", "-q"])
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    let mut real =
-        place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "1", "--out", "all/deep/real"]);
+    let mut real = place.sweep(&[
+        "--batch-timeouts",
+        "50,200",
+        "--repetitions",
+        "1",
+        "--out",
+        "all/deep/real",
+    ]);
     let output = real.env("FAKE_50", "crash").output().unwrap();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     place
@@ -92,18 +132,40 @@ fn tests_are_listed_with_their_verdicts_and_pages() {
     let place = Place::new();
     fs::create_dir(place.path("results")).unwrap();
     fs::write(place.path("notes.txt"), "private").unwrap();
-    place.bench(&["test", "-w", "echo", "--node-count", "1", "--bin", "/usr/bin/false"]).output().unwrap();
+    place
+        .bench(&[
+            "test",
+            "-w",
+            "echo",
+            "--node-count",
+            "1",
+            "--bin",
+            "/usr/bin/false",
+        ])
+        .output()
+        .unwrap();
     let old = "echo/20200102T030405.000+0000";
     fs::create_dir(place.path(&format!("store/{old}"))).unwrap();
-    for (file, text) in [("results.edn", "{:valid? true}"), ("history.edn", ""), ("run.html", "the page")] {
+    for (file, text) in [
+        ("results.edn", "{:valid? true}"),
+        ("history.edn", ""),
+        ("run.html", "the page"),
+    ] {
         fs::write(place.path(&format!("store/{old}/{file}")), text).unwrap();
     }
     for (args, prefix) in [(&["serve"][..], "store/"), (&["serve", "store"], "")] {
         let server = Server::spawn(&mut place.bench(args));
         let index = server.get("/");
         let page = format!("/{prefix}{}/run.html", old.replace('+', "%2B"));
-        let at = |text: &str| index.find(text).unwrap_or_else(|| panic!("{text}\n{index}"));
-        assert!(at("2 test runs") < at(">Test failed: ") && at(">Test failed: ") < at("2020-01-02 03:04:05"));
+        let at = |text: &str| {
+            index
+                .find(text)
+                .unwrap_or_else(|| panic!("{text}\n{index}"))
+        };
+        assert!(
+            at("2 test runs") < at(">Test failed: ")
+                && at(">Test failed: ") < at("2020-01-02 03:04:05")
+        );
         at(&format!("href=\".{page}\">Test passed.<"));
         assert!(server.get(&page).ends_with("the page"));
         assert_eq!(status(&server.get("/notes.txt")), 404);
@@ -128,33 +190,79 @@ fn sweeps_are_served_read_only_and_nothing_else_is() {
     ] {
         assert!(index.contains(part), "{part}\n{index}");
     }
-    assert!(server.get("/virtual/report.html").contains("<h2 id=\"frontier\">"));
-    assert!(server.get("/virtual/sweep.csv").contains("\r\n\r\nengine,strategy,"));
-    assert!(server.get("/virtual/frontier.png").contains("content-type: image/png"));
+    assert!(
+        server
+            .get("/virtual/report.html")
+            .contains("<h2 id=\"frontier\">")
+    );
+    assert!(
+        server
+            .get("/virtual/sweep.csv")
+            .contains("\r\n\r\nengine,strategy,")
+    );
+    assert!(
+        server
+            .get("/virtual/frontier.png")
+            .contains("content-type: image/png")
+    );
     // The report links to each run's log, and to its store through a symlink within the folder.
     let report = server.get("/deep/real/report.html");
-    assert!(report.contains("href=\"./runs/cat-50ms-r1/log.txt\""), "{report}");
-    assert!(server.get("/deep/real/runs/cat-50ms-r1/log.txt").contains("This run is not ok (crashed): "));
-    assert!(server.get("/deep/real/runs/cat-200ms-r1/store/latest/results.edn").contains(":valid?"));
-    assert!(server.get("/deep/real/runs").contains("<a href=\"./runs/cat-50ms-r1/\">"));
+    assert!(
+        report.contains("href=\"./runs/cat-50ms-r1/log.txt\""),
+        "{report}"
+    );
+    assert!(
+        server
+            .get("/deep/real/runs/cat-50ms-r1/log.txt")
+            .contains("This run is not ok (crashed): ")
+    );
+    assert!(
+        server
+            .get("/deep/real/runs/cat-200ms-r1/store/latest/results.edn")
+            .contains(":valid?")
+    );
+    assert!(
+        server
+            .get("/deep/real/runs")
+            .contains("<a href=\"./runs/cat-50ms-r1/\">")
+    );
     let drawing = server.get("/virtual/frontier.svg");
-    assert!(drawing.contains("content-security-policy: default-src 'none'") && drawing.contains("sandbox"));
+    assert!(
+        drawing.contains("content-security-policy: default-src 'none'")
+            && drawing.contains("sandbox")
+    );
 
-    for path in
-        ["/../secret.txt", "/%2e%2e/secret.txt", "/virtual/..%2f..%2fsecret.txt", "/link.txt", "/nothing"]
-    {
+    for path in [
+        "/../secret.txt",
+        "/%2e%2e/secret.txt",
+        "/virtual/..%2f..%2fsecret.txt",
+        "/link.txt",
+        "/nothing",
+    ] {
         let answer = server.get(path);
-        assert!(status(&answer) == 404 && !answer.contains("\r\n\r\nsecret"), "{path}: {answer}");
+        assert!(
+            status(&answer) == 404 && !answer.contains("\r\n\r\nsecret"),
+            "{path}: {answer}"
+        );
     }
     for method in ["POST", "PUT", "DELETE", "PATCH", "OPTIONS"] {
-        assert_eq!(status(&server.request(method, "/", "localhost")), 405, "{method}");
+        assert_eq!(
+            status(&server.request(method, "/", "localhost")),
+            405,
+            "{method}"
+        );
     }
     let head = server.request("HEAD", "/", "localhost");
     assert!(status(&head) == 200 && head.ends_with("\r\n\r\n"), "{head}");
     // A foreign `Host` header is refused, which prevents DNS rebinding.
     assert_eq!(status(&server.request("GET", "/", "evil.example:80")), 403);
     // Malformed requests do not stop the server.
-    for garbage in ["\r\n\r\n", "GET\r\n\r\n", "\0\0\0\0\r\n\r\n", "GET / HTTP/9.9\r\n\r\n"] {
+    for garbage in [
+        "\r\n\r\n",
+        "GET\r\n\r\n",
+        "\0\0\0\0\r\n\r\n",
+        "GET / HTTP/9.9\r\n\r\n",
+    ] {
         server.raw(garbage);
     }
     assert_eq!(status(&server.get("/")), 200);
@@ -166,22 +274,39 @@ fn a_running_sweep_shows_its_progress() {
     fs::create_dir(place.path("all")).unwrap();
     let server = Server::start(&place.path("all"));
     assert!(server.get("/").contains("There is no sweep here yet"));
-    let mut sweep =
-        place.sweep(&["--batch-timeouts", "50,100", "--repetitions", "1", "--out", "all/live", "-q"]);
+    let mut sweep = place.sweep(&[
+        "--batch-timeouts",
+        "50,100",
+        "--repetitions",
+        "1",
+        "--out",
+        "all/live",
+        "-q",
+    ]);
     // The first run ends at once, the second never does.
-    sweep.env("FAKE_100", "hang").env("FAKE_STARTED", place.path("started")).stdout(Stdio::null());
+    sweep
+        .env("FAKE_100", "hang")
+        .env("FAKE_STARTED", place.path("started"))
+        .stdout(Stdio::null());
     let mut sweep = sweep.spawn().unwrap();
     let seen = server.wait_for("/", "running: 1 of 2 runs");
     assert!(seen.contains("<progress value=\"1\" max=\"2\">"), "{seen}");
     // The report is written a moment after the row.
     let report = server.wait_for("/live/report.html", "running: 1 of 2 runs");
     assert!(report.contains("http-equiv=\"refresh\""), "{report}");
-    rustix::process::kill_process(rustix::process::Pid::from_child(&sweep), rustix::process::Signal::INT)
-        .unwrap();
+    rustix::process::kill_process(
+        rustix::process::Pid::from_child(&sweep),
+        rustix::process::Signal::INT,
+    )
+    .unwrap();
     sweep.wait().unwrap();
     let index = server.get("/");
     assert!(index.contains("1 run: 1 passed, 1 not run yet"), "{index}");
-    assert!(!server.get("/live/report.html").contains("http-equiv=\"refresh\""));
+    assert!(
+        !server
+            .get("/live/report.html")
+            .contains("http-equiv=\"refresh\"")
+    );
 }
 
 #[test]
@@ -192,11 +317,17 @@ fn an_address_or_folder_that_cannot_be_served_is_named() {
         (output.status.code(), stderr(&output))
     };
     let (code, said) = serve(&["nowhere"]);
-    assert!(code == Some(2) && said.contains("nowhere is not a folder"), "{said}");
+    assert!(
+        code == Some(2) && said.contains("nowhere is not a folder"),
+        "{said}"
+    );
     assert_eq!(serve(&["--bind", "here"]).0, Some(2));
     let server = Server::start(place.0.path());
     let (code, said) = serve(&["--bind", &format!("127.0.0.1:{}", server.port)]);
-    assert!(code == Some(1) && said.contains("choose another port with --bind"), "{said}");
+    assert!(
+        code == Some(1) && said.contains("choose another port with --bind"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -210,7 +341,10 @@ fn the_index_and_a_report_open_in_a_browser_without_console_errors() {
         ("/deep/real/report.html", "data-ready"),
         ("/virtual/frontier.svg", "<svg"),
     ] {
-        let (document, console) = opened(&chromium, &format!("http://127.0.0.1:{}{path}", server.port));
+        let (document, console) = opened(
+            &chromium,
+            &format!("http://127.0.0.1:{}{path}", server.port),
+        );
         assert_eq!(console, Vec::<String>::new(), "{path}");
         assert!(document.contains(part), "{path}: {document}");
     }

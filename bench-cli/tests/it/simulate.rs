@@ -27,7 +27,14 @@ fn simulate(seed: u64, out: &Path) -> String {
             "--seed",
             &seed,
         ])
-        .args(["--latency-dist", "exponential", "--nemesis", "partition", "--nemesis-interval", "1s"])
+        .args([
+            "--latency-dist",
+            "exponential",
+            "--nemesis",
+            "partition",
+            "--nemesis-interval",
+            "1s",
+        ])
         .args(["--loss", "0.05", "--duplication", "0.05", "--out"])
         .arg(out)
         .assert()
@@ -38,8 +45,8 @@ fn simulate(seed: u64, out: &Path) -> String {
 #[test]
 fn a_seed_gives_the_same_history_byte_for_byte() {
     let folder = tempfile::tempdir().unwrap();
-    let [first, again, other] =
-        [("a", 7), ("b", 7), ("c", 8)].map(|(name, seed)| simulate(seed, &folder.path().join(name)));
+    let [first, again, other] = [("a", 7), ("b", 7), ("c", 8)]
+        .map(|(name, seed)| simulate(seed, &folder.path().join(name)));
     assert!(first.lines().count() > 300, "{first}");
     assert_eq!(first, again);
     assert_ne!(first, other);
@@ -51,8 +58,9 @@ const PINNED: u64 = 0x89d1_fc28_de83_0226;
 
 /// Hashes with FNV-1a, whose result does not depend on a library's version.
 fn fingerprint(text: &str) -> u64 {
-    text.bytes()
-        .fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
+    text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+    })
 }
 
 #[test]
@@ -73,7 +81,10 @@ fn saved_seeds_keep_their_histories_under_all_faults() {
     ] {
         let folder = tempfile::tempdir().unwrap();
         let flags = "--node-count 5 --rate 20 --time-limit 5s --nemesis-interval 300ms --out run";
-        bench(folder.path(), &format!("simulate {flags} --nemesis {faults} --seed {seed}"));
+        bench(
+            folder.path(),
+            &format!("simulate {flags} --nemesis {faults} --seed {seed}"),
+        );
         let history = fs::read_to_string(folder.path().join("run/history.edn")).unwrap();
         assert_eq!(fingerprint(&history), pinned, "{faults}");
     }
@@ -83,7 +94,10 @@ fn saved_seeds_keep_their_histories_under_all_faults() {
 /// most 99.8 ms, with a different node.
 #[test]
 fn clients_requests_wait_behind_messages_between_nodes() {
-    let config = node::Config { strategy: StrategyKind::Tree, batch_timeout: Duration::from_millis(200) };
+    let config = node::Config {
+        strategy: StrategyKind::Tree,
+        batch_timeout: Duration::from_millis(200),
+    };
     let finished = in_process::run(&Settings::default(), config, 1).unwrap();
     let delays = finished.counts.request_delays;
     assert!(delays.count > 1_500, "{delays:?}");
@@ -97,12 +111,20 @@ fn check_agrees_with_simulate() {
     let folder = tempfile::tempdir().unwrap();
     simulate(9, folder.path());
     let results = fs::read_to_string(folder.path().join("results.edn")).unwrap();
-    let checked = assert_cli().arg("check").arg(folder.path()).output().unwrap();
+    let checked = assert_cli()
+        .arg("check")
+        .arg(folder.path())
+        .output()
+        .unwrap();
     assert!(checked.status.success());
     let checked = String::from_utf8(checked.stdout).unwrap();
     let read = |text: &str| bench_harness::edn::parse(text).unwrap();
     for section in [":workload", ":stats", ":availability"] {
-        assert_eq!(read(&checked).get(section), read(&results).get(section), "{section}");
+        assert_eq!(
+            read(&checked).get(section),
+            read(&results).get(section),
+            "{section}"
+        );
     }
 }
 
@@ -111,18 +133,42 @@ fn simulate_prints_a_summary_and_writes_a_page() {
     let folder = tempfile::tempdir().unwrap();
     let simulate = |more: &[&str]| {
         let mut command = assert_cli();
-        command.args(["simulate", "--node-count", "3", "--time-limit", "2s", "--seed", "7"]).args(more);
+        command
+            .args([
+                "simulate",
+                "--node-count",
+                "3",
+                "--time-limit",
+                "2s",
+                "--seed",
+                "7",
+            ])
+            .args(more);
         String::from_utf8(command.assert().success().get_output().stdout.clone()).unwrap()
     };
     let said = simulate(&["--out", folder.path().join("out").to_str().unwrap()]);
-    assert!(said.starts_with("hub, batch timeout 300 ms, 3 nodes, seed 7: valid\n"), "{said}");
-    assert!(said.lines().count() <= 10 && said.contains("  stable latency  median "), "{said}");
+    assert!(
+        said.starts_with("hub, batch timeout 300 ms, 3 nodes, seed 7: valid\n"),
+        "{said}"
+    );
+    assert!(
+        said.lines().count() <= 10 && said.contains("  stable latency  median "),
+        "{said}"
+    );
     let drawn = fs::read_to_string(folder.path().join("out/run.html")).unwrap();
-    for part in ["\"n2\"", "\"client 2\"", "{\"type\":\"broadcast\",\"message\":", "{\"type\":\"batch\","] {
+    for part in [
+        "\"n2\"",
+        "\"client 2\"",
+        "{\"type\":\"broadcast\",\"message\":",
+        "{\"type\":\"batch\",",
+    ] {
         assert!(drawn.contains(part), "{part}");
     }
     let edn = simulate(&["--edn"]);
-    assert_eq!(edn, fs::read_to_string(folder.path().join("out/results.edn")).unwrap() + "\n");
+    assert_eq!(
+        edn,
+        fs::read_to_string(folder.path().join("out/results.edn")).unwrap() + "\n"
+    );
 }
 
 #[test]
@@ -130,7 +176,17 @@ fn an_earlier_run_or_a_sweep_is_replaced_only_by_force() {
     let folder = tempfile::tempdir().unwrap();
     let run = |out: &Path, more: &[&str]| {
         let mut command = assert_cli();
-        command.args(["simulate", "--node-count", "3", "--time-limit", "1s", "--out"]).arg(out).args(more);
+        command
+            .args([
+                "simulate",
+                "--node-count",
+                "3",
+                "--time-limit",
+                "1s",
+                "--out",
+            ])
+            .arg(out)
+            .args(more);
         command.assert()
     };
     let [earlier, sweep] = ["earlier", "sweep"].map(|name| folder.path().join(name));
@@ -140,13 +196,17 @@ fn an_earlier_run_or_a_sweep_is_replaced_only_by_force() {
     run(&earlier, &["--seed", "2"])
         .code(1)
         .stdout("")
-        .stderr(predicate::str::contains("history.edn already; give another --out\n"));
+        .stderr(predicate::str::contains(
+            "history.edn already; give another --out\n",
+        ));
     assert_eq!(history(), first);
     run(&earlier, &["--seed", "2", "--force"]).success();
     assert_ne!(history(), first);
     fs::create_dir(&sweep).unwrap();
     fs::write(sweep.join("sweep.csv"), "").unwrap();
-    run(&sweep, &[]).code(1).stderr(predicate::str::contains("sweep.csv already"));
+    run(&sweep, &[])
+        .code(1)
+        .stderr(predicate::str::contains("sweep.csv already"));
     assert!(!sweep.join("history.edn").exists());
 }
 
@@ -156,17 +216,34 @@ fn an_earlier_run_or_a_sweep_is_replaced_only_by_force() {
 fn simulate_check_finds_a_missing_value_that_maelstroms_checker_accepts() {
     let simulate = |more: &[&str]| {
         let mut command = assert_cli();
-        command.args(["simulate", "--strategy", "direct", "--batch-timeout", "30s", "--seed", "2"]);
-        command.args(["--node-count", "2", "--rate", "1", "--time-limit", "1s"]).args(more).assert()
+        command.args([
+            "simulate",
+            "--strategy",
+            "direct",
+            "--batch-timeout",
+            "30s",
+            "--seed",
+            "2",
+        ]);
+        command
+            .args(["--node-count", "2", "--rate", "1", "--time-limit", "1s"])
+            .args(more)
+            .assert()
     };
     simulate(&[]).success();
     let late = "1 value was still missing from final reads";
-    simulate(&["--check"]).code(1).stderr(predicate::str::contains(late));
+    simulate(&["--check"])
+        .code(1)
+        .stderr(predicate::str::contains(late));
 }
 
 #[test]
 fn judge_is_a_hidden_alias_of_check() {
     let place = Place::new();
-    assert!(bench(place.0.path(), "simulate --time-limit 1s --judge").status.success());
+    assert!(
+        bench(place.0.path(), "simulate --time-limit 1s --judge")
+            .status
+            .success()
+    );
     assert!(!stdout(&bench(place.0.path(), "simulate --help")).contains("--judge"));
 }

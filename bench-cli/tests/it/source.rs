@@ -12,7 +12,10 @@ const SMALL: &str =
 pub fn run(place: &Place, command: &str) -> Output {
     let words = shlex::split(command).unwrap();
     let mut command = place.bench(&words.iter().map(String::as_str).collect::<Vec<_>>());
-    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR")).output().unwrap()
+    command
+        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
+        .output()
+        .unwrap()
 }
 
 #[track_caller]
@@ -31,7 +34,11 @@ pub fn says(place: &Place, command: &str, status: i32, expected: &str) -> String
 pub fn python_node() -> Place {
     let place = Place::new();
     fs::copy(fixture_node("source/batches.py"), place.path("node.py")).unwrap();
-    fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\r\nWINDOW = 0.2\r\n").unwrap();
+    fs::write(
+        place.path("tuning.py"),
+        "RESEND_AFTER = 2.0\r\nWINDOW = 0.2\r\n",
+    )
+    .unwrap();
     place
 }
 
@@ -41,16 +48,32 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         return;
     }
     let place = python_node();
-    let sweep = format!("sweep --source . {SMALL} --batch-timeout 50,400 --max-latency 2s --out out");
-    let said = says(&place, &sweep, 0, "batch timeout: tuning.py:2  WINDOW = 0.2\n");
-    assert!(said.contains("    git apply out/best.patch") && !said.contains("also matters"), "{said}");
-    let messages: Vec<f64> =
-        records(&place.path("out")).iter().map(|record| record.msgs_per_op().unwrap()).collect();
+    let sweep =
+        format!("sweep --source . {SMALL} --batch-timeout 50,400 --max-latency 2s --out out");
+    let said = says(
+        &place,
+        &sweep,
+        0,
+        "batch timeout: tuning.py:2  WINDOW = 0.2\n",
+    );
     assert!(
-        messages.iter().copied().fold(0.0, f64::max) > 2.0 * messages.iter().copied().fold(9.0, f64::min),
+        said.contains("    git apply out/best.patch") && !said.contains("also matters"),
+        "{said}"
+    );
+    let messages: Vec<f64> = records(&place.path("out"))
+        .iter()
+        .map(|record| record.msgs_per_op().unwrap())
+        .collect();
+    assert!(
+        messages.iter().copied().fold(0.0, f64::max)
+            > 2.0 * messages.iter().copied().fold(9.0, f64::min),
         "{messages:?}"
     );
-    assert_eq!(fs::read_dir(place.0.path()).unwrap().count(), 3, "only the sweep is new");
+    assert_eq!(
+        fs::read_dir(place.0.path()).unwrap().count(),
+        3,
+        "only the sweep is new"
+    );
 
     assert!(
         Command::new("git")
@@ -67,16 +90,40 @@ fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     says(&place, &sweep, 0, "the source needs no change");
     says(&place, "confirm out --runs 2", 0, "400");
 
-    fs::write(place.path("tuning.py"), "# moved\nRESEND_AFTER = 3.0\nWINDOW=0.4\n").unwrap();
-    says(&place, "sweep --spec out --out out", 1, "the node's source has changed");
-    says(&place, "sweep --spec out --out again --batch-timeout 50 --runs 1", 0, "timer: tuning.py:3");
+    fs::write(
+        place.path("tuning.py"),
+        "# moved\nRESEND_AFTER = 3.0\nWINDOW=0.4\n",
+    )
+    .unwrap();
+    says(
+        &place,
+        "sweep --spec out --out out",
+        1,
+        "the node's source has changed",
+    );
+    says(
+        &place,
+        "sweep --spec out --out again --batch-timeout 50 --runs 1",
+        0,
+        "timer: tuning.py:3",
+    );
 
     let earlier = records(&place.path("out"));
     let said = says(&place, &sweep, 0, "its earlier sweep is now out.v1");
-    let change = said.lines().find(|line| line.starts_with("since the last version: "));
-    assert!(change.is_some_and(|line| line.contains("(both within the noise)")), "{said}");
+    let change = said
+        .lines()
+        .find(|line| line.starts_with("since the last version: "));
+    assert!(
+        change.is_some_and(|line| line.contains("(both within the noise)")),
+        "{said}"
+    );
     assert_eq!(records(&place.path("out.v1")), earlier);
-    says(&place, "plot out --versions --format markdown -o versions.svg", 0, "out.v1");
+    says(
+        &place,
+        "plot out --versions --format markdown -o versions.svg",
+        0,
+        "out.v1",
+    );
 }
 
 #[test]
@@ -85,11 +132,21 @@ fn the_default_timeouts_include_the_one_in_the_source() {
         return;
     }
     let place = python_node();
-    for (seconds, runs, own) in
-        [("0.07", "14 runs", "--batch-timeout 70ms"), ("0.3", "12 runs", "--batch-timeout 300ms")]
-    {
-        fs::write(place.path("tuning.py"), format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\n")).unwrap();
-        let said = says(&place, &format!("sweep --source . {SMALL} --vary WINDOW --dry-run"), 0, runs);
+    for (seconds, runs, own) in [
+        ("0.07", "14 runs", "--batch-timeout 70ms"),
+        ("0.3", "12 runs", "--batch-timeout 300ms"),
+    ] {
+        fs::write(
+            place.path("tuning.py"),
+            format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\n"),
+        )
+        .unwrap();
+        let said = says(
+            &place,
+            &format!("sweep --source . {SMALL} --vary WINDOW --dry-run"),
+            0,
+            runs,
+        );
         assert!(said.contains(own), "{said}");
     }
 }
@@ -102,12 +159,23 @@ fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
     let place = python_node();
     for (flags, expected) in [
         ("--vary WINDOWS", "--vary tuning.py:2  WINDOW = 0.2"),
-        ("--vary other.py:1", "other.py is not one of the node's files"),
+        (
+            "--vary other.py:1",
+            "other.py is not one of the node's files",
+        ),
         ("--vary k=WINDOW", "add --param k="),
-        ("--vary k=WINDOW --param k=fast", "it is a number, and cannot be fast"),
+        (
+            "--vary k=WINDOW --param k=fast",
+            "it is a number, and cannot be fast",
+        ),
         ("--build make", "--build needs --bin"),
     ] {
-        says(&place, &format!("sweep --source . {SMALL} --out out {flags}"), 2, expected);
+        says(
+            &place,
+            &format!("sweep --source . {SMALL} --out out {flags}"),
+            2,
+            expected,
+        );
     }
     fs::copy(place.path("node.py"), place.path("other.py")).unwrap();
     says(
@@ -116,7 +184,11 @@ fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
         2,
         "several programs; choose one:\n  --source node.py\n  --source other.py",
     );
-    fs::write(place.path("tuning.py"), "RESEND_AFTER = 2.0\nfrom math import pi as WINDOW\n").unwrap();
+    fs::write(
+        place.path("tuning.py"),
+        "RESEND_AFTER = 2.0\nfrom math import pi as WINDOW\n",
+    )
+    .unwrap();
     says(
         &place,
         &format!("sweep --source node.py {SMALL} --out out"),
@@ -131,13 +203,24 @@ fn a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
         return;
     }
     let place = Place::new();
-    let code = fs::read_to_string(repository().join("bench-cli/examples/walkthrough/main.go")).unwrap();
+    let code =
+        fs::read_to_string(repository().join("bench-cli/examples/walkthrough/main.go")).unwrap();
     fs::create_dir(place.path("my node")).unwrap();
     fs::write(place.path("my node/main.go"), &code).unwrap();
-    let test = "test --challenge 3c --seed 1 --source 'my node' --vary interval --batch-timeout 100 -q";
-    let said = says(&place, test, 1, "test --source 'my node' --vary 'my node/main.go:");
+    let test =
+        "test --challenge 3c --seed 1 --source 'my node' --vary interval --batch-timeout 100 -q";
+    let said = says(
+        &place,
+        test,
+        1,
+        "test --source 'my node' --vary 'my node/main.go:",
+    );
     assert!(!said.contains("--bin"), "{said}");
-    fs::write(place.path("my node/main.go"), code.replace("flush()\n", "flash()\n")).unwrap();
+    fs::write(
+        place.path("my node/main.go"),
+        code.replace("flush()\n", "flash()\n"),
+    )
+    .unwrap();
     says(&place, test, 255, "\nmy node/main.go:");
 }
 
@@ -145,8 +228,11 @@ fn a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
 fn cargo_and_a_build_command_work_on_copies() {
     let place = Place::new();
     fs::create_dir(place.path("src")).unwrap();
-    fs::write(place.path("Cargo.toml"), "[package]\nname = \"mine\"\nedition = \"2021\"\n[workspace]\n")
-        .unwrap();
+    fs::write(
+        place.path("Cargo.toml"),
+        "[package]\nname = \"mine\"\nedition = \"2021\"\n[workspace]\n",
+    )
+    .unwrap();
     let main = "mod wait;\nfn main() { panic!(\"waits {:?}\", wait::TIME) }\n";
     fs::write(place.path("src/main.rs"), main).unwrap();
     fs::write(
@@ -157,12 +243,18 @@ fn cargo_and_a_build_command_work_on_copies() {
     for build in ["", "--build 'rustc src/main.rs -o mine' --bin mine"] {
         says(
             &place,
-            &format!("test -w echo --node-count 1 --source . --vary TIME --batch-timeout 250 {build}"),
+            &format!(
+                "test -w echo --node-count 1 --source . --vary TIME --batch-timeout 250 {build}"
+            ),
             255,
             "waits 250ms",
         );
     }
-    assert!(["Cargo.lock", "target", "mine"].iter().all(|name| !place.path(name).exists()));
+    assert!(
+        ["Cargo.lock", "target", "mine"]
+            .iter()
+            .all(|name| !place.path(name).exists())
+    );
 }
 
 #[test]
@@ -191,15 +283,33 @@ fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the
         3,
         "from batch timeout 300ms to batch timeout 1500ms",
     );
-    says(&place, "compare base faster --fail-on-regression", 0, "passed");
+    says(
+        &place,
+        "compare base faster --fail-on-regression",
+        0,
+        "passed",
+    );
     fs::remove_dir_all(place.path("slower/answer")).unwrap();
-    says(&place, "compare base slower --fail-on-regression", 4, "slower has not measured its own value");
+    says(
+        &place,
+        "compare base slower --fail-on-regression",
+        4,
+        "slower has not measured its own value",
+    );
 
     fs::write(place.path("notes.md"), "2").unwrap();
     says(&place, &sweep("faster"), 0, "done already");
     fs::write(place.path("config.json"), "2").unwrap();
-    says(&place, "sweep --spec faster --out faster", 1, "has changed since its first run (config.json)");
-    assert_eq!(fs::read_to_string(place.path("base/.gitignore")).unwrap(), "/runs/\n");
+    says(
+        &place,
+        "sweep --spec faster --out faster",
+        1,
+        "has changed since its first run (config.json)",
+    );
+    assert_eq!(
+        fs::read_to_string(place.path("base/.gitignore")).unwrap(),
+        "/runs/\n"
+    );
 }
 
 #[test]
@@ -208,14 +318,26 @@ fn only_a_variable_that_has_an_effect_replaces_the_constant() {
         return;
     }
     let place = python_node();
-    for (window, is_varied) in
-        [("0.2\n'not BATCH_TIMEOUT_MS'", true), ("int(os.environ['BATCH_TIMEOUT_MS']) / 1000", false)]
-    {
-        fs::write(place.path("tuning.py"), format!("import os\nRESEND_AFTER = 2.0\nWINDOW = {window}\n"))
-            .unwrap();
-        let said =
-            says(&place, &format!("sweep --source . {SMALL} --batch-timeout 200 --runs 1"), 0, "report");
-        assert_eq!(said.contains("batch timeout: tuning.py:3"), is_varied, "{said}");
+    for (window, is_varied) in [
+        ("0.2\n'not BATCH_TIMEOUT_MS'", true),
+        ("int(os.environ['BATCH_TIMEOUT_MS']) / 1000", false),
+    ] {
+        fs::write(
+            place.path("tuning.py"),
+            format!("import os\nRESEND_AFTER = 2.0\nWINDOW = {window}\n"),
+        )
+        .unwrap();
+        let said = says(
+            &place,
+            &format!("sweep --source . {SMALL} --batch-timeout 200 --runs 1"),
+            0,
+            "report",
+        );
+        assert_eq!(
+            said.contains("batch timeout: tuning.py:3"),
+            is_varied,
+            "{said}"
+        );
     }
 }
 
@@ -232,14 +354,29 @@ fn a_crash_names_the_users_files_and_a_dry_run_executes_nothing() {
     )
     .unwrap();
     for command in ["sweep", "tune", "sweep --build 'exit 1' --bin node"] {
-        says(&place, &format!("{command} --source . {SMALL} --dry-run"), 0, "nothing was done");
+        says(
+            &place,
+            &format!("{command} --source . {SMALL} --dry-run"),
+            0,
+            "nothing was done",
+        );
     }
     assert!(!ran.exists());
-    let said = says(&place, &format!("sweep --source . {SMALL}"), 1, "failed as it is written");
+    let said = says(
+        &place,
+        &format!("sweep --source . {SMALL}"),
+        1,
+        "failed as it is written",
+    );
     assert!(
         fs::exists(said.split_whitespace().last().unwrap()).unwrap() && !said.contains(".tree"),
         "{said}"
     );
-    let said = says(&place, &format!("sweep --source . --vary WINDOW {SMALL}"), 1, "KeyError");
+    let said = says(
+        &place,
+        &format!("sweep --source . --vary WINDOW {SMALL}"),
+        1,
+        "KeyError",
+    );
     assert!(!said.contains(".tree"), "{said}");
 }

@@ -7,7 +7,8 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, stderr, stdout};
 
 const PYTHON: &str = "import time  # init_ok\ntime.sleep(0.2)\n";
-const GO: &str = "package main\nimport \"time\"\nfunc main() { time.Sleep(200 * time.Millisecond) }\n";
+const GO: &str =
+    "package main\nimport \"time\"\nfunc main() { time.Sleep(200 * time.Millisecond) }\n";
 
 fn with_files(files: &[(&str, &str)]) -> Place {
     let place = Place::new();
@@ -23,38 +24,62 @@ fn with_files(files: &[(&str, &str)]) -> Place {
 /// Runs a command whose cache lies in the project, and returns what it printed.
 fn said(place: &Place, command: &str) -> String {
     let mut command = place.bench(&command.split(' ').collect::<Vec<_>>());
-    let output = command.env("XDG_CACHE_HOME", place.path(".cache")).output().unwrap();
+    let output = command
+        .env("XDG_CACHE_HOME", place.path(".cache"))
+        .output()
+        .unwrap();
     stdout(&output) + &stderr(&output)
 }
 
 #[track_caller]
 fn assert_choice(files: &[(&str, &str)], expected: &str) {
-    let said = said(&with_files(files), "sweep --source . --challenge 3e --runs 1 --dry-run");
+    let said = said(
+        &with_files(files),
+        "sweep --source . --challenge 3e --runs 1 --dry-run",
+    );
     assert!(said.contains(expected), "{files:?}\n{said}");
 }
 
 #[test]
 fn the_users_own_script_is_taken_and_named() {
     assert_choice(
-        &[("broadcast_3b.py", PYTHON), ("broadcast_3e_latest.py", PYTHON), ("test_3e.py", PYTHON)],
+        &[
+            ("broadcast_3b.py", PYTHON),
+            ("broadcast_3e_latest.py", PYTHON),
+            ("test_3e.py", PYTHON),
+        ],
         "node: broadcast_3e_latest.py",
     );
     for mark in ["other/.git", "other/src/maelstrom/core.clj"] {
         assert_choice(
-            &[("gossip/main.py", PYTHON), ("other/broadcast.py", PYTHON), (mark, "")],
+            &[
+                ("gossip/main.py", PYTHON),
+                ("other/broadcast.py", PYTHON),
+                (mark, ""),
+            ],
             "node: gossip/main.py",
         );
     }
     let ruby = "#!/bin/sh\n# broadcast_ok\n";
     assert_choice(
-        &[("nodes/broadcast.rb", ruby), ("test-broadcast.sh", "#!/bin/sh\n")],
+        &[
+            ("nodes/broadcast.rb", ruby),
+            ("test-broadcast.sh", "#!/bin/sh\n"),
+        ],
         "node: nodes/broadcast.rb",
     );
     assert_choice(
-        &[("old/broadcast_3b.py", PYTHON), ("old/broadcast_3c.py", PYTHON), ("node.py", PYTHON)],
+        &[
+            ("old/broadcast_3b.py", PYTHON),
+            ("old/broadcast_3c.py", PYTHON),
+            ("node.py", PYTHON),
+        ],
         "--source old/broadcast_3c.py\nOthers, whose names fit less: node.py",
     );
-    assert_choice(&[("Main.kt", "")], "sweep --bin PROGRAM --batcher --challenge 3e");
+    assert_choice(
+        &[("Main.kt", "")],
+        "sweep --bin PROGRAM --batcher --challenge 3e",
+    );
     let jitter = "import random, time  # init_ok\ntime.sleep(random.uniform(0.1, 0.3))\n";
     assert_choice(&[("node.py", jitter)], "--vary node.py:2:27  time.sleep(");
 }
@@ -66,20 +91,41 @@ fn go_says_which_files_are_programs() {
     }
     let module = ("go.mod", "module node\ngo 1.19\n");
     let ignored = format!("//go:build ignore\n\n{GO}");
-    assert_choice(&[module, ("main.go", GO), ("broadcast.go", &ignored), ("_3e.go", GO)], "--vary main.go");
-    assert_choice(&[module, ("main.go", GO), ("broadcast/main.go", GO)], "--vary broadcast/main.go");
-    assert_choice(&[module, ("main.go", GO), ("tools/main.go", GO)], "--vary main.go");
+    assert_choice(
+        &[
+            module,
+            ("main.go", GO),
+            ("broadcast.go", &ignored),
+            ("_3e.go", GO),
+        ],
+        "--vary main.go",
+    );
+    assert_choice(
+        &[module, ("main.go", GO), ("broadcast/main.go", GO)],
+        "--vary broadcast/main.go",
+    );
+    assert_choice(
+        &[module, ("main.go", GO), ("tools/main.go", GO)],
+        "--vary main.go",
+    );
 }
 
 #[test]
 fn vendored_code_and_the_links_of_tools_have_no_constants() {
     let code = "int main() { usleep(200000); }\n";
     let store = with_files(&[("node.c", code)]);
-    let place = with_files(&[("node.c", code), ("vendor/library.c", code), (".direnv/note", "")]);
+    let place = with_files(&[
+        ("node.c", code),
+        ("vendor/library.c", code),
+        (".direnv/note", ""),
+    ]);
     for link in [".direnv/source", "result", "bazel-node"] {
         symlink(store.path(""), place.path(link)).unwrap();
     }
-    let said = said(&place, "sweep --source . --build make --bin node --runs 1 --dry-run");
+    let said = said(
+        &place,
+        "sweep --source . --build make --bin node --runs 1 --dry-run",
+    );
     assert!(said.contains("--vary node.c:1"), "{said}");
 }
 
@@ -88,7 +134,8 @@ fn an_edit_to_any_reachable_module_ends_a_sweep_and_no_copy_stays() {
     if !has(Tool::Python) {
         return;
     }
-    let node = "import importlib  # init_ok\nWAIT_MS = 100\nimportlib.import_module('app.' + 'peers')\n";
+    let node =
+        "import importlib  # init_ok\nWAIT_MS = 100\nimportlib.import_module('app.' + 'peers')\n";
     let place = with_files(&[("node.py", node), ("app/peers.py", "")]);
     let sweep = "sweep --source . --vary WAIT_MS --batch-timeout 100 --runs 1 --node-count 1 --skip-preflight --out out";
     said(&place, sweep);

@@ -29,7 +29,10 @@ fn a_refusal_names_the_file_that_is_changed_new_or_gone() {
     fs::write(place.path("node.json"), "2").unwrap();
     fs::write(place.path(".env"), "").unwrap();
     let said = says(&place, RESUME, 1, "(node.json");
-    assert!(said.contains(".env is new") && said.contains("--out out-2"), "{said}");
+    assert!(
+        said.contains(".env is new") && said.contains("--out out-2"),
+        "{said}"
+    );
     fs::remove_file(place.path(".env")).unwrap();
     fs::remove_file(place.path("node.json")).unwrap();
     says(&place, RESUME, 1, "(node.json is gone)");
@@ -51,7 +54,14 @@ fn the_description_and_the_output_of_a_sweep_are_not_its_source() {
     fs::copy(place.path("out/sweep.toml"), place.path("mine.toml")).unwrap();
     let mut sweep = place.bench(&["sweep", "--spec", "mine.toml", "--out", "out"]);
     sweep.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
-    assert!(sweep.stdout(File::create(place.path("tables")).unwrap()).output().unwrap().status.success());
+    assert!(
+        sweep
+            .stdout(File::create(place.path("tables")).unwrap())
+            .output()
+            .unwrap()
+            .status
+            .success()
+    );
     says(&place, SWEEP, 0, RESUMED);
 }
 
@@ -62,19 +72,34 @@ fn an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check() {
     }
     let place = swept_node();
     let stored = fs::read_to_string(place.path("out/source.toml")).unwrap();
-    let make_older = || fs::write(place.path("out/source.toml"), stored.split_once("[others").unwrap().0);
+    let make_older = || {
+        fs::write(
+            place.path("out/source.toml"),
+            stored.split_once("[others").unwrap().0,
+        )
+    };
     make_older().unwrap();
     assert!(!says(&place, SWEEP, 0, RESUMED).contains("node.json"));
-    assert_eq!(fs::read_to_string(place.path("out/source.toml")).unwrap(), stored);
+    assert_eq!(
+        fs::read_to_string(place.path("out/source.toml")).unwrap(),
+        stored
+    );
 
     make_older().unwrap();
     let later = SystemTime::now() + Duration::from_secs(5);
-    File::create(place.path("node.json")).unwrap().set_modified(later).unwrap();
+    File::create(place.path("node.json"))
+        .unwrap()
+        .set_modified(later)
+        .unwrap();
     // The warning stays, since the file is not recorded as measured.
     for _ in 0..2 {
         says(&place, SWEEP, 0, "the runs in out are older than node.json");
     }
-    fs::write(place.path("tuning.py"), "RESEND_AFTER = 3.0\nWINDOW = 0.2\n").unwrap();
+    fs::write(
+        place.path("tuning.py"),
+        "RESEND_AFTER = 3.0\nWINDOW = 0.2\n",
+    )
+    .unwrap();
     says(&place, RESUME, 1, "(tuning.py)");
 }
 
@@ -87,7 +112,9 @@ fn a_script_in_the_home_folder_takes_only_its_namesakes() {
     let sweep = || {
         let mut sweep = place.bench(&SWEEP.split(' ').collect::<Vec<_>>());
         // The folder for temporary files is shared as the home folder is, and Python does not depend on it.
-        sweep.env("TMPDIR", place.0.path()).env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+        sweep
+            .env("TMPDIR", place.0.path())
+            .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
         sweep.output().unwrap().status.code()
     };
     fs::write(place.path("node.json"), "1").unwrap();
@@ -106,8 +133,20 @@ fn an_edit_during_a_sweep_to_a_file_that_is_too_large_to_copy_is_reported() {
         return;
     }
     let place = python_node();
-    File::create(place.path("table.bin")).unwrap().set_len(17 << 20).unwrap();
+    File::create(place.path("table.bin"))
+        .unwrap()
+        .set_len(17 << 20)
+        .unwrap();
     let edit = "import os\nopen(os.path.dirname(__file__) + '/tab' + 'le.bin', 'a').write('1')\n";
-    fs::write(place.path("tuning.py"), format!("RESEND_AFTER = 2.0\nWINDOW = 0.2\n{edit}")).unwrap();
-    says(&place, &SWEEP.replace("simulated", "embedded"), 0, "table.bin has changed during this command");
+    fs::write(
+        place.path("tuning.py"),
+        format!("RESEND_AFTER = 2.0\nWINDOW = 0.2\n{edit}"),
+    )
+    .unwrap();
+    says(
+        &place,
+        &SWEEP.replace("simulated", "embedded"),
+        0,
+        "table.bin has changed during this command",
+    );
 }

@@ -21,14 +21,17 @@ fn shell(place: &Place, script: &str) -> String {
 }
 
 /// Lists every file with its checksum, and again if it was written after `stamp`.
-const LISTING: &str = "find . | sort; find . -type f -exec cksum {} + | sort; find . -newer ../stamp";
+const LISTING: &str =
+    "find . | sort; find . -type f -exec cksum {} + | sort; find . -newer ../stamp";
 
 fn lay_out(layout: &str) -> Place {
     let place = Place::on_disk();
     std::fs::create_dir_all(place.path("home/code/app")).unwrap();
     shell(
         &place,
-        &format!("git init -q; echo private-letter >.netrc; cp .netrc letter.py; cd code; {layout}"),
+        &format!(
+            "git init -q; echo private-letter >.netrc; cp .netrc letter.py; cd code; {layout}"
+        ),
     );
     place
 }
@@ -38,8 +41,13 @@ fn sweep(place: &Place, flags: &str) -> String {
     let line = format!(
         "sweep --vary WAIT:ms --batch-timeout 250 --runs 1 --node-count 1 --real-time --skip-preflight --force --out ../../../out {flags}"
     );
-    let mut command =
-        place.bench(&shlex::split(&line).unwrap().iter().map(String::as_str).collect::<Vec<_>>());
+    let mut command = place.bench(
+        &shlex::split(&line)
+            .unwrap()
+            .iter()
+            .map(String::as_str)
+            .collect::<Vec<_>>(),
+    );
     for (name, default) in [
         ("CARGO_HOME", ".cargo"),
         ("RUSTUP_HOME", ".rustup"),
@@ -48,13 +56,17 @@ fn sweep(place: &Place, flags: &str) -> String {
     ] {
         command.env(
             name,
-            std::env::var_os(name).unwrap_or_else(|| std::env::home_dir().unwrap().join(default).into()),
+            std::env::var_os(name)
+                .unwrap_or_else(|| std::env::home_dir().unwrap().join(default).into()),
         );
     }
     command
         .env("HOME", place.path("home"))
         .envs(["XDG_CACHE_HOME", "XDG_CONFIG_HOME"].map(|name| (name, place.path("cache"))));
-    let output = command.current_dir(place.path("home/code/app")).output().unwrap();
+    let output = command
+        .current_dir(place.path("home/code/app"))
+        .output()
+        .unwrap();
     stdout(&output) + &stderr(&output)
 }
 
@@ -67,10 +79,16 @@ fn assert_rule(layout: &str, flags: &str, own_build: &str) {
         let expected = format!("waits 250 {word}");
         assert!(said.contains(&expected), "{layout}\n{said}");
         assert_eq!(shell(&place, LISTING), before, "{layout}");
-        assert_eq!(shell(&place, "find ../cache -name .netrc -o -name letter.py"), "");
+        assert_eq!(
+            shell(&place, "find ../cache -name .netrc -o -name letter.py"),
+            ""
+        );
 
         let base = "cd ../out; patch=$PWD/answer/patches/batch_timeout-250ms.patch; cd $(cut -d'\"' -f2 answer/answer.toml | head -1)";
-        let own = shell(&place, &format!("({base}; git apply $patch); cd code/app; {own_build}"));
+        let own = shell(
+            &place,
+            &format!("({base}; git apply $patch); cd code/app; {own_build}"),
+        );
         assert!(own.contains(&expected), "{layout}\n{own}");
         shell(
             &place,
@@ -91,13 +109,23 @@ fn make_sees_times_folders_and_links_as_they_are() {
     }
     for (layout, objects) in [
         ("mkdir app/bin", "main.o ../lib/word.o"),
-        ("mkdir products; ln -s ../products app/bin; ln -s $PWD/lib app/shared", "main.o shared/word.o"),
-        ("mkdir app/bin; mv lib app/.lib", "$(pwd -P)/app/main.o .lib/word.o"),
+        (
+            "mkdir products; ln -s ../products app/bin; ln -s $PWD/lib app/shared",
+            "main.o shared/word.o",
+        ),
+        (
+            "mkdir app/bin; mv lib app/.lib",
+            "$(pwd -P)/app/main.o .lib/word.o",
+        ),
     ] {
         let layout = format!(
             "{C}; {layout}; printf 'bin/node: %s\\n\\t$(CC) -o $@ $^\\n' \"{objects}\" >app/Makefile"
         );
-        assert_rule(&layout, "--source . --build make --bin bin/node", "make -s; bin/node");
+        assert_rule(
+            &layout,
+            "--source . --build make --bin bin/node",
+            "make -s; bin/node",
+        );
     }
 }
 
@@ -129,7 +157,11 @@ fn a_build_command_shares_no_folder_of_cargo_with_the_user() {
     let layout = r#"cd app; mkdir src .cargo; echo old >word.txt; printf '[package]\nname = "app"\nedition = "2021"\n' >Cargo.toml
         printf 'const WAIT: u64 = 100;\nfn main() { eprintln!("waits {WAIT} {}", include_str!("../word.txt")) }\n' >src/main.rs
         printf '[build]\nbuild-dir = "%s/../builds"\n' $PWD >.cargo/config.toml"#;
-    assert_rule(layout, "--source . --build 'cargo build' --bin target/debug/app", "cargo run -q");
+    assert_rule(
+        layout,
+        "--source . --build 'cargo build' --bin target/debug/app",
+        "cargo run -q",
+    );
 }
 
 #[test]

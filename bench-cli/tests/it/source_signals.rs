@@ -14,7 +14,11 @@ const GROUP: &str = "-s INT -- -";
 fn assert_interrupted(command: &str, kill: &str, status: i32) {
     let place = Place::new();
     fs::create_dir(place.path("app")).unwrap();
-    fs::write(place.path("app/node.c"), "int BATCH_MS = 100;\nint RETRY_MS = 900;\n").unwrap();
+    fs::write(
+        place.path("app/node.c"),
+        "int BATCH_MS = 100;\nint RETRY_MS = 900;\n",
+    )
+    .unwrap();
     let build = format!("touch '{}'; sleep 100", place.path("began").display());
     let mut words: Vec<&str> = command.split(' ').collect();
     words.extend(["--source", ".", "--bin", "node", "--build", &build]);
@@ -25,19 +29,37 @@ fn assert_interrupted(command: &str, kill: &str, status: i32) {
 fn assert_interrupted_in(place: &Place, words: &[&str], kill: &str, status: i32) {
     let command = words.join(" ");
     let mut bench = place.bench(words);
-    bench.current_dir(place.path("app")).env("XDG_CACHE_HOME", place.path("cache")).process_group(0);
-    let mut child = bench.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    bench
+        .current_dir(place.path("app"))
+        .env("XDG_CACHE_HOME", place.path("cache"))
+        .process_group(0);
+    let mut child = bench
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     while !place.path("began").exists() && child.try_wait().unwrap().is_none() {
         std::thread::sleep(Duration::from_millis(10));
     }
     let signalled = Instant::now();
-    Command::new("sh").args(["-c", &format!("kill {kill}{}", child.id())]).status().unwrap();
+    Command::new("sh")
+        .args(["-c", &format!("kill {kill}{}", child.id())])
+        .status()
+        .unwrap();
     let output = child.wait_with_output().unwrap();
     let said = stdout(&output) + &stderr(&output);
-    assert!(output.status.code() == Some(status) && said.contains("interrupted"), "{command}: {output:?}");
-    assert!(signalled.elapsed() < Duration::from_secs(60), "{command} has waited for its build");
-    let left =
-        fs::read_dir(place.path("cache/bench-cli")).unwrap().flatten().filter(|entry| entry.path().is_dir());
+    assert!(
+        output.status.code() == Some(status) && said.contains("interrupted"),
+        "{command}: {output:?}"
+    );
+    assert!(
+        signalled.elapsed() < Duration::from_secs(60),
+        "{command} has waited for its build"
+    );
+    let left = fs::read_dir(place.path("cache/bench-cli"))
+        .unwrap()
+        .flatten()
+        .filter(|entry| entry.path().is_dir());
     assert_eq!(left.count(), 0, "{command}");
 }
 
@@ -68,10 +90,16 @@ fn a_signal_that_misses_the_build_ends_it_too() {
 fn ctrl_c_while_the_node_starts_leaves_no_copy() {
     let place = Place::new();
     fs::create_dir(place.path("app")).unwrap();
-    let node =
-        format!("#!/bin/sh\nBATCH_MS=100\ntouch '{}'\nexec cat >/dev/null\n", place.path("began").display());
+    let node = format!(
+        "#!/bin/sh\nBATCH_MS=100\ntouch '{}'\nexec cat >/dev/null\n",
+        place.path("began").display()
+    );
     fs::write(place.path("app/node.sh"), node).unwrap();
-    for command in ["doctor --vary BATCH_MS", "sweep --vary BATCH_MS --out ../out", "sweep --out ../out"] {
+    for command in [
+        "doctor --vary BATCH_MS",
+        "sweep --vary BATCH_MS --out ../out",
+        "sweep --out ../out",
+    ] {
         assert_interrupted_in(
             &place,
             &Vec::from_iter(command.split(' ').chain(["--source", "node.sh"])),

@@ -16,20 +16,42 @@ fn a_node_is_tuned_over_two_parameters_of_its_own() {
         return;
     }
     let place = tempfile::tempdir().unwrap();
-    let output = tune_relay(place.path(), "simulated", &["--budget", "30", "--jobs", "2"]).output().unwrap();
+    let output = tune_relay(
+        place.path(),
+        "simulated",
+        &["--budget", "30", "--jobs", "2"],
+    )
+    .output()
+    .unwrap();
 
     let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{said}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     let rows = common::records(&place.path().join("out"));
     let checked = common::records(&place.path().join("out/check-1"));
-    assert!(rows.len() + checked.len() <= 30 && checked.len() == 2, "{} {}", rows.len(), checked.len());
-    let settings =
-        |rows: &[RunRecord]| -> BTreeSet<_> { rows.iter().map(|row| row.run.args.clone()).collect() };
+    assert!(
+        rows.len() + checked.len() <= 30 && checked.len() == 2,
+        "{} {}",
+        rows.len(),
+        checked.len()
+    );
+    let settings = |rows: &[RunRecord]| -> BTreeSet<_> {
+        rows.iter().map(|row| row.run.args.clone()).collect()
+    };
     assert!(settings(&rows).len() >= 9);
     let chosen = checked[0].run.args_shown();
     let (hops, pause) = chosen.split_once(' ').unwrap();
-    assert!(said.contains(&format!(" with hops={hops}, pause={pause}ms\n")), "{chosen}: {said}");
-    assert!(said.contains("--param hops=") && said.contains("tried "), "{said}");
+    assert!(
+        said.contains(&format!(" with hops={hops}, pause={pause}ms\n")),
+        "{chosen}: {said}"
+    );
+    assert!(
+        said.contains("--param hops=") && said.contains("tried "),
+        "{said}"
+    );
     assert!(place.path().join("out/report.html").is_file());
 }
 
@@ -40,10 +62,13 @@ fn an_interrupted_search_is_resumed_by_the_same_command() {
     }
     let place = tempfile::tempdir().unwrap();
     let csv = place.path().join("out/sweep.csv");
-    let rows = || std::fs::read_to_string(&csv).map_or(0, |text| text.lines().count().saturating_sub(1));
+    let rows =
+        || std::fs::read_to_string(&csv).map_or(0, |text| text.lines().count().saturating_sub(1));
     let args = ["--budget", "14", "--jobs", "2", "--quiet"];
-    let mut interrupted =
-        tune_relay(place.path(), "simulated", &args).stderr(Stdio::piped()).spawn().unwrap();
+    let mut interrupted = tune_relay(place.path(), "simulated", &args)
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     while rows() < 2 && interrupted.try_wait().unwrap().is_none() {
         std::thread::sleep(Duration::from_millis(20));
     }
@@ -55,8 +80,15 @@ fn an_interrupted_search_is_resumed_by_the_same_command() {
     assert!(String::from_utf8_lossy(&output.stderr).contains("to resume:\n  "));
     let before = common::records(&place.path().join("out"));
     assert!(!place.path().join("out/check-1").exists());
-    let output = tune_relay(place.path(), "simulated", &args).output().unwrap();
-    assert!(output.status.success(), "{}{}", stdout(&output), String::from_utf8_lossy(&output.stderr));
+    let output = tune_relay(place.path(), "simulated", &args)
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{}{}",
+        stdout(&output),
+        String::from_utf8_lossy(&output.stderr)
+    );
     let after = common::records(&place.path().join("out"));
     assert!(before.len() >= 2 && before.len() < after.len() && after.starts_with(&before));
     let distinct: HashSet<_> = after.iter().map(|row| row.run.identity()).collect();
@@ -97,21 +129,55 @@ fn a_batch_timeout_of_any_node_is_tuned() {
             "--seed",
             "1",
         ])
-        .args(["--jobs", "2", "--keep", "failed", "--minimize", "max", "--budget", "20", "--bin"])
+        .args([
+            "--jobs",
+            "2",
+            "--keep",
+            "failed",
+            "--minimize",
+            "max",
+            "--budget",
+            "20",
+            "--bin",
+        ])
         .arg(&node)
         .output()
         .unwrap();
     let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", String::from_utf8_lossy(&output.stderr));
-    assert!(said.contains(&format!("recommended: {} with a batch timeout of ", node.display())), "{said}");
+    assert!(
+        output.status.success(),
+        "{said}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    assert!(
+        said.contains(&format!(
+            "recommended: {} with a batch timeout of ",
+            node.display()
+        )),
+        "{said}"
+    );
     assert!(said.matches(": use 25 ms: ").count() == 1, "{said}");
-    let again = format!("to repeat it: {} sweep --engine simulated --bin ", common::called());
+    let again = format!(
+        "to repeat it: {} sweep --engine simulated --bin ",
+        common::called()
+    );
     assert!(said.contains(&again), "{said}");
     let searched = common::records(&place.path().join("out"));
-    let ms: u64 =
-        said.split("with a batch timeout of ").nth(1).unwrap().split(' ').next().unwrap().parse().unwrap();
-    let recommended = searched.iter().filter(|row| row.batch_timeout_ms() == Some(ms));
+    let ms: u64 = said
+        .split("with a batch timeout of ")
+        .nth(1)
+        .unwrap()
+        .split(' ')
+        .next()
+        .unwrap()
+        .parse()
+        .unwrap();
+    let recommended = searched
+        .iter()
+        .filter(|row| row.batch_timeout_ms() == Some(ms));
     assert!(recommended.count() >= 2);
-    let kept = std::fs::read_dir(place.path().join("out/runs")).unwrap().count();
+    let kept = std::fs::read_dir(place.path().join("out/runs"))
+        .unwrap()
+        .count();
     assert_eq!(kept, searched.iter().filter(|row| !row.is_ok()).count());
 }

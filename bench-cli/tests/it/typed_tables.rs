@@ -43,7 +43,11 @@ impl Layout {
             ],
             ["T", "msgs-per-op", "bytes-per-op", "0.5", "1"],
         ];
-        let unit = if self.seconds == 1 && is_time(column) { " (s)" } else { "" };
+        let unit = if self.seconds == 1 && is_time(column) {
+            " (s)"
+        } else {
+            ""
+        };
         format!("{}{unit}", SPELLINGS[self.spelling][column])
     }
 
@@ -56,22 +60,38 @@ impl Layout {
         if self.has_decimal_comma {
             text = text.chars().map(with_marks_swapped).collect();
         }
-        text + if self.seconds == 2 && in_seconds { "s" } else { "" }
+        text + if self.seconds == 2 && in_seconds {
+            "s"
+        } else {
+            ""
+        }
     }
 
     fn table(&self, runs: &[Figures]) -> String {
         let columns = || std::iter::once(0).chain(self.order.iter().copied());
-        let mut rows: Vec<Vec<String>> = vec![columns().map(|column| self.heading(column)).collect()];
-        rows.extend(runs.iter().map(|run| columns().map(|column| self.cell(column, run[column])).collect()));
+        let mut rows: Vec<Vec<String>> =
+            vec![columns().map(|column| self.heading(column)).collect()];
+        rows.extend(runs.iter().map(|run| {
+            columns()
+                .map(|column| self.cell(column, run[column]))
+                .collect()
+        }));
         if let Some(gap) = self.gap {
             rows[1 + gap / 4 % runs.len()][1 + gap % 4].clear();
         }
         if self.is_transposed {
-            rows = (0..5).map(|column| rows.iter().map(|row| row[column].clone()).collect()).collect();
+            rows = (0..5)
+                .map(|column| rows.iter().map(|row| row[column].clone()).collect())
+                .collect();
         }
         let line = |row: &Vec<String>| match self.delimiter {
             "|" => format!("| {} |\n", row.join(" | ")),
-            " " => row.iter().map(|cell| format!("{cell:34}")).collect::<String>() + "\n",
+            " " => {
+                row.iter()
+                    .map(|cell| format!("{cell:34}"))
+                    .collect::<String>()
+                    + "\n"
+            }
             "," => format!("\"{}\"\n", row.join("\",\"")),
             other => row.join(other) + "\n",
         };

@@ -25,16 +25,23 @@ fn place_with_node(percent_under_maelstrom: &str) -> Place {
 }
 
 fn write_node(place: &Place, percent_under_maelstrom: &str) {
-    let lines =
-        format!("BATCH_MS=100\npercent=$(( ${{UNDER_STAND_IN:-0}} ? ({percent_under_maelstrom}) : 100 ))");
+    let lines = format!(
+        "BATCH_MS=100\npercent=$(( ${{UNDER_STAND_IN:-0}} ? ({percent_under_maelstrom}) : 100 ))"
+    );
     let flags = "--strategy direct --batch-timeout $((BATCH_MS * percent / 100))ms";
     write_shell_node(&place.path("node"), &lines, &built_node(), flags);
 }
 
 fn command(place: &Place, flags: &str) -> Command {
-    let mut command =
-        place.bench(&SWEEP.split_whitespace().chain(flags.split_whitespace()).collect::<Vec<_>>());
-    command.env("MAELSTROM", fixtures().join("simulating-maelstrom")).env("BENCH_CLI", called());
+    let mut command = place.bench(
+        &SWEEP
+            .split_whitespace()
+            .chain(flags.split_whitespace())
+            .collect::<Vec<_>>(),
+    );
+    command
+        .env("MAELSTROM", fixtures().join("simulating-maelstrom"))
+        .env("BENCH_CLI", called());
     command
 }
 
@@ -42,7 +49,10 @@ fn sweep(place: &Place, flags: &str) -> (Option<i32>, String) {
     let output = command(place, flags).output().unwrap();
     (
         output.status.code(),
-        (stderr(&output) + &stdout(&output)).split_whitespace().collect::<Vec<_>>().join(" "),
+        (stderr(&output) + &stdout(&output))
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" "),
     )
 }
 
@@ -58,13 +68,21 @@ impl Stored {
     fn read(place: &Place) -> Stored {
         let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
         let limits = runs.spec.clone().unwrap().limits;
-        let proposed_ms = Proposal::all(&runs, &limits)[0].run.batch_timeout_ms().unwrap();
+        let proposed_ms = Proposal::all(&runs, &limits)[0]
+            .run
+            .batch_timeout_ms()
+            .unwrap();
         let conclusions = conclude(&runs, View::new(&limits));
         let answer_ms = conclusions
             .decisions()
             .find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms());
         let patch = fs::read_to_string(place.path("out/best.patch")).unwrap_or_default();
-        Stored { runs: runs.clone(), proposed_ms, answer_ms, patch }
+        Stored {
+            runs: runs.clone(),
+            proposed_ms,
+            answer_ms,
+            patch,
+        }
     }
 
     fn runs_of_maelstrom(&self) -> Vec<Attempt<'_>> {
@@ -83,13 +101,31 @@ fn if_maelstrom_agrees_it_makes_five_runs() {
     let place = place_with_node("100");
     let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
     let stored = Stored::read(&place);
-    assert_eq!((status, stored.answer_ms), (Some(0), Some(stored.proposed_ms)), "{said}");
-    assert!(stored.has_patch_for(stored.proposed_ms) && said.contains("Maelstrom confirms"), "{said}");
+    assert_eq!(
+        (status, stored.answer_ms),
+        (Some(0), Some(stored.proposed_ms)),
+        "{said}"
+    );
+    assert!(
+        stored.has_patch_for(stored.proposed_ms) && said.contains("Maelstrom confirms"),
+        "{said}"
+    );
     assert_eq!(stored.runs_of_maelstrom().len(), 5, "{said}");
-    assert!(stored.runs.grid().iter().all(|row| row.run.engine == EngineKind::Maelstrom));
+    assert!(
+        stored
+            .runs
+            .grid()
+            .iter()
+            .all(|row| row.run.engine == EngineKind::Maelstrom)
+    );
     let mut others = stored.runs.attempts();
     others.retain(|attempt| attempt.record.run.engine != EngineKind::Maelstrom);
-    assert!(others.len() >= 2 && others.iter().all(|attempt| attempt.purpose == Purpose::Partitions));
+    assert!(
+        others.len() >= 2
+            && others
+                .iter()
+                .all(|attempt| attempt.purpose == Purpose::Partitions)
+    );
 
     let (_, again) = sweep(&place, "--vary BATCH_MS --node-count 3");
     assert!(!again.contains("[1/"), "{again}");
@@ -97,7 +133,10 @@ fn if_maelstrom_agrees_it_makes_five_runs() {
 
 #[test]
 fn if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs() {
-    for (percent, reason) in [("133", "missed a limit"), ("BATCH_MS > 1000 ? 100000 : 100", "failed")] {
+    for (percent, reason) in [
+        ("133", "missed a limit"),
+        ("BATCH_MS > 1000 ? 100000 : 100", "failed"),
+    ] {
         let place = place_with_node(percent);
         let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
         let stored = Stored::read(&place);
@@ -111,7 +150,13 @@ fn if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs
             stored.proposed_ms
         );
         assert!(said.contains(&withdrawal), "{said}");
-        assert!(stored.runs_of_maelstrom().iter().all(|attempt| attempt.purpose != Purpose::Probe), "{said}");
+        assert!(
+            stored
+                .runs_of_maelstrom()
+                .iter()
+                .all(|attempt| attempt.purpose != Purpose::Probe),
+            "{said}"
+        );
     }
 }
 
@@ -120,7 +165,11 @@ fn a_node_that_fails_only_under_maelstrom_keeps_no_patch() {
     let place = place_with_node("10000000");
     let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
     let stored = Stored::read(&place);
-    assert_eq!((status, stored.answer_ms, stored.patch.as_str()), (Some(1), None, ""), "{said}");
+    assert_eq!(
+        (status, stored.answer_ms, stored.patch.as_str()),
+        (Some(1), None, ""),
+        "{said}"
+    );
 }
 
 /// Stops the sweep once it has said that Maelstrom begins. Returns what it has printed until then.
@@ -131,7 +180,10 @@ fn stop_at_maelstrom(place: &Place) -> String {
         .spawn()
         .unwrap();
     let mut said = String::new();
-    for line in BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap) {
+    for line in BufReader::new(child.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap)
+    {
         if line.starts_with("Maelstrom now checks") {
             kill("INT", &child.id().to_string());
         }
@@ -146,29 +198,56 @@ fn ctrl_c_keeps_the_simulated_patch_and_the_next_version_is_compared_with_it() {
     let place = place_with_node("100");
     let said = stop_at_maelstrom(&place);
     let stored = Stored::read(&place);
-    assert!(stored.has_patch_for(stored.proposed_ms) && said.contains("git apply out/best.patch"), "{said}");
+    assert!(
+        stored.has_patch_for(stored.proposed_ms) && said.contains("git apply out/best.patch"),
+        "{said}"
+    );
 
     write_node(&place, "100 + 0");
     let said = stop_at_maelstrom(&place);
-    assert!(said.contains(&format!("since the last version: at {} ms, ", stored.proposed_ms)), "{said}");
+    assert!(
+        said.contains(&format!(
+            "since the last version: at {} ms, ",
+            stored.proposed_ms
+        )),
+        "{said}"
+    );
     assert!(place.path("out.v1/answer/simulated/sweep.csv").exists());
 
-    let table = says(&place, "plot out --versions --format markdown -o all.svg", 0, "only simulated figures");
+    let table = says(
+        &place,
+        "plot out --versions --format markdown -o all.svg",
+        0,
+        "only simulated figures",
+    );
     let figure = fs::read_to_string(place.path("all.svg")).unwrap();
     for version in ["out.v1", "out"] {
-        assert!(table.contains(&format!("| {version} | {} ms |", stored.proposed_ms)), "{table}");
+        assert!(
+            table.contains(&format!("| {version} | {} ms |", stored.proposed_ms)),
+            "{table}"
+        );
         assert!(figure.contains(&format!(">{version}<")), "{figure}");
     }
     // A gate takes only Maelstrom's runs.
-    says(&place, "plot out --versions --fail-if unmet -o all.svg", 1, "error: ");
+    says(
+        &place,
+        "plot out --versions --fail-if unmet -o all.svg",
+        1,
+        "error: ",
+    );
 }
 
 #[test]
 fn listed_timeouts_are_only_measured_by_maelstrom() {
     let place = place_with_node("100");
-    let flags = SWEEP.replace("--answer-only", "--batch-timeout 300 --runs 2 --vary BATCH_MS --node-count 3");
+    let flags = SWEEP.replace(
+        "--answer-only",
+        "--batch-timeout 300 --runs 2 --vary BATCH_MS --node-count 3",
+    );
     let mut command = place.bench(&flags.split_whitespace().collect::<Vec<_>>());
-    command.env("MAELSTROM", fixtures().join("simulating-maelstrom")).env("BENCH_CLI", called());
+    command
+        .env("MAELSTROM", fixtures().join("simulating-maelstrom"))
+        .env("BENCH_CLI", called());
     assert!(command.output().unwrap().status.success());
     let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
     assert!(runs.simulated.is_none() && runs.grid().len() == 2);
@@ -182,9 +261,24 @@ fn a_storm_has_the_same_exit_status_under_each_engine() {
     let code = fs::read_to_string(fixtures().join("nodes/source/forward.go")).unwrap();
     let [simulated, under_maelstrom] = ["--engine simulated", "--engine maelstrom"].map(|engine| {
         let place = Place::new();
-        fs::write(place.path("main.go"), code.replace("if seen[value] {", "if false {")).unwrap();
+        fs::write(
+            place.path("main.go"),
+            code.replace("if seen[value] {", "if false {"),
+        )
+        .unwrap();
         sweep(&place, &format!("{engine} --node-count 9"))
     });
-    assert_eq!((simulated.0, under_maelstrom.0), (Some(1), Some(1)), "{}", under_maelstrom.1);
-    assert!(under_maelstrom.1.contains("Forward a value only when it is new"), "{}", under_maelstrom.1);
+    assert_eq!(
+        (simulated.0, under_maelstrom.0),
+        (Some(1), Some(1)),
+        "{}",
+        under_maelstrom.1
+    );
+    assert!(
+        under_maelstrom
+            .1
+            .contains("Forward a value only when it is new"),
+        "{}",
+        under_maelstrom.1
+    );
 }

@@ -32,8 +32,16 @@ fn swept(flags: &str) -> Place {
 
 fn git(place: &Place, arguments: &str) {
     let mut git = Command::new("git");
-    git.args(["-c", "user.name=A", "-c", "user.email=a@example.org"]).args(arguments.split(' '));
-    assert!(git.current_dir(place.0.path()).output().unwrap().status.success(), "git {arguments}");
+    git.args(["-c", "user.name=A", "-c", "user.email=a@example.org"])
+        .args(arguments.split(' '));
+    assert!(
+        git.current_dir(place.0.path())
+            .output()
+            .unwrap()
+            .status
+            .success(),
+        "git {arguments}"
+    );
 }
 
 #[test]
@@ -46,13 +54,25 @@ fn a_version_stores_its_series_its_code_and_its_commit() {
     let sweep = format!("{SWEEP} --name mine");
     says(&place, &sweep, 0, "");
     write_node(&place, "# edited");
-    says(&place, &sweep, 0, "the node has changed (node); its earlier sweep is now results/mine.v1");
+    says(
+        &place,
+        &sweep,
+        0,
+        "the node has changed (node); its earlier sweep is now results/mine.v1",
+    );
     let [first, second] =
         ["results/mine.v1", "results/mine"].map(|name| Version::read(&place.path(name)).unwrap());
-    assert_eq!((first.series.as_deref(), first.number, second.number), (Some("mine"), Some(1), None));
+    assert_eq!(
+        (first.series.as_deref(), first.number, second.number),
+        (Some("mine"), Some(1), None)
+    );
     assert!(first.digest.is_some() && first.digest != second.digest);
-    let commits = [first, second].map(|version| version.git.map(|git| (git.subject, git.modified)).unwrap());
-    assert_eq!(commits, [("Batch".to_owned(), false), ("Batch".to_owned(), true)]);
+    let commits =
+        [first, second].map(|version| version.git.map(|git| (git.subject, git.modified)).unwrap());
+    assert_eq!(
+        commits,
+        [("Batch".to_owned(), false), ("Batch".to_owned(), true)]
+    );
 }
 
 #[test]
@@ -68,16 +88,34 @@ fn the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_answer(
         let skips_check = if status == 0 { "" } else { " --skip-preflight" };
         says(&place, &format!("{sweep}{skips_check}"), status, "");
     }
-    says(&place, "plot results/mine --versions -o versions.svg", 0, "drew versions.svg");
+    says(
+        &place,
+        "plot results/mine --versions -o versions.svg",
+        0,
+        "drew versions.svg",
+    );
     let figure = fs::read_to_string(place.path("versions.svg")).unwrap();
-    let position = |text: &str| figure.find(text).unwrap_or_else(|| panic!("{text} is not in {figure}"));
-    assert!(position("failed: crashed<") < position(">Crash<") && position(">Crash<") < position(">Batch<"));
+    let position = |text: &str| {
+        figure
+            .find(text)
+            .unwrap_or_else(|| panic!("{text} is not in {figure}"))
+    };
+    assert!(
+        position("failed: crashed<") < position(">Crash<")
+            && position(">Crash<") < position(">Batch<")
+    );
 
     let report = fs::read_to_string(place.path("results/mine/report.html")).unwrap();
     let (summary, _) = report.split_once("<nav").unwrap();
-    assert!(summary.contains("class=\"answer\"") && summary.contains(">Crash<"), "{summary}");
+    assert!(
+        summary.contains("class=\"answer\"") && summary.contains(">Crash<"),
+        "{summary}"
+    );
     assert_eq!(
-        (report.matches("For the fitted line").count(), report.matches("a fit needs").count()),
+        (
+            report.matches("For the fitted line").count(),
+            report.matches("a fit needs").count()
+        ),
         (1, 0)
     );
 }
@@ -86,11 +124,16 @@ fn the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_answer(
 fn only_our_files_move_and_the_moved_report_names_no_other_sweep() {
     let place = swept("--out results");
     fs::create_dir(place.path("results/figures")).unwrap();
-    let own =
-        ["thesis.tex", "best-old.patch", "figures/mine.png"].map(|name| place.path("results").join(name));
+    let own = ["thesis.tex", "best-old.patch", "figures/mine.png"]
+        .map(|name| place.path("results").join(name));
     own.iter().for_each(|file| fs::write(file, "").unwrap());
     write_node(&place, "# edited");
-    says(&place, &format!("{SWEEP} --out results"), 0, "now results.v1");
+    says(
+        &place,
+        &format!("{SWEEP} --out results"),
+        0,
+        "now results.v1",
+    );
     assert!(own.iter().all(|file| file.exists()));
     for report in ["report.html", "summary.md"] {
         let text = fs::read_to_string(place.path("results.v1").join(report)).unwrap();
@@ -106,7 +149,12 @@ fn a_file_among_the_runs_keeps_the_whole_sweep_in_place() {
     let place = swept("--out out");
     fs::write(place.path("out/answer/notes.md"), "").unwrap();
     write_node(&place, "# edited");
-    says(&place, &format!("{SWEEP} --out out"), 1, "out/answer/notes.md");
+    says(
+        &place,
+        &format!("{SWEEP} --out out"),
+        1,
+        "out/answer/notes.md",
+    );
     assert!(!place.path("out.v1").exists());
 }
 
@@ -117,7 +165,10 @@ fn a_link_keeps_its_target_and_the_versions_lie_beside_that() {
     let place = Place::new();
     fs::create_dir(place.path("results")).unwrap();
     symlink(disk.path("sweep"), place.path("results/mine")).unwrap();
-    for (lines, expected) in [("", ""), ("# edited", "since the last version: at 300 ms, ")] {
+    for (lines, expected) in [
+        ("", ""),
+        ("# edited", "since the last version: at 300 ms, "),
+    ] {
         write_node(&place, lines);
         says(&place, &format!("{SWEEP} --name mine"), 0, expected);
     }
@@ -129,7 +180,12 @@ fn a_locked_folder_is_refused_before_anything_moves() {
     let place = swept("--out out");
     let _lock = Lock::take(&place.path("out")).unwrap();
     write_node(&place, "# edited");
-    says(&place, &format!("{SWEEP} --out out"), 1, "another sweep is writing");
+    says(
+        &place,
+        &format!("{SWEEP} --out out"),
+        1,
+        "another sweep is writing",
+    );
     assert!(!place.path("out.v1").exists());
 }
 
@@ -143,9 +199,19 @@ fn a_renamed_node_and_a_challenge_with_other_settings_each_begin_a_version() {
         )
     };
     says(&place, &sweep("node", "3a"), 0, "");
-    says(&place, &sweep("node", "3b"), 0, "another challenge; its earlier sweep is now out.v1");
+    says(
+        &place,
+        &sweep("node", "3b"),
+        0,
+        "another challenge; its earlier sweep is now out.v1",
+    );
     fs::rename(place.path("node"), place.path("main")).unwrap();
-    says(&place, &sweep("main", "3b"), 0, "(main is new, node is gone); its earlier sweep is now out.v2");
+    says(
+        &place,
+        &sweep("main", "3b"),
+        0,
+        "(main is new, node is gone); its earlier sweep is now out.v2",
+    );
 }
 
 #[test]
@@ -154,10 +220,17 @@ fn an_edit_during_a_sweep_is_on_its_last_screen() {
     // The copy that runs sees the user's folder under its own name. Another name leads to the user's file.
     let outside = Place::new();
     let node = outside.path("node");
-    write_node(&place, &format!("case $WAIT_MS in 300) echo '# edited' >>{node:?} ;; esac"));
+    write_node(
+        &place,
+        &format!("case $WAIT_MS in 300) echo '# edited' >>{node:?} ;; esac"),
+    );
     symlink(place.path("node"), &node).unwrap();
-    let said =
-        says(&place, &format!("{SWEEP} --out out"), 0, "The node has changed since this sweep began (node)");
+    let said = says(
+        &place,
+        &format!("{SWEEP} --out out"),
+        0,
+        "The node has changed since this sweep began (node)",
+    );
     assert!(!said.contains("git apply"), "{said}");
 }
 
@@ -173,12 +246,27 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
     copy_folder(&place.path("out"), &place.path("out.v1"));
     // Equal code would be one version.
     let digests = place.path("out.v1/source.toml");
-    fs::write(&digests, fs::read_to_string(&digests).unwrap().replace("main.go", "first.go")).unwrap();
-    says(&place, "plot out --versions --format json -o all.svg", 2, "-o draws only one file");
+    fs::write(
+        &digests,
+        fs::read_to_string(&digests)
+            .unwrap()
+            .replace("main.go", "first.go"),
+    )
+    .unwrap();
+    says(
+        &place,
+        "plot out --versions --format json -o all.svg",
+        2,
+        "-o draws only one file",
+    );
     assert!(!place.path("all.svg").exists());
     says(&place, "plot out --versions", 1, "drew out/comparison.svg");
     let figure = fs::read_to_string(place.path("out/comparison.svg")).unwrap();
-    assert_eq!(figure.matches("no answer: stopped at").count(), 2, "{figure}");
+    assert_eq!(
+        figure.matches("no answer: stopped at").count(),
+        2,
+        "{figure}"
+    );
 }
 
 /// `sweeps/cut-short` was written by f8b020d3.
@@ -186,9 +274,22 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
 fn a_row_that_was_cut_short_still_proves_its_miss() {
     let place = saved("cut-short");
     says(&place, "plot out -o fit.svg", 0, "at least 21 msgs/op");
-    says(&place, "plot out -o fit.svg --fail-if unmet", 3, "no configuration meets 3e");
-    copy_folder(&fixtures().join("sweeps/day-f8b020d3/mine"), &place.path("later"));
-    says(&place, "plot out later --format markdown -o both.svg", 0, "≥ 21");
+    says(
+        &place,
+        "plot out -o fit.svg --fail-if unmet",
+        3,
+        "no configuration meets 3e",
+    );
+    copy_folder(
+        &fixtures().join("sweeps/day-f8b020d3/mine"),
+        &place.path("later"),
+    );
+    says(
+        &place,
+        "plot out later --format markdown -o both.svg",
+        0,
+        "≥ 21",
+    );
 }
 
 /// `sweeps/tallies` and `sweeps/storm` were written by b1f6f35f.
@@ -206,8 +307,18 @@ fn a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
     let rows = records(&naive.path("out"));
     says(&naive, "sweep --spec out --out out", 0, FORECAST);
     assert_eq!(records(&naive.path("out"))[..rows.len()], rows);
-    fs::write(storm.path("main.go"), code.replace("if seen[value] {", "if false {")).unwrap();
+    fs::write(
+        storm.path("main.go"),
+        code.replace("if seen[value] {", "if false {"),
+    )
+    .unwrap();
     assert!(
-        !says(&storm, "sweep --spec out --out out", 1, "Forward a value only when it is new").contains("[1/")
+        !says(
+            &storm,
+            "sweep --spec out --out out",
+            1,
+            "Forward a value only when it is new"
+        )
+        .contains("[1/")
     );
 }

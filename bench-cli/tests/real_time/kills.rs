@@ -14,8 +14,7 @@ use crate::common::{bench_cli, built_node, fixtures};
 
 /// Starts a run of five nodes with a fault every second. With this seed, one fault kills all nodes at once.
 fn start(directory: &TempDir, bin: &Path, faults: &str, args: &[&str]) -> Child {
-    let flags =
-        "--node-count 5 --time-limit 8 --recovery 3 --rate 50 --latency 10 --nemesis-interval 1 --seed 11";
+    let flags = "--node-count 5 --time-limit 8 --recovery 3 --rate 50 --latency 10 --nemesis-interval 1 --seed 11";
     bench_cli()
         .args(["test", "--no-plots", "--real-time", "-w", "broadcast"])
         .args(flags.split(' '))
@@ -50,14 +49,19 @@ fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
     let good = folder();
     let script = good.path().join("good.py");
     copy_misbehaving_node(&script);
-    let [batching, gossip] = ["batching.py", "gossip.py"].map(|name| fixtures().join("nodes").join(name));
+    let [batching, gossip] =
+        ["batching.py", "gossip.py"].map(|name| fixtures().join("nodes").join(name));
     let kept: Vec<(TempDir, Child)> = ["hub", "direct", "tree"]
         .map(|strategy| {
             let directory = folder();
             let data = directory.path().join("data").display().to_string();
             let args = ["--strategy", strategy, "--data-dir", &data];
             // Without --data-dir, the node uses DATA_DIR.
-            let args = if strategy == "tree" { &args[..2] } else { &args[..] };
+            let args = if strategy == "tree" {
+                &args[..2]
+            } else {
+                &args[..]
+            };
             let child = start(&directory, &ours, "partition,kill,pause", args);
             (directory, child)
         })
@@ -73,11 +77,22 @@ fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
         let output = child.wait_with_output().expect("the run's end");
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(status(&output), 0, "{stdout}");
-        assert!(results(&directory).contains(":lost-count 0"), "{}", results(&directory));
-        let history =
-            fs::read_to_string(directory.path().join("store/latest/history.edn")).expect("a history");
-        assert!([":f :kill", ":f :start", ":f :pause", ":f :resume"].iter().all(|f| history.contains(f)));
-        assert!(history.contains(":f :kill, :value :all}"), "all nodes are killed at once, too");
+        assert!(
+            results(&directory).contains(":lost-count 0"),
+            "{}",
+            results(&directory)
+        );
+        let history = fs::read_to_string(directory.path().join("store/latest/history.edn"))
+            .expect("a history");
+        assert!(
+            [":f :kill", ":f :start", ":f :pause", ":f :resume"]
+                .iter()
+                .all(|f| history.contains(f))
+        );
+        assert!(
+            history.contains(":f :kill, :value :all}"),
+            "all nodes are killed at once, too"
+        );
         history::file::read_edn(&history).expect("a history that this tool reads");
     }
     for (directory, child) in losing {
@@ -85,7 +100,10 @@ fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(status(&output), 1, "{stdout}");
         let results = results(&directory);
-        assert!(results.contains(":lost-count") && !results.contains(":lost-count 0,"), "{results}");
+        assert!(
+            results.contains(":lost-count") && !results.contains(":lost-count 0,"),
+            "{results}"
+        );
         assert!(stdout.contains("Lost value: "), "{stdout}");
     }
 }

@@ -28,7 +28,11 @@ const NODES: [(&str, i32, Option<&str>); 16] = [
     ("kv_in_init.py", 0, None),
     ("kv_store.py", 0, None),
     ("loose_json.py", 0, None),
-    ("no_interpreter", 255, Some("the interpreter /no/such/python3")),
+    (
+        "no_interpreter",
+        255,
+        Some("the interpreter /no/such/python3"),
+    ),
     ("no_shebang", 0, None),
     ("node.py", 0, None),
     ("null_id.py", 255, Some("id is null")),
@@ -73,7 +77,12 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     let mut there: Vec<String> = bench_runner::listing::paths(&fixtures().join("nodes"))
         .iter()
         .filter(|path| path.is_file())
-        .map(|path| path.file_name().expect("a name").to_string_lossy().into_owned())
+        .map(|path| {
+            path.file_name()
+                .expect("a name")
+                .to_string_lossy()
+                .into_owned()
+        })
         .collect();
     there.sort();
     assert_eq!(there, NODES.map(|(name, ..)| name));
@@ -81,7 +90,11 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     let started = NODES.map(|(name, ..)| {
         let bin = fixture_node(name);
         let doctor = start(&["doctor", "--bin", &bin.display().to_string()]);
-        (start_test(&bin, &["--node-count", "1", "--time-limit", "1"]), start_sweep(&bin), doctor)
+        (
+            start_test(&bin, &["--node-count", "1", "--time-limit", "1"]),
+            start_sweep(&bin),
+            doctor,
+        )
     });
     let mut different = Vec::new();
     for ((name, status, refusal), (test, sweep, doctor)) in NODES.into_iter().zip(started) {
@@ -89,19 +102,26 @@ fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
         let (sweep, out) = sweep.finish();
         let (doctor, _) = doctor.finish();
         let (test_says, sweep_says, doctor_says) = (stdout(&test), stderr(&sweep), stdout(&doctor));
-        let finding =
-            doctor_says.lines().find(|line| line.contains(" node: ")).unwrap_or_default().to_owned();
+        let finding = doctor_says
+            .lines()
+            .find(|line| line.contains(" node: "))
+            .unwrap_or_default()
+            .to_owned();
         let agree = match refusal {
             Some(refusal) => {
                 sweep.status.code() == Some(1)
                     && sweep_says.contains("every run would fail")
                     && finding.starts_with("FAULT")
-                    && [&test_says, &sweep_says, &finding].iter().all(|said| said.contains(refusal))
+                    && [&test_says, &sweep_says, &finding]
+                        .iter()
+                        .all(|said| said.contains(refusal))
             }
             None => {
                 let expected = if status == 0 { "ok" } else { "invalid" };
                 sweep.status.code() == Some(i32::from(status != 0))
-                    && row(&out).get("status").is_some_and(|status| status == expected)
+                    && row(&out)
+                        .get("status")
+                        .is_some_and(|status| status == expected)
                     && finding.starts_with("ok")
             }
         };
@@ -122,9 +142,16 @@ fn files_that_are_not_programs_are_explained_with_the_fix() {
     let directory = folder.path().display().to_string();
     let (doctor, _) = start(&["doctor", "--bin", &directory]).finish();
     let finding = stdout(&doctor);
-    assert!(finding.contains("is a directory") && !finding.contains("chmod"), "{finding}");
+    assert!(
+        finding.contains("is a directory") && !finding.contains("chmod"),
+        "{finding}"
+    );
     let (sweep, _) = start_sweep(folder.path()).finish();
-    assert!(stderr(&sweep).contains("is a directory"), "{}", stderr(&sweep));
+    assert!(
+        stderr(&sweep).contains("is a directory"),
+        "{}",
+        stderr(&sweep)
+    );
 }
 
 /// Exceeding a limit of the runner counts neither as the node's failure nor as ok.
@@ -132,14 +159,18 @@ fn files_that_are_not_programs_are_explained_with_the_fix() {
 fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("endless");
-    let mut text =
-        fs::read_to_string(fixture_node("cat")).expect("a node").replace("exec cat >/dev/null", "");
+    let mut text = fs::read_to_string(fixture_node("cat"))
+        .expect("a node")
+        .replace("exec cat >/dev/null", "");
     // One line of 140 MB; the limit is 128 MiB. It ends the run, however long it takes to write.
     text.push_str("head -c 140000000 /dev/zero | tr '\\0' x\nexec cat >/dev/null\n");
     program(&bin, &text);
     let (output, _) = start_test(&bin, &["--node-count", "1", "--time-limit", "600"]).finish();
     assert_eq!(output.status.code(), Some(253), "{}", stdout(&output));
-    assert!(stdout(&output).contains("though real Maelstrom may: node n0 wrote a line of more than 128 MiB"));
+    assert!(
+        stdout(&output)
+            .contains("though real Maelstrom may: node n0 wrote a line of more than 128 MiB")
+    );
     let (output, folder) = start_sweep_for(&bin, "600s").finish();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let row = row(&folder);
@@ -198,7 +229,11 @@ fn signal_twice(first: &str, second: &str) -> Duration {
     let mut line = String::new();
     while !line.contains("press Ctrl-C again to quit now") {
         line.clear();
-        assert_ne!(said.read_line(&mut line).unwrap(), 0, "it says nothing of a second signal");
+        assert_ne!(
+            said.read_line(&mut line).unwrap(),
+            0,
+            "it says nothing of a second signal"
+        );
     }
     let begin = Instant::now();
     kill(second, &pid);

@@ -20,23 +20,39 @@ struct Holding {
 
 impl Holding {
     fn of(pid: u32) -> Holding {
-        let output = Command::new("ps").args(["-o", "rss=", "-p", &pid.to_string()]).output();
+        let output = Command::new("ps")
+            .args(["-o", "rss=", "-p", &pid.to_string()])
+            .output();
         let said = String::from_utf8(output.expect("ps runs").stdout).expect("a number");
-        let files = fs::read_dir(format!("/proc/{pid}/fd")).ok().map(|entries| entries.count());
-        Holding { rss_kb: said.trim().parse().expect("the sweep is running"), files }
+        let files = fs::read_dir(format!("/proc/{pid}/fd"))
+            .ok()
+            .map(|entries| entries.count());
+        Holding {
+            rss_kb: said.trim().parse().expect("the sweep is running"),
+            files,
+        }
     }
 }
 
 fn number(variable: &str, default: usize) -> usize {
-    std::env::var(variable).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
+    std::env::var(variable)
+        .ok()
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(default)
 }
 
 /// Lists the processes whose command line contains `path`.
 fn processes(path: &Path) -> Vec<String> {
-    let output = Command::new("ps").args(["-A", "-o", "pid=,command="]).output().expect("ps runs");
+    let output = Command::new("ps")
+        .args(["-A", "-o", "pid=,command="])
+        .output()
+        .expect("ps runs");
     let named = path.display().to_string();
     let list = String::from_utf8_lossy(&output.stdout).into_owned();
-    list.lines().filter(|line| line.contains(&named)).map(str::to_owned).collect()
+    list.lines()
+        .filter(|line| line.contains(&named))
+        .map(str::to_owned)
+        .collect()
 }
 
 #[test]
@@ -52,9 +68,31 @@ fn many_runs_leave_nothing_behind() {
     let node = built_node();
     fs::copy(&node, place.path().join("glomers-node")).expect("a built node: cargo build");
     let mut sweep = Command::new(&bench)
-        .args(["sweep", "--engine", "embedded", "--out", "out", "--keep", "none", "--node-count", "5"])
-        .args(["--time-limit", "1s", "--batch-timeouts", "50", "--rate", "50"])
-        .args(["--repetitions", &runs.to_string(), "--jobs", &jobs.to_string()])
+        .args([
+            "sweep",
+            "--engine",
+            "embedded",
+            "--out",
+            "out",
+            "--keep",
+            "none",
+            "--node-count",
+            "5",
+        ])
+        .args([
+            "--time-limit",
+            "1s",
+            "--batch-timeouts",
+            "50",
+            "--rate",
+            "50",
+        ])
+        .args([
+            "--repetitions",
+            &runs.to_string(),
+            "--jobs",
+            &jobs.to_string(),
+        ])
         .env("TMPDIR", &temporary)
         .current_dir(place.path())
         .stdin(Stdio::null())
@@ -64,7 +102,10 @@ fn many_runs_leave_nothing_behind() {
         .expect("a started sweep");
     let lines = BufReader::new(sweep.stderr.take().expect("its stderr")).lines();
     let mut held = Vec::new();
-    for line in lines.map_while(Result::ok).filter(|line| line.starts_with('[')) {
+    for line in lines
+        .map_while(Result::ok)
+        .filter(|line| line.starts_with('['))
+    {
         // Ignore the last runs, during which fewer execute in parallel.
         if held.len() + jobs < runs {
             held.push(Holding::of(sweep.id()));
@@ -73,12 +114,26 @@ fn many_runs_leave_nothing_behind() {
     }
     assert!(sweep.wait().expect("an ended sweep").success());
     let (first, last) = (held[jobs.min(held.len() - 1)], held[held.len() - 1]);
-    println!("after {jobs} runs: {first:?}; after {} runs: {last:?}", held.len());
-    assert!(last.rss_kb <= first.rss_kb + 1024, "memory grows: {first:?}, {last:?}");
+    println!(
+        "after {jobs} runs: {first:?}; after {} runs: {last:?}",
+        held.len()
+    );
+    assert!(
+        last.rss_kb <= first.rss_kb + 1024,
+        "memory grows: {first:?}, {last:?}"
+    );
     if let (Some(first), Some(last)) = (first.files, last.files) {
         assert!(last <= first + 6, "open files grow: {first}, {last}");
     }
     assert_eq!(processes(place.path()), Vec::<String>::new());
-    assert_eq!(fs::read_dir(&temporary).expect("the directory").count(), 0, "temporary files are left");
-    assert_eq!(fs::read_dir(place.path().join("out/runs")).map_or(0, Iterator::count), 0, "runs are left");
+    assert_eq!(
+        fs::read_dir(&temporary).expect("the directory").count(),
+        0,
+        "temporary files are left"
+    );
+    assert_eq!(
+        fs::read_dir(place.path().join("out/runs")).map_or(0, Iterator::count),
+        0,
+        "runs are left"
+    );
 }

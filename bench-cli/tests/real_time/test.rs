@@ -33,7 +33,15 @@ fn start(manner: &str, flags: &[&str]) -> Started {
 
 fn start_bin(directory: TempDir, bin: &Path, nodes: usize, flags: &[&str]) -> Started {
     let child = bench_cli()
-        .args(["test", "--real-time", "-w", "broadcast", "--node-count", &nodes.to_string(), "--bin"])
+        .args([
+            "test",
+            "--real-time",
+            "-w",
+            "broadcast",
+            "--node-count",
+            &nodes.to_string(),
+            "--bin",
+        ])
         .arg(bin)
         .args(flags)
         .current_dir(directory.path())
@@ -47,7 +55,10 @@ fn start_bin(directory: TempDir, bin: &Path, nodes: usize, flags: &[&str]) -> St
 
 impl Started {
     fn finish(self) -> (Output, TempDir) {
-        (self.child.wait_with_output().expect("a finished run"), self.directory)
+        (
+            self.child.wait_with_output().expect("a finished run"),
+            self.directory,
+        )
     }
 }
 
@@ -58,17 +69,53 @@ fn store(directory: &TempDir, name: &str) -> PathBuf {
 /// The node's behaviour, more flags, the exit status, a text on stdout, and a text in `results.edn`.
 const MANNERS: &[(&str, &[&str], i32, &str, &str)] = &[
     ("good", &[], 0, "Everything looks good!", ":msgs-per-op"),
-    ("dup", &[], 0, "Everything looks good!", ":duplicated-count 0"),
-    ("badjson", &[], 0, "not well-formed JSON: this is not json", ":valid? true}"),
-    ("baddest", &[], 0, "to \"n99\", which is not on the network", ":valid? true}"),
+    (
+        "dup",
+        &[],
+        0,
+        "Everything looks good!",
+        ":duplicated-count 0",
+    ),
+    (
+        "badjson",
+        &[],
+        0,
+        "not well-formed JSON: this is not json",
+        ":valid? true}",
+    ),
+    (
+        "baddest",
+        &[],
+        0,
+        "to \"n99\", which is not on the network",
+        ":valid? true}",
+    ),
     ("service", &[], 0, "Everything looks good!", ":fail-count 0"),
     ("error", &[], 0, "Everything looks good!", ":fail-count"),
-    ("error", &["--availability", "0.9"], 1, "Analysis invalid!", ":availability {:valid? false"),
+    (
+        "error",
+        &["--availability", "0.9"],
+        1,
+        "Analysis invalid!",
+        ":availability {:valid? false",
+    ),
     ("lost", &[], 1, "Analysis invalid!", ":lost-latencies"),
     ("nil", &[], 1, "Analysis invalid!", ":lost-latencies"),
     ("empty", &[], 1, "Analysis invalid!", ":lost-count"),
-    ("wrongshape", &[], 1, "Analysis invalid!", "messages is missing"),
-    ("good", &["--rate", "0"], 2, "Errors occurred during analysis", ":attempt-count 0"),
+    (
+        "wrongshape",
+        &[],
+        1,
+        "Analysis invalid!",
+        "messages is missing",
+    ),
+    (
+        "good",
+        &["--rate", "0"],
+        2,
+        "Errors occurred during analysis",
+        ":attempt-count 0",
+    ),
 ];
 
 #[test]
@@ -76,16 +123,33 @@ fn nodes_end_as_they_do_under_maelstrom() {
     if !has(Tool::Python) {
         return;
     }
-    let common = ["--time-limit", "2", "--recovery", "1", "--rate", "20", "--seed", "1"];
-    let runs: Vec<Started> =
-        MANNERS.iter().map(|(manner, flags, ..)| start(manner, &[&common[..], flags].concat())).collect();
+    let common = [
+        "--time-limit",
+        "2",
+        "--recovery",
+        "1",
+        "--rate",
+        "20",
+        "--seed",
+        "1",
+    ];
+    let runs: Vec<Started> = MANNERS
+        .iter()
+        .map(|(manner, flags, ..)| start(manner, &[&common[..], flags].concat()))
+        .collect();
     for (run, (manner, _, status, said, result)) in runs.into_iter().zip(MANNERS) {
         let (output, directory) = run.finish();
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(*status), "{manner}: {stdout}");
-        assert!(stdout.contains(said), "{manner} should say {said:?}: {stdout}");
+        assert!(
+            stdout.contains(said),
+            "{manner} should say {said:?}: {stdout}"
+        );
         let results = fs::read_to_string(store(&directory, "results.edn")).expect("results");
-        assert!(results.contains(result), "{manner} should result in {result:?}: {results}");
+        assert!(
+            results.contains(result),
+            "{manner} should result in {result:?}: {results}"
+        );
         clojure_reader::edn::read_string(&results).expect("results that Clojure would read");
         bench_harness::edn::parse(&results).expect("results that this tool reads");
         for file in [
@@ -104,7 +168,10 @@ fn nodes_end_as_they_do_under_maelstrom() {
             let length = fs::metadata(store(&directory, file)).expect("a file").len();
             assert!(length > 0, "{manner}: {file} is empty");
         }
-        assert_eq!(fs::read_to_string(store(&directory, "node-logs/n2.log")).expect("a log"), "init n2\n");
+        assert_eq!(
+            fs::read_to_string(store(&directory, "node-logs/n2.log")).expect("a log"),
+            "init n2\n"
+        );
     }
 }
 
@@ -117,8 +184,14 @@ fn a_crash_ends_the_run_and_shows_the_last_output_of_the_node() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(255), "{stdout}");
     assert!(stdout.contains("crashed with exit status 3"), "{stdout}");
-    assert!(stdout.contains("\"type\": \"init_ok\""), "the last lines of stdout: {stdout}");
-    assert!(stdout.contains("dying"), "the last lines of stderr: {stdout}");
+    assert!(
+        stdout.contains("\"type\": \"init_ok\""),
+        "the last lines of stdout: {stdout}"
+    );
+    assert!(
+        stdout.contains("dying"),
+        "the last lines of stderr: {stdout}"
+    );
     assert!(store(&directory, "history.edn").exists());
     assert!(!store(&directory, "results.edn").exists());
 }
@@ -126,16 +199,27 @@ fn a_crash_ends_the_run_and_shows_the_last_output_of_the_node() {
 #[test]
 fn programs_that_cannot_be_run_are_named() {
     let directory = tempfile::tempdir().expect("a temporary directory");
-    let directory = directory.path().canonicalize().expect("a path without links");
+    let directory = directory
+        .path()
+        .canonicalize()
+        .expect("a path without links");
     let text = directory.join("node.txt");
     fs::write(&text, "not a program").expect("a written file");
-    fs::set_permissions(&text, fs::Permissions::from_mode(0o644)).expect("a file that is not executable");
-    for (bin, problem) in [(directory.join("nowhere"), "No such file"), (text, "Permission denied")] {
-        let (output, run) = start_bin(tempfile::tempdir().expect("a directory"), &bin, 3, &[]).finish();
+    fs::set_permissions(&text, fs::Permissions::from_mode(0o644))
+        .expect("a file that is not executable");
+    for (bin, problem) in [
+        (directory.join("nowhere"), "No such file"),
+        (text, "Permission denied"),
+    ] {
+        let (output, run) =
+            start_bin(tempfile::tempdir().expect("a directory"), &bin, 3, &[]).finish();
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(255), "{stdout}");
         let named = format!("cannot run {}", bin.display());
-        assert!(stdout.contains(&named) && stdout.contains(problem), "{stdout}");
+        assert!(
+            stdout.contains(&named) && stdout.contains(problem),
+            "{stdout}"
+        );
         assert!(!store(&run, "results.edn").exists());
     }
 }
@@ -149,7 +233,10 @@ fn random_latencies_with_a_mean_of_zero_are_refused() {
         let (output, directory) = start_bin(directory, Path::new("/bin/cat"), 3, &flags).finish();
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(255), "{stdout}");
-        assert!(stdout.contains(&format!("no {distribution} distribution with a mean of 0")), "{stdout}");
+        assert!(
+            stdout.contains(&format!("no {distribution} distribution with a mean of 0")),
+            "{stdout}"
+        );
         assert!(!directory.path().join("store").exists());
     }
 }
@@ -164,12 +251,22 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
         let reply = r#"s/.*"src":\("[^"]*"\).*"dest":\("[^"]*"\).*/{"src":\2,"dest":\1,"body":{"type":"init_ok","in_reply_to":1}}/"#;
         program(
             &bin,
-            &format!("#!/bin/sh\nread -r init\necho \"$init\" | sed '{reply}'\nread -r topology\nexit 3\n"),
+            &format!(
+                "#!/bin/sh\nread -r init\necho \"$init\" | sed '{reply}'\nread -r topology\nexit 3\n"
+            ),
         );
         let output = Command::new("sh")
             .args(["-c", &format!("ulimit {limit} 64; exec \"$0\" \"$@\"")])
             .arg(env!("CARGO_BIN_EXE_bench-cli"))
-            .args(["test", "--real-time", "-w", "broadcast", "--node-count", "25", "--bin"])
+            .args([
+                "test",
+                "--real-time",
+                "-w",
+                "broadcast",
+                "--node-count",
+                "25",
+                "--bin",
+            ])
             .arg(&bin)
             .current_dir(directory.path())
             .stdin(Stdio::null())
@@ -183,7 +280,10 @@ fn the_runner_raises_its_soft_limit_on_open_files() {
     // A hard limit that is too low is the machine's fault, not the node's.
     let refused = run("-n", 253);
     assert!(refused.contains("Too many open files"), "{refused}");
-    assert!(refused.contains("allow more files") && !refused.contains("--bin must name"), "{refused}");
+    assert!(
+        refused.contains("allow more files") && !refused.contains("--bin must name"),
+        "{refused}"
+    );
 }
 
 /// The times of a run of the bundled node with 1 s of operations and 10 s of recovery.
@@ -201,11 +301,25 @@ fn time_a_run() -> Timing {
     let node = built_node();
     assert!(node.exists(), "{} is missing: cargo build", node.display());
     let began = Instant::now();
-    let flags = ["--rate", "100", "--time-limit", "1", "--latency", "100", "--seed", "1"];
+    let flags = [
+        "--rate",
+        "100",
+        "--time-limit",
+        "1",
+        "--latency",
+        "100",
+        "--seed",
+        "1",
+    ];
     let (output, directory) = start_bin(directory, &node, 25, &flags).finish();
     let took = began.elapsed();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-    let measured = fs::read_to_string(store(&directory, "embedded.edn")).expect("what the runner measured");
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stdout)
+    );
+    let measured =
+        fs::read_to_string(store(&directory, "embedded.edn")).expect("what the runner measured");
     let measured = bench_harness::edn::parse(&measured).expect("EDN");
     let micros = |path: &[&str]| {
         let micros = measured.at(path).and_then(Value::as_int).expect("a number");
@@ -221,19 +335,35 @@ fn time_a_run() -> Timing {
 
 #[test]
 fn a_run_takes_its_time_and_requests_wait_behind_one_message() {
-    let timing @ Timing { took, set_up, request_delay: [mean, max], max_lateness } = time_a_run();
+    let timing @ Timing {
+        took,
+        set_up,
+        request_delay: [mean, max],
+        max_lateness,
+    } = time_a_run();
     assert!(took >= set_up + Duration::from_secs(11), "{timing:?}");
     assert!(mean > Duration::from_millis(1) && mean < max, "{timing:?}");
     // Both the message and the request may be late.
     let longest = Duration::from_millis(110) + 2 * max_lateness;
-    assert!((Duration::from_millis(50)..=longest).contains(&max), "{timing:?}");
+    assert!(
+        (Duration::from_millis(50)..=longest).contains(&max),
+        "{timing:?}"
+    );
 }
 
 #[test]
 #[ignore = "needs an idle machine: make timing"]
 fn timing_a_run_starts_at_once_and_takes_no_longer_than_it_must() {
-    let timing @ Timing { took, set_up, request_delay: [_, max], .. } = time_a_run();
-    assert!(set_up < Duration::from_secs(2) && took - set_up < Duration::from_secs(12), "{timing:?}");
+    let timing @ Timing {
+        took,
+        set_up,
+        request_delay: [_, max],
+        ..
+    } = time_a_run();
+    assert!(
+        set_up < Duration::from_secs(2) && took - set_up < Duration::from_secs(12),
+        "{timing:?}"
+    );
     assert!(max <= Duration::from_millis(110), "{timing:?}");
 }
 
@@ -263,10 +393,20 @@ fn nodes_get_messages_sent_before_their_launch() {
         script.to_str().expect("a path in UTF-8"),
     ];
     let (output, directory) = start_bin(directory, &bin, 25, &flags).finish();
-    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
+    assert_eq!(
+        output.status.code(),
+        Some(0),
+        "{}",
+        String::from_utf8_lossy(&output.stdout)
+    );
     let results = fs::read_to_string(store(&directory, "results.edn")).expect("results");
     let results = bench_harness::edn::parse(&results).expect("EDN");
-    let count = |key: &str| results.at(&[":net", ":servers", key]).and_then(Value::as_int).expect("a number");
+    let count = |key: &str| {
+        results
+            .at(&[":net", ":servers", key])
+            .and_then(Value::as_int)
+            .expect("a number")
+    };
     assert!(count(":send-count") >= 25 * 25);
     assert_eq!(count(":recv-count"), count(":send-count"));
 }
@@ -288,7 +428,9 @@ fn signals_end_a_run_and_leave_nothing_behind() {
         kill_process(Pid::from_child(&run.child), signal).expect("a sent signal");
         let (output, directory) = run.finish();
         assert_eq!(output.status.code(), Some(status));
-        assert!(store(&directory, "history.edn").exists() && !store(&directory, "results.edn").exists());
+        assert!(
+            store(&directory, "history.edn").exists() && !store(&directory, "results.edn").exists()
+        );
         let pids = said_pids(&directory);
         assert_eq!(pids.len(), 6);
         for pid in pids {
@@ -317,10 +459,23 @@ fn start_with_children() -> Started {
 
 /// Reads the process ids that each [`NODE_WITH_CHILD`] wrote to its log.
 fn said_pids(directory: &TempDir) -> Vec<Pid> {
-    let log = |node| fs::read_to_string(store(directory, &format!("node-logs/{node}.log"))).expect("a log");
-    let first_line = |log: String| log.lines().next().expect("a line with process ids").to_owned();
-    let pid = |text: &str| Pid::from_raw(text.parse().expect("a process id")).expect("a positive number");
-    let pids = |node| first_line(log(node)).split_whitespace().map(pid).collect::<Vec<_>>();
+    let log = |node| {
+        fs::read_to_string(store(directory, &format!("node-logs/{node}.log"))).expect("a log")
+    };
+    let first_line = |log: String| {
+        log.lines()
+            .next()
+            .expect("a line with process ids")
+            .to_owned()
+    };
+    let pid =
+        |text: &str| Pid::from_raw(text.parse().expect("a process id")).expect("a positive number");
+    let pids = |node| {
+        first_line(log(node))
+            .split_whitespace()
+            .map(pid)
+            .collect::<Vec<_>>()
+    };
     ["n0", "n1", "n2"].into_iter().flat_map(pids).collect()
 }
 
@@ -345,34 +500,65 @@ fn a_run_that_is_killed_leaves_nothing_behind() {
 ///
 /// How long a flood takes depends on the machine, so none delays a reply. One that is harmless ends by creating `$2`.
 const HOSTILE: &[(&str, i32, &str)] = &[
-    (r#"(head -c 30000000 /dev/zero >&2; : >"$2") & exec python3 "$1""#, 0, "Everything looks good!"),
+    (
+        r#"(head -c 30000000 /dev/zero >&2; : >"$2") & exec python3 "$1""#,
+        0,
+        "Everything looks good!",
+    ),
     (
         r#"(yes 'all work and no play' | head -c 5000000 >&2; : >"$2") & exec python3 "$1""#,
         0,
         "Everything looks good!",
     ),
-    (r#"printf '\377\376{}\n'; exec python3 "$1""#, 255, "which was not well-formed JSON"),
+    (
+        r#"printf '\377\376{}\n'; exec python3 "$1""#,
+        255,
+        "which was not well-formed JSON",
+    ),
     (
         r#"yes 'all work and no play' | head -c 5000000; exec python3 "$1""#,
         255,
         "which was not well-formed JSON",
     ),
-    ("SET_UP; head -c 300000000 /dev/zero; sleep 1000", 253, "wrote a line of more than 128 MiB"),
-    ("exec 0<&- 1>&-; sleep 1000", 255, "expected node n0 to respond to init"),
+    (
+        "SET_UP; head -c 300000000 /dev/zero; sleep 1000",
+        253,
+        "wrote a line of more than 128 MiB",
+    ),
+    (
+        "exec 0<&- 1>&-; sleep 1000",
+        255,
+        "expected node n0 to respond to init",
+    ),
 ];
 
 /// Runs a node of [`HOSTILE`] for `seconds`. Returns what was printed, and whether a harmless flood has ended.
 fn run_hostile(script: &str, seconds: u32) -> (Output, bool) {
-    let directory = tempfile::Builder::new().prefix("où 测试 ").tempdir().expect("a directory");
-    let (bin, flooded) = (directory.path().join("my node.sh"), directory.path().join("flooded"));
+    let directory = tempfile::Builder::new()
+        .prefix("où 测试 ")
+        .tempdir()
+        .expect("a directory");
+    let (bin, flooded) = (
+        directory.path().join("my node.sh"),
+        directory.path().join("flooded"),
+    );
     let cat = fs::read_to_string(fixture_node("cat")).expect("a node");
     let set_up = cat.replace("exec cat >/dev/null", ":");
-    program(&bin, &format!("#!/bin/sh\n{}\n", script.replace("SET_UP", set_up.trim_end())));
+    program(
+        &bin,
+        &format!(
+            "#!/bin/sh\n{}\n",
+            script.replace("SET_UP", set_up.trim_end())
+        ),
+    );
     // Limits the address space, in kB, on systems that support it.
     let output = Command::new("sh")
         .args(["-c", "ulimit -v 700000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(env!("CARGO_BIN_EXE_bench-cli"))
-        .args("test --real-time -w broadcast --node-count 1 --recovery 1 --rate 20 --time-limit".split(' '))
+        .args(
+            "test --real-time -w broadcast --node-count 1 --recovery 1 --rate 20 --time-limit"
+                .split(' '),
+        )
         .args([&seconds.to_string(), "--bin"])
         .args([bin, "--".into(), fixture_node("node.py"), flooded.clone()])
         .current_dir(directory.path())
@@ -394,13 +580,24 @@ fn hostile_output_is_reported_within_bounded_memory() {
             let stdout = String::from_utf8_lossy(&output.stdout);
             let shown: String = stdout.chars().take(3000).collect();
             assert_eq!(output.status.code(), Some(status), "{script}: {shown}");
-            assert!(stdout.contains(said), "{script} should say {said:?}: {shown}");
-            assert!(stdout.len() < 100_000, "{script}: {} bytes on the terminal", stdout.len());
+            assert!(
+                stdout.contains(said),
+                "{script} should say {said:?}: {shown}"
+            );
+            assert!(
+                stdout.len() < 100_000,
+                "{script}: {} bytes on the terminal",
+                stdout.len()
+            );
             if status != 0 || has_flooded {
                 return;
             }
         }
         panic!("{script}: the runner does not read the flood");
     };
-    std::thread::scope(|scope| HOSTILE.iter().for_each(|case| drop(scope.spawn(|| check(case)))));
+    std::thread::scope(|scope| {
+        HOSTILE
+            .iter()
+            .for_each(|case| drop(scope.spawn(|| check(case))))
+    });
 }

@@ -187,14 +187,20 @@ impl Batcher {
     /// Ticks lie on multiples of the timeout, as those of a ticker that starts with the node.
     fn tick_after(&self, now: Duration) -> Duration {
         match now.as_nanos().checked_rem(self.timeout.as_nanos()) {
-            Some(since_tick) => (now - Duration::from_nanos(since_tick as u64)).saturating_add(self.timeout),
+            Some(since_tick) => {
+                (now - Duration::from_nanos(since_tick as u64)).saturating_add(self.timeout)
+            }
             None => now,
         }
     }
 
     fn send_held(&mut self) {
         for ((src, dest), bodies) in std::mem::take(&mut self.held) {
-            format::write_batch(&mut self.to_network, (&self.names[src], &self.names[dest]), &bodies);
+            format::write_batch(
+                &mut self.to_network,
+                (&self.names[src], &self.names[dest]),
+                &bodies,
+            );
         }
         self.held_bytes = 0;
         self.next_tick = None;

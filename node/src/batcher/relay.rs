@@ -39,7 +39,11 @@ pub(crate) fn run(timeout: Duration, program: &OsString, args: &[OsString]) -> E
                 );
             }
             // These are the statuses of a shell.
-            return ExitCode::from(if error.kind() == ErrorKind::NotFound { 127 } else { 126 });
+            return ExitCode::from(if error.kind() == ErrorKind::NotFound {
+                127
+            } else {
+                126
+            });
         }
     };
     match Relay::new(node, timeout, started).and_then(Relay::run) {
@@ -52,8 +56,13 @@ pub(crate) fn run(timeout: Duration, program: &OsString, args: &[OsString]) -> E
 }
 
 fn spawn(program: &OsString, args: &[OsString]) -> io::Result<Child> {
-    let start =
-        |command: &mut Command| command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
+    let start = |command: &mut Command| {
+        command
+            .args(args)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+    };
     match start(&mut Command::new(program)) {
         // Maelstrom gives a script without a `#!` line to the shell.
         Err(error) if Errno::from_io_error(&error) == Some(Errno::NOEXEC) => {
@@ -67,9 +76,13 @@ fn spawn(program: &OsString, args: &[OsString]) -> io::Result<Child> {
 fn exit_like(status: ExitStatus) -> ExitCode {
     if let Some(signal) = status.signal() {
         // A new program has none of Rust's signal handlers, which would swallow SIGSEGV and SIGPIPE.
-        let _ = Command::new("/bin/sh").args(["-c", &format!("ulimit -c 0; kill -{signal} $$")]).exec();
+        let _ = Command::new("/bin/sh")
+            .args(["-c", &format!("ulimit -c 0; kill -{signal} $$")])
+            .exec();
     }
-    status.code().map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8))
+    status
+        .code()
+        .map_or(ExitCode::FAILURE, |code| ExitCode::from(code as u8))
 }
 
 /// A shell that kills the node once the batcher is gone. Maelstrom kills only the process that it has started, and
@@ -80,8 +93,19 @@ impl Watchdog {
     fn start(node: &Child) -> io::Result<Watchdog> {
         let mut shell = Command::new("/bin/sh");
         // The read ends when the batcher's end of the pipe closes.
-        shell.args(["-c", &format!("trap '' INT TERM HUP; read -r line; kill -KILL {}", node.id())]);
-        shell.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(Watchdog)
+        shell.args([
+            "-c",
+            &format!(
+                "trap '' INT TERM HUP; read -r line; kill -KILL {}",
+                node.id()
+            ),
+        ]);
+        shell
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .map(Watchdog)
     }
 
     /// Ends the watch, since the number of a process that has exited may be reused.
@@ -137,8 +161,10 @@ impl Relay {
     fn run(mut self) -> io::Result<ExitStatus> {
         let mut now = self.started.elapsed();
         loop {
-            let deadline =
-                self.batcher.deadline().map_or(self.next_patrol, |tick| tick.min(self.next_patrol));
+            let deadline = self
+                .batcher
+                .deadline()
+                .map_or(self.next_patrol, |tick| tick.min(self.next_patrol));
             let readable = self.wait(deadline.saturating_sub(now))?;
             now = self.started.elapsed();
             self.batcher.handle_time(now);
@@ -160,12 +186,23 @@ impl Relay {
     }
 
     fn wait(&self, timeout: Duration) -> io::Result<Readable> {
-        let stdin = self.stdin.as_ref().filter(|_| self.batcher.to_node.len() <= MAX_UNREAD_BYTES);
+        let stdin = self
+            .stdin
+            .as_ref()
+            .filter(|_| self.batcher.to_node.len() <= MAX_UNREAD_BYTES);
         let mut pipes = Vec::with_capacity(3);
         pipes.extend(stdin.map(|pipe| PollFd::new(pipe, PollFlags::IN)));
-        pipes.extend(self.node_stdout.as_ref().map(|pipe| PollFd::new(pipe, PollFlags::IN)));
+        pipes.extend(
+            self.node_stdout
+                .as_ref()
+                .map(|pipe| PollFd::new(pipe, PollFlags::IN)),
+        );
         if !self.batcher.to_node.is_empty() {
-            pipes.extend(self.node_stdin.as_ref().map(|pipe| PollFd::new(pipe, PollFlags::OUT)));
+            pipes.extend(
+                self.node_stdin
+                    .as_ref()
+                    .map(|pipe| PollFd::new(pipe, PollFlags::OUT)),
+            );
         }
         match poll(&mut pipes, Timespec::try_from(timeout).ok().as_ref()) {
             Err(Errno::INTR) => return Ok(Readable::default()),
@@ -190,7 +227,9 @@ impl Relay {
     }
 
     fn read_node(&mut self, now: Duration) -> io::Result<()> {
-        let Some(pipe) = &self.node_stdout else { return Ok(()) };
+        let Some(pipe) = &self.node_stdout else {
+            return Ok(());
+        };
         self.has_output = true;
         match read(pipe, &mut self.buffer)? {
             [] => {
@@ -242,7 +281,12 @@ impl Relay {
             self.write_network()?;
         }
         self.has_output = false;
-        self.next_patrol = now + if self.node_stdout.is_some() { PATROL } else { PATROL_AT_END };
+        self.next_patrol = now
+            + if self.node_stdout.is_some() {
+                PATROL
+            } else {
+                PATROL_AT_END
+            };
         Ok(status)
     }
 }

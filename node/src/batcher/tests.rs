@@ -9,7 +9,11 @@ const RECEIVERS: [&str; 5] = ["n0", "n1", "n2", "c1", "lin-kv"];
 
 /// Returns the batcher of a node in a cluster of n0, n1 and n2.
 fn initialised() -> Batcher {
-    let init = line("c0", "n0", r#"{"type":"init","node_id":"n0","node_ids":["n0","n1","n2"]}"#);
+    let init = line(
+        "c0",
+        "n0",
+        r#"{"type":"init","node_id":"n0","node_ids":["n0","n1","n2"]}"#,
+    );
     let mut batcher = Batcher::new(TIMEOUT);
     batcher.handle_input(init.as_bytes());
     assert_eq!(take(&mut batcher.to_node), init);
@@ -35,9 +39,14 @@ fn deliver(sender: &mut Batcher, now: Duration, arrivals: &mut Arrivals) -> Vec<
         receiver.handle_input(sent.as_bytes());
         receivers.push(Envelope::parse(sent.as_bytes()).unwrap().dest.into_owned());
         for delivered in take(&mut receiver.to_node).lines() {
-            let Envelope { src, dest, body, .. } = Envelope::parse(delivered.as_bytes()).unwrap();
+            let Envelope {
+                src, dest, body, ..
+            } = Envelope::parse(delivered.as_bytes()).unwrap();
             assert_eq!(src, "n0");
-            arrivals.entry(dest.into_owned()).or_default().push((now, body.get().to_owned()));
+            arrivals
+                .entry(dest.into_owned())
+                .or_default()
+                .push((now, body.get().to_owned()));
         }
     }
     receivers
@@ -114,7 +123,8 @@ fn a_flood_and_an_endless_line_are_passed_on_before_the_tick() {
         for _ in 0..5000 {
             batcher.handle_output(Duration::ZERO, piece.as_bytes());
             assert!(
-                batcher.held_bytes <= MAX_HELD_BYTES && batcher.unfinished_output.len() <= MAX_LINE_BYTES
+                batcher.held_bytes <= MAX_HELD_BYTES
+                    && batcher.unfinished_output.len() <= MAX_LINE_BYTES
             );
         }
         assert!(batcher.to_network.len() > 4_000_000);

@@ -11,7 +11,9 @@ use crate::time::Time;
 ///
 /// Each restart gets a higher number, so that peers can tell a restarted node from its predecessor. It is
 /// zero if the driver knows that this is the first start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize,
+)]
 pub struct Incarnation(pub u64);
 
 /// Returns whether a field has its default value, and can be omitted on the wire.

@@ -159,7 +159,9 @@ impl Link {
     /// Returns when a peer that has timed out starts to count as unreachable, or `None` if it has not timed
     /// out. The delay gives a slow peer time to answer the first probe.
     pub(crate) fn unreachable_from(&self) -> Option<Time> {
-        self.sender.suspect_since().map(|since| since + self.rtt.timeout.min(PROBE_WAIT.0))
+        self.sender
+            .suspect_since()
+            .map(|since| since + self.rtt.timeout.min(PROBE_WAIT.0))
     }
 
     /// Returns whether nothing is pending in either direction.
@@ -237,21 +239,45 @@ impl Link {
     /// Returns when [`Link::poll`] is next due, or [`Time::NEVER`]. Ignores retransmissions and requested
     /// acknowledgements, which the poll after [`Link::on_packet`] sends.
     pub(crate) fn deadline(&self) -> Time {
-        self.sender.timeout_at(&self.rtt).min(self.receiver.deadline())
+        self.sender
+            .timeout_at(&self.rtt)
+            .min(self.receiver.deadline())
     }
 
     fn packet(&mut self, now: Time, segment: Segment) -> Packet {
-        let Segment { numbers, retransmission, ack_requested } = segment;
+        let Segment {
+            numbers,
+            retransmission,
+            ack_requested,
+        } = segment;
         let acknowledgement = self.receiver.acknowledge(now);
-        let header = Header { seq: numbers.start, retransmission, ack_requested, ..acknowledgement };
-        Packet { header: self.addressed(header), count: (numbers.end - numbers.start) as usize }
+        let header = Header {
+            seq: numbers.start,
+            retransmission,
+            ack_requested,
+            ..acknowledgement
+        };
+        Packet {
+            header: self.addressed(header),
+            count: (numbers.end - numbers.start) as usize,
+        }
     }
 
     fn without_values(&self, header: Header) -> Packet {
-        Packet { header: self.addressed(Header { seq: self.sender.next, ..header }), count: 0 }
+        Packet {
+            header: self.addressed(Header {
+                seq: self.sender.next,
+                ..header
+            }),
+            count: 0,
+        }
     }
 
     fn addressed(&self, header: Header) -> Header {
-        Header { from: self.local, to: self.remote, ..header }
+        Header {
+            from: self.local,
+            to: self.remote,
+            ..header
+        }
     }
 }

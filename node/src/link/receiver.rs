@@ -56,7 +56,9 @@ impl Receiver {
     }
 
     fn on_values(&mut self, now: Time, seq: u64, count: usize, rtt: &RoundTrip) {
-        let Some(end) = seq.checked_add(count as u64) else { return };
+        let Some(end) = seq.checked_add(count as u64) else {
+            return;
+        };
         self.ranges.insert(seq..end);
         if end > self.largest.0 {
             self.largest = (end, (now >= self.backlog_until).then_some(now));
@@ -92,15 +94,29 @@ impl Receiver {
         let ack = self.ranges.contiguous;
         let arrival = self.largest.1.filter(|_| ack > 0 && self.largest.0 == ack);
         let ack_delay = arrival.map(|arrival| now.saturating_since(arrival));
-        Header { ack, ack_delay, retransmissions_received: self.retransmissions, ..Header::default() }
+        Header {
+            ack,
+            ack_delay,
+            retransmissions_received: self.retransmissions,
+            ..Header::default()
+        }
     }
 
     /// Builds an acknowledgement with a gap report.
     pub(super) fn report_gaps(&mut self, now: Time, rtt: &RoundTrip) -> Header {
-        let received: Box<[_]> = self.ranges.beyond.iter().take(MAX_REPORTED_RANGES).cloned().collect();
+        let received: Box<[_]> = self
+            .ranges
+            .beyond
+            .iter()
+            .take(MAX_REPORTED_RANGES)
+            .cloned()
+            .collect();
         self.reported = received.last().map_or(0, |range| range.start);
         // Report again later, in case this report or its answer is lost.
         self.gap_at = now + rtt.reordering() * 2 + INITIAL_REORDER_WINDOW;
-        Header { received, ..self.acknowledge(now) }
+        Header {
+            received,
+            ..self.acknowledge(now)
+        }
     }
 }

@@ -29,7 +29,10 @@ pub(super) struct RoundTrip {
 
 impl Default for RoundTrip {
     fn default() -> RoundTrip {
-        RoundTrip { measured: None, timeout: INITIAL_TIMEOUT }
+        RoundTrip {
+            measured: None,
+            timeout: INITIAL_TIMEOUT,
+        }
     }
 }
 
@@ -38,7 +41,10 @@ impl RoundTrip {
         let sample = nanos(time).min(MAX_SAMPLE_NANOS);
         let (mean, deviation) = match self.measured {
             None => (sample, sample / 2),
-            Some((mean, deviation)) => ((mean * 7 + sample) / 8, (deviation * 3 + mean.abs_diff(sample)) / 4),
+            Some((mean, deviation)) => (
+                (mean * 7 + sample) / 8,
+                (deviation * 3 + mean.abs_diff(sample)) / 4,
+            ),
         };
         self.measured = Some((mean, deviation));
         let usual = mean * 3 + deviation * 4;
@@ -53,8 +59,9 @@ impl RoundTrip {
 
     /// Returns the reordering window: how long a gap may stay open before its values count as lost.
     pub(super) fn reordering(&self) -> Duration {
-        self.measured.map_or(INITIAL_REORDER_WINDOW, |(mean, deviation)| {
-            Duration::from_nanos(mean / 2 + deviation * 4) + SLACK
-        })
+        self.measured
+            .map_or(INITIAL_REORDER_WINDOW, |(mean, deviation)| {
+                Duration::from_nanos(mean / 2 + deviation * 4) + SLACK
+            })
     }
 }

@@ -88,7 +88,11 @@ impl Sender {
     pub(super) fn suspect(&mut self, now: Time) {
         self.to_retransmit.clear();
         // `probe` doubles the wait, so start with half of the initial interval.
-        self.health = Health::Suspect { since: now + INITIAL_TIMEOUT, probe_at: now, wait: PROBE_WAIT.0 / 2 };
+        self.health = Health::Suspect {
+            since: now + INITIAL_TIMEOUT,
+            probe_at: now,
+            wait: PROBE_WAIT.0 / 2,
+        };
     }
 
     /// Resets the sequence numbers to zero after a restart, and schedules the values at the log indices in
@@ -149,7 +153,10 @@ impl Sender {
     ) -> Option<AckedPacket> {
         let acked = self.on_ack(header);
         if let Some(acked) = acked {
-            rtt.sample(now.saturating_since(acked.sent_at).saturating_sub(acked.ack_delay));
+            rtt.sample(
+                now.saturating_since(acked.sent_at)
+                    .saturating_sub(acked.ack_delay),
+            );
         }
         if self.is_suspect() {
             self.health = Health::Live;
@@ -174,13 +181,20 @@ impl Sender {
         }
         self.base = header.ack;
         let mut last = None;
-        while self.in_flight.front().is_some_and(|packet| packet.end <= header.ack) {
+        while self
+            .in_flight
+            .front()
+            .is_some_and(|packet| packet.end <= header.ack)
+        {
             last = self.in_flight.pop_front();
         }
         let packet = last.filter(|packet| {
             packet.end == header.ack && header.retransmissions_received < packet.retransmitted_at
         })?;
-        Some(AckedPacket { sent_at: packet.sent_at, ack_delay: header.ack_delay? })
+        Some(AckedPacket {
+            sent_at: packet.sent_at,
+            ack_delay: header.ack_delay?,
+        })
     }
 
     fn on_gap_report(&mut self, received: &[Range<u64>]) {
@@ -207,7 +221,11 @@ impl Sender {
         if !numbers.is_empty() {
             self.send_up_to(now, numbers.end);
         }
-        Segment { numbers, retransmission: 0, ack_requested: false }
+        Segment {
+            numbers,
+            retransmission: 0,
+            ack_requested: false,
+        }
     }
 
     fn send_up_to(&mut self, now: Time, end: u64) {
@@ -245,7 +263,11 @@ impl Sender {
         if numbers.end > self.next {
             self.send_up_to(now, numbers.end);
         }
-        Segment { numbers, retransmission: self.retransmissions, ack_requested: false }
+        Segment {
+            numbers,
+            retransmission: self.retransmissions,
+            ack_requested: false,
+        }
     }
 
     fn probe(&mut self, now: Time, rng: &mut Rng) -> Segment {
@@ -253,9 +275,16 @@ impl Sender {
             Health::Live => (now, PROBE_WAIT.0),
             Health::Suspect { since, wait, .. } => (since, (wait * 2).min(PROBE_WAIT.1)),
         };
-        self.health = Health::Suspect { since, probe_at: now + wait + rng.below(PROBE_JITTER), wait };
+        self.health = Health::Suspect {
+            since,
+            probe_at: now + wait + rng.below(PROBE_JITTER),
+            wait,
+        };
         let numbers = self.base..self.next.min(self.base + MAX_PROBE_VALUES);
-        Segment { ack_requested: true, ..self.retransmit(now, numbers) }
+        Segment {
+            ack_requested: true,
+            ..self.retransmit(now, numbers)
+        }
     }
 
     /// Returns when the next probe is due: when the oldest unacknowledged packet times out, or, if the peer

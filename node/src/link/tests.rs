@@ -20,20 +20,33 @@ fn indices(link: &Link, packet: &Packet) -> Vec<u32> {
 }
 
 fn ack(count: u64, ack_delay: Option<Duration>) -> Header {
-    Header { ack: count, ack_delay, ..Header::default() }
+    Header {
+        ack: count,
+        ack_delay,
+        ..Header::default()
+    }
 }
 
 #[test]
 fn acknowledged_values_are_forgotten_and_the_link_rests() {
     let mut link = link_with(3);
     let packet = link.flush(at(0)).unwrap();
-    assert_eq!((packet.header.seq, indices(&link, &packet)), (0, vec![0, 1, 2]));
+    assert_eq!(
+        (packet.header.seq, indices(&link, &packet)),
+        (0, vec![0, 1, 2])
+    );
     link.push([3]);
     let packet = link.flush(at(10)).unwrap();
     assert_eq!((packet.header.seq, indices(&link, &packet)), (3, vec![3]));
     assert!(!link.is_idle());
     let acked = link.on_packet(at(500), &ack(4, Some(MS * 290)), 0);
-    assert_eq!(acked.acked, Some(AckedPacket { sent_at: at(10), ack_delay: MS * 290 }));
+    assert_eq!(
+        acked.acked,
+        Some(AckedPacket {
+            sent_at: at(10),
+            ack_delay: MS * 290
+        })
+    );
     assert_eq!(link.round_trip(), Some(MS * 200));
     assert!(link.is_idle());
     assert_eq!(link.poll(at(500), &mut Rng::new(0)), None);
@@ -47,10 +60,20 @@ fn a_lone_receiver_acknowledges_late_and_a_busy_one_in_passing() {
     assert_eq!(link.deadline(), at(3000));
     assert_eq!(link.poll(at(2999), &mut rng), None);
     let packet = link.poll(at(3000), &mut rng).unwrap();
-    assert_eq!((packet.header.ack, packet.header.ack_delay, packet.count), (2, Some(MS * 3000), 0));
+    assert_eq!(
+        (packet.header.ack, packet.header.ack_delay, packet.count),
+        (2, Some(MS * 3000), 0)
+    );
     assert!(link.is_idle());
 
-    link.on_packet(at(4000), &Header { seq: 2, ..Header::default() }, 1);
+    link.on_packet(
+        at(4000),
+        &Header {
+            seq: 2,
+            ..Header::default()
+        },
+        1,
+    );
     link.push([9]);
     assert_eq!(link.flush(at(4100)).unwrap().header.ack, 3);
     link.on_packet(at(4300), &ack(1, None), 0);
@@ -74,10 +97,21 @@ fn a_gap_is_reported_once_it_outlasts_reordering_and_only_it_is_retransmitted() 
     assert_eq!(due, at(600));
     let report = receiver.poll(due, &mut rng).unwrap();
     assert_eq!(report.header.ack, 1);
-    assert_eq!(report.header.received.iter().map(|r| (r.start, r.end)).collect::<Vec<_>>(), [(3, 4)]);
+    assert_eq!(
+        report
+            .header
+            .received
+            .iter()
+            .map(|r| (r.start, r.end))
+            .collect::<Vec<_>>(),
+        [(3, 4)]
+    );
     sender.on_packet(at(700), &report.header, 0);
     let again = sender.poll(at(700), &mut rng).unwrap();
-    assert_eq!((again.header.seq, indices(&sender, &again)), (1, vec![1, 2]));
+    assert_eq!(
+        (again.header.seq, indices(&sender, &again)),
+        (1, vec![1, 2])
+    );
     assert_eq!(sender.poll(at(700), &mut rng), None);
     receiver.on_packet(at(800), &again.header, again.count);
     assert_eq!(receiver.receiver.ranges.contiguous, 4);
@@ -113,7 +147,14 @@ fn many_gaps_are_closed_by_one_report_and_few_messages() {
 #[test]
 fn overtaking_alone_costs_nothing() {
     let mut receiver = Link::new(Incarnation(0), ACK_DELAY);
-    receiver.on_packet(at(0), &Header { seq: 1, ..Header::default() }, 1);
+    receiver.on_packet(
+        at(0),
+        &Header {
+            seq: 1,
+            ..Header::default()
+        },
+        1,
+    );
     receiver.on_packet(at(100), &Header::default(), 1);
     assert_eq!(receiver.deadline(), at(3000), "only the late ack is due");
 }
@@ -154,13 +195,26 @@ fn a_message_that_was_not_retransmitted_measures_the_round_trip() {
     (5..8).for_each(|i| link.push([i]));
     link.flush(at(400));
     // The first message is lost, the second arrives at 500; the peer reports the gap.
-    let report = Header { received: [Range { start: 5, end: 8 }].into(), ..Header::default() };
+    let report = Header {
+        received: [Range { start: 5, end: 8 }].into(),
+        ..Header::default()
+    };
     link.on_packet(at(1100), &report, 0);
     let again = link.poll(at(1100), &mut Rng::new(0)).unwrap();
     assert_eq!((again.header.seq, again.count), (0, 5));
-    assert_eq!(link.deadline(), at(6100), "but the wait for an answer starts again");
+    assert_eq!(
+        link.deadline(),
+        at(6100),
+        "but the wait for an answer starts again"
+    );
     let acked = link.on_packet(at(1400), &ack(8, Some(MS * 800)), 0);
-    assert_eq!(acked.acked, Some(AckedPacket { sent_at: at(400), ack_delay: MS * 800 }));
+    assert_eq!(
+        acked.acked,
+        Some(AckedPacket {
+            sent_at: at(400),
+            ack_delay: MS * 800
+        })
+    );
     assert_eq!(link.round_trip(), Some(MS * 200));
 }
 
@@ -205,7 +259,11 @@ fn a_queue_that_grew_in_a_partition_gives_its_memory_back() {
     link.flush(at(0));
     link.on_packet(at(1), &ack(99_999, None), 0);
     link.on_packet(at(2), &ack(100_000, None), 0);
-    assert!(link.sender.queue.capacity() <= KEPT_CAPACITY, "{}", link.sender.queue.capacity());
+    assert!(
+        link.sender.queue.capacity() <= KEPT_CAPACITY,
+        "{}",
+        link.sender.queue.capacity()
+    );
 }
 
 #[test]
@@ -220,7 +278,14 @@ fn a_long_latency_is_learned_and_so_is_a_longer_one() {
 #[test]
 fn a_probe_is_answered_at_once() {
     let mut link = Link::new(Incarnation(0), ACK_DELAY);
-    link.on_packet(at(0), &Header { ack_requested: true, ..Header::default() }, 5);
+    link.on_packet(
+        at(0),
+        &Header {
+            ack_requested: true,
+            ..Header::default()
+        },
+        5,
+    );
     let answer = link.poll(at(0), &mut Rng::new(0)).unwrap();
     assert_eq!((answer.header.ack, answer.count), (5, 0));
     assert!(link.is_idle());
@@ -246,10 +311,24 @@ fn nonsense_from_a_peer_is_harmless() {
     let mut link = link_with(20);
     link.flush(at(0));
     let received = vec![Range { start: 5, end: 3 }, 8..9];
-    link.on_packet(at(1), &Header { received: received.into(), ..Header::default() }, 0);
+    link.on_packet(
+        at(1),
+        &Header {
+            received: received.into(),
+            ..Header::default()
+        },
+        0,
+    );
     let packet = link.poll(at(1), &mut Rng::new(0)).unwrap();
     assert_eq!((packet.header.seq, packet.count), (0, 8));
-    link.on_packet(at(2), &Header { seq: u64::MAX - 9, ..Header::default() }, 3);
+    link.on_packet(
+        at(2),
+        &Header {
+            seq: u64::MAX - 9,
+            ..Header::default()
+        },
+        3,
+    );
     assert_eq!(link.receiver.ranges.contiguous, 0);
 }
 
@@ -272,13 +351,26 @@ fn a_restarted_node_introduces_itself_and_both_ends_start_over() {
     let mut second = Link::new(Incarnation(2), ACK_DELAY);
     second.resync(2);
     second.reopen(at(350));
-    assert_eq!(second.flush(at(350)), None, "nobody knows whether the peer is there");
+    assert_eq!(
+        second.flush(at(350)),
+        None,
+        "nobody knows whether the peer is there"
+    );
     let hello = polled(&mut second, at(350));
-    assert_eq!((hello.len(), hello[0].count, hello[0].header.ack_requested), (1, 0, true));
-    assert_eq!(second.on_packet(at(400), &in_flight.header, in_flight.count), HeaderInfo::default());
+    assert_eq!(
+        (hello.len(), hello[0].count, hello[0].header.ack_requested),
+        (1, 0, true)
+    );
+    assert_eq!(
+        second.on_packet(at(400), &in_flight.header, in_flight.count),
+        HeaderInfo::default()
+    );
     assert!(second.is_suspect(), "that message was not for this life");
     let answer = polled(&mut second, at(400));
-    assert_eq!((answer[0].header.from, answer[0].header.ack), (Incarnation(2), 0));
+    assert_eq!(
+        (answer[0].header.from, answer[0].header.ack),
+        (Incarnation(2), 0)
+    );
     // The peer reports the restart only once, for the first message that reveals it.
     assert!(peer.on_packet(at(450), &hello[0].header, 0).restarted);
     assert!(!peer.on_packet(at(500), &answer[0].header, 0).restarted);
@@ -288,7 +380,15 @@ fn a_restarted_node_introduces_itself_and_both_ends_start_over() {
     assert_eq!(fill[0].header.to, Some(Incarnation(2)));
     second.on_packet(at(600), &fill[0].header, fill[0].count);
     let own = polled(&mut second, at(600));
-    assert_eq!((own.len(), own[0].header.seq, own[0].count, own[0].header.ack), (1, 0, 2, 4));
+    assert_eq!(
+        (
+            own.len(),
+            own[0].header.seq,
+            own[0].count,
+            own[0].header.ack
+        ),
+        (1, 0, 2, 4)
+    );
     peer.on_packet(at(700), &own[0].header, own[0].count);
     let last = peer.acknowledge(at(700));
     second.on_packet(at(800), &last.header, 0);
@@ -299,10 +399,23 @@ fn a_restarted_node_introduces_itself_and_both_ends_start_over() {
 fn acknowledgements_of_an_earlier_life_are_not_believed() {
     let mut peer = link_with(5);
     peer.flush(at(0));
-    let of_life =
-        |from, to, ack| Header { from: Incarnation(from), to: Some(Incarnation(to)), ..self::ack(ack, None) };
+    let of_life = |from, to, ack| Header {
+        from: Incarnation(from),
+        to: Some(Incarnation(to)),
+        ..self::ack(ack, None)
+    };
     peer.on_packet(at(100), &of_life(1, 0, 1), 0);
-    assert!(peer.on_packet(at(200), &Header { from: Incarnation(2), ..Header::default() }, 0).restarted);
+    assert!(
+        peer.on_packet(
+            at(200),
+            &Header {
+                from: Incarnation(2),
+                ..Header::default()
+            },
+            0
+        )
+        .restarted
+    );
     polled(&mut peer, at(200));
     assert_eq!(peer.unacknowledged().len(), 4);
     // Two stale acknowledgements: one from an old incarnation, one addressed to another incarnation.
@@ -320,11 +433,18 @@ fn a_hello_is_repeated_until_the_peer_answers() {
     let mut now = at(0);
     for _ in 0..5 {
         let hello = polled(&mut link, now);
-        assert!(hello.len() == 1 && hello[0].header.ack_requested && hello[0].header.from == Incarnation(7));
+        assert!(
+            hello.len() == 1
+                && hello[0].header.ack_requested
+                && hello[0].header.from == Incarnation(7)
+        );
         assert!(!link.is_idle());
         now = link.deadline();
     }
-    let header = Header { to: Some(Incarnation(7)), ..Header::default() };
+    let header = Header {
+        to: Some(Incarnation(7)),
+        ..Header::default()
+    };
     link.on_packet(now, &header, 0);
     assert!(link.is_idle() && polled(&mut link, now).is_empty());
 }

@@ -71,7 +71,10 @@ impl Node {
                 event if self.knows_all(event.values()) => self.apply(now, event),
                 LogEvent::Request(Some(to), _) => {
                     let text = Cow::Owned(format!("the value was not accepted, because {why}"));
-                    let reply = Reply::Error { code: ErrorCode::TemporarilyUnavailable, text };
+                    let reply = Reply::Error {
+                        code: ErrorCode::TemporarilyUnavailable,
+                        text,
+                    };
                     self.out.push_back(Transmit::ToClient { to, reply });
                 }
                 LogEvent::Request(None, _) | LogEvent::Message(..) => {}
@@ -80,7 +83,11 @@ impl Node {
     }
 
     fn take_waiting(&mut self) -> Vec<LogEvent> {
-        self.log.as_mut().map(std::mem::take).unwrap_or_default().events
+        self.log
+            .as_mut()
+            .map(std::mem::take)
+            .unwrap_or_default()
+            .events
     }
 
     fn knows_all(&self, values: &[Value]) -> bool {
@@ -91,8 +98,16 @@ impl Node {
     pub(super) fn on_event(&mut self, now: Time, event: LogEvent) {
         let has_effect =
             self.member.is_none() || self.unlogged().is_empty() && self.knows_all(event.values());
-        let Some(log) = self.log.as_mut().filter(|_| !has_effect) else { return self.apply(now, event) };
-        log.values.extend(event.values().iter().filter(|value| !self.values.contains(value)).cloned());
+        let Some(log) = self.log.as_mut().filter(|_| !has_effect) else {
+            return self.apply(now, event);
+        };
+        log.values.extend(
+            event
+                .values()
+                .iter()
+                .filter(|value| !self.values.contains(value))
+                .cloned(),
+        );
         log.events.push(event);
     }
 }

@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use self::log::{LogEvent, PendingLog};
 use crate::config::{Config, MAX_BATCH_TIMEOUT};
-use crate::message::{ErrorCode, Incarnation, PeerId, PeerMessage, Reply, ReplyTo, Request, Transmit};
+use crate::message::{
+    ErrorCode, Incarnation, PeerId, PeerMessage, Reply, ReplyTo, Request, Transmit,
+};
 use crate::rng::Rng;
 use crate::strategy::{self, Context, Strategy};
 use crate::time::Time;
@@ -99,7 +101,10 @@ impl Node {
     /// Creates a node that waits for `init`. `now` is the start of its process, from which the `tree`
     /// strategy counts its send intervals. `seed` determines the random delays of retransmissions.
     pub fn new(config: Config, now: Time, seed: u64) -> Node {
-        let config = Config { batch_timeout: config.batch_timeout.min(MAX_BATCH_TIMEOUT), ..config };
+        let config = Config {
+            batch_timeout: config.batch_timeout.min(MAX_BATCH_TIMEOUT),
+            ..config
+        };
         let rng = Rng::new(seed);
         Node {
             config,
@@ -119,7 +124,11 @@ impl Node {
 
     /// Restores what the node logged before it was restarted. To be called before `init`, or not at all.
     pub fn recover(&mut self, recovery: Recovery) {
-        let Recovery { incarnation, start, log } = recovery;
+        let Recovery {
+            incarnation,
+            start,
+            log,
+        } = recovery;
         self.incarnation = incarnation;
         self.start = start;
         self.log = log.is_some().then(PendingLog::default);
@@ -141,7 +150,11 @@ impl Node {
     /// Handles a message from another node. Drops it before `init`, or if the sender is not a peer; peers
     /// retransmit what was dropped.
     pub fn on_message(&mut self, now: Time, from: PeerId, message: PeerMessage) {
-        if self.member.as_ref().is_some_and(|member| from.0 < member.nodes && from != member.me) {
+        if self
+            .member
+            .as_ref()
+            .is_some_and(|member| from.0 < member.nodes && from != member.me)
+        {
             self.on_event(now, LogEvent::Message(from, message));
         }
     }
@@ -156,7 +169,8 @@ impl Node {
         match event {
             LogEvent::Request(to, request) => {
                 let reply = self.reply(now, request);
-                self.out.extend(to.map(|to| Transmit::ToClient { to, reply }));
+                self.out
+                    .extend(to.map(|to| Transmit::ToClient { to, reply }));
             }
             LogEvent::Message(from, message) => {
                 self.with_strategy(now, |strategy, cx| strategy.on_message(cx, from, message));
@@ -183,7 +197,9 @@ impl Node {
             }
             Request::Read => {
                 self.operations += 1;
-                Reply::ReadOk { len: self.values.len() }
+                Reply::ReadOk {
+                    len: self.values.len(),
+                }
             }
         }
     }
@@ -221,23 +237,40 @@ impl Node {
     /// Returns whether nothing is left to send or acknowledge. An idle node stays silent until a message
     /// arrives.
     pub fn is_idle(&self) -> bool {
-        self.out.is_empty() && self.member.as_ref().is_none_or(|member| member.strategy.is_idle())
+        self.out.is_empty()
+            && self
+                .member
+                .as_ref()
+                .is_none_or(|member| member.strategy.is_idle())
     }
 
     /// Handles `init`. A repeated `init` succeeds only if it is identical to the first.
     fn init(&mut self, now: Time, me: PeerId, nodes: u32) -> Reply {
         if me.0 >= nodes {
-            return error(ErrorCode::MalformedRequest, "node_id is not one of node_ids");
+            return error(
+                ErrorCode::MalformedRequest,
+                "node_id is not one of node_ids",
+            );
         }
         match &self.member {
             Some(member) if (member.me, member.nodes) == (me, nodes) => Reply::InitOk,
-            Some(_) => error(ErrorCode::PreconditionFailed, "this node has another identity already"),
+            Some(_) => error(
+                ErrorCode::PreconditionFailed,
+                "this node has another identity already",
+            ),
             None => {
-                let strategy = strategy::build(&self.config, me, nodes, self.started, self.incarnation);
-                self.member = Some(Member { me, nodes, strategy });
+                let strategy =
+                    strategy::build(&self.config, me, nodes, self.started, self.incarnation);
+                self.member = Some(Member {
+                    me,
+                    nodes,
+                    strategy,
+                });
                 match self.start {
                     Start::First => {}
-                    Start::Restarted => self.with_strategy(now, |strategy, cx| strategy.on_restart(cx)),
+                    Start::Restarted => {
+                        self.with_strategy(now, |strategy, cx| strategy.on_restart(cx))
+                    }
                     Start::Unknown => self.introduce_at = Some(now + TOPOLOGY_WAIT),
                 }
                 Reply::InitOk
@@ -251,7 +284,11 @@ impl Node {
         }
     }
 
-    fn with_strategy(&mut self, now: Time, event: impl FnOnce(&mut dyn Strategy, &mut Context<'_>)) {
+    fn with_strategy(
+        &mut self,
+        now: Time,
+        event: impl FnOnce(&mut dyn Strategy, &mut Context<'_>),
+    ) {
         if let Some(member) = &mut self.member {
             let mut cx = Context {
                 now,
@@ -268,7 +305,10 @@ impl Node {
 }
 
 fn error(code: ErrorCode, text: &'static str) -> Reply {
-    Reply::Error { code, text: Cow::Borrowed(text) }
+    Reply::Error {
+        code,
+        text: Cow::Borrowed(text),
+    }
 }
 
 #[cfg(test)]

@@ -27,7 +27,11 @@ pub fn run(
     let clock = Clock::start();
     let mut node = Node::new(config, Time::ZERO, seed());
     // Assume no log for now. With `disk`, `init` provides the node's name, and its log is recovered then.
-    node.recover(Recovery { incarnation: storage::incarnation_by_clock(), start: Start::Unknown, log: None });
+    node.recover(Recovery {
+        incarnation: storage::incarnation_by_clock(),
+        start: Start::Unknown,
+        log: None,
+    });
     let server = Server {
         node,
         wire: Wire::default(),
@@ -77,7 +81,11 @@ impl Machine for Server {
         self.stalled = false;
         self.write_log();
         let now = self.clock.now();
-        if self.node.next_deadline().is_some_and(|deadline| deadline <= now) {
+        if self
+            .node
+            .next_deadline()
+            .is_some_and(|deadline| deadline <= now)
+        {
             self.node.on_timeout(now);
             self.encode();
         }
@@ -113,7 +121,9 @@ impl Server {
             Err(error) => {
                 self.node.on_log_failed(now, &error.to_string());
                 if !std::mem::replace(&mut self.log_failed, true) {
-                    report(format_args!("{error}; no new value is accepted until that works"));
+                    report(format_args!(
+                        "{error}; no new value is accepted until that works"
+                    ));
                 }
             }
         }
@@ -126,10 +136,15 @@ impl Server {
         let (Request::Init { .. }, Some(disk), None) = (request, &self.disk, &self.log) else {
             return Ok(());
         };
-        let Some(id) = self.wire.me() else { return Ok(()) };
+        let Some(id) = self.wire.me() else {
+            return Ok(());
+        };
         let opened = Log::open(disk, id).map_err(|error| {
             report(format_args!("{error}"));
-            Reply::Error { code: ErrorCode::TemporarilyUnavailable, text: error.to_string().into() }
+            Reply::Error {
+                code: ErrorCode::TemporarilyUnavailable,
+                text: error.to_string().into(),
+            }
         })?;
         if let Some(notice) = opened.notice {
             report(format_args!("{notice}"));
@@ -150,12 +165,17 @@ impl Server {
     }
 
     fn send_error(&mut self, to: ReplyTo, reply: Reply) {
-        self.wire.encode(&Transmit::ToClient { to, reply }, self.node.values(), &mut self.output);
+        self.wire.encode(
+            &Transmit::ToClient { to, reply },
+            self.node.values(),
+            &mut self.output,
+        );
     }
 
     fn encode(&mut self) {
         while let Some(transmit) = self.node.poll_transmit() {
-            self.wire.encode(&transmit, self.node.values(), &mut self.output);
+            self.wire
+                .encode(&transmit, self.node.values(), &mut self.output);
         }
         for notice in self.node.take_notices() {
             report(format_args!("{notice}"));

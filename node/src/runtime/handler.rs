@@ -97,7 +97,10 @@ pub struct Error {
 impl Error {
     /// Creates an error with one of Maelstrom's codes.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Error {
-        Error { code: code.number(), text: text.into() }
+        Error {
+            code: code.number(),
+            text: text.into(),
+        }
     }
 
     /// Returns whether the error has this code.
@@ -161,14 +164,30 @@ impl<H: Handler> Context<H> {
     fn answer(&mut self, to: Caller, kind: &str, fields: impl Serialize) {
         let Some(msg_id) = to.msg_id else { return };
         if self.clock.now() < to.gives_up_at || self.names.find(&to.id).is_some() {
-            self.write(&to.id, Body { kind: Some(kind), in_reply_to: Some(msg_id), msg_id: None, fields });
+            self.write(
+                &to.id,
+                Body {
+                    kind: Some(kind),
+                    in_reply_to: Some(msg_id),
+                    msg_id: None,
+                    fields,
+                },
+            );
         }
     }
 
     /// Sends a message to another node without expecting a reply. It may be lost. `body` needs a `type`
     /// field.
     pub fn send(&mut self, to: &str, body: impl Serialize) {
-        self.write(to, Body { kind: None, in_reply_to: None, msg_id: None, fields: body });
+        self.write(
+            to,
+            Body {
+                kind: None,
+                in_reply_to: None,
+                msg_id: None,
+                fields: body,
+            },
+        );
     }
 
     /// Sends a request to another node or to one of Maelstrom's services: `seq-kv`, `lin-kv`, `lww-kv` or
@@ -195,7 +214,15 @@ impl<H: Handler> Context<H> {
         then: impl FnOnce(&mut H, &mut Context<H>, Result<A, Error>) + 'static,
     ) {
         let msg_id = self.next_id();
-        self.write(to, Body { kind: None, in_reply_to: None, msg_id: Some(msg_id), fields: body });
+        self.write(
+            to,
+            Body {
+                kind: None,
+                in_reply_to: None,
+                msg_id: Some(msg_id),
+                fields: body,
+            },
+        );
         let typed = |body| {
             serde_json::from_value(body)
                 .map_err(|why| Error::new(ErrorCode::Crash, format!("unexpected answer: {why}")))
@@ -203,7 +230,10 @@ impl<H: Handler> Context<H> {
         let on_answer: OnAnswer<H> =
             Box::new(move |handler, cx, answer| then(handler, cx, answer.and_then(typed)));
         self.calls.insert(msg_id, on_answer);
-        let late = Error::new(ErrorCode::Timeout, format!("no answer from {to} within {timeout:?}"));
+        let late = Error::new(
+            ErrorCode::Timeout,
+            format!("no answer from {to} within {timeout:?}"),
+        );
         self.after(timeout, move |handler, cx| {
             if let Some(on_answer) = cx.calls.remove(&msg_id) {
                 on_answer(handler, cx, Err(late));
@@ -223,8 +253,15 @@ impl<H: Handler> Context<H> {
     }
 
     fn write(&mut self, dest: &str, body: Body<'_, impl Serialize>) {
-        serde_json::to_writer(&mut self.output, &OutgoingLine { src: self.id, dest, body })
-            .expect("a message's body is a JSON object");
+        serde_json::to_writer(
+            &mut self.output,
+            &OutgoingLine {
+                src: self.id,
+                dest,
+                body,
+            },
+        )
+        .expect("a message's body is a JSON object");
         self.output.push(b'\n');
     }
 }
@@ -280,7 +317,13 @@ impl<H: Handler> Server<H> {
             return self.cx.reply(from, ());
         }
         // Leak the names, so that callbacks can capture them without cloning.
-        let ids: Vec<&str> = self.cx.names.all().iter().map(|id| &*id.clone().leak()).collect();
+        let ids: Vec<&str> = self
+            .cx
+            .names
+            .all()
+            .iter()
+            .map(|id| &*id.clone().leak())
+            .collect();
         self.cx.id = ids[me.index()];
         self.cx.ids = ids.leak();
         self.cx.reply(from, ());
@@ -290,7 +333,8 @@ impl<H: Handler> Server<H> {
     fn on_request(&mut self, from: Caller, body: Value) -> Result<(), String> {
         if self.cx.names.me().is_none() {
             let text = "this node has not been initialised: send init first";
-            self.cx.fail(from, Error::new(ErrorCode::TemporarilyUnavailable, text));
+            self.cx
+                .fail(from, Error::new(ErrorCode::TemporarilyUnavailable, text));
             return Ok(());
         }
         match serde_json::from_value(body) {
@@ -300,7 +344,11 @@ impl<H: Handler> Server<H> {
                 let text = why.to_string();
                 // This is how serde reports a `type` that the request enum lacks.
                 let is_unknown = text.starts_with("unknown variant");
-                let code = if is_unknown { ErrorCode::NotSupported } else { ErrorCode::MalformedRequest };
+                let code = if is_unknown {
+                    ErrorCode::NotSupported
+                } else {
+                    ErrorCode::MalformedRequest
+                };
                 self.cx.fail(from, Error::new(code, text));
             }
         }
@@ -324,9 +372,18 @@ impl<H: Handler> Machine for Server<H> {
             }
             return Ok(());
         }
-        let patience = if self.cx.stalled { Duration::ZERO } else { CLIENT_TIMEOUT };
+        let patience = if self.cx.stalled {
+            Duration::ZERO
+        } else {
+            CLIENT_TIMEOUT
+        };
         let gives_up_at = self.cx.clock.now() + patience;
-        let from = Caller { id: src, msg_id: body["msg_id"].as_u64(), request: kind, gives_up_at };
+        let from = Caller {
+            id: src,
+            msg_id: body["msg_id"].as_u64(),
+            request: kind,
+            gives_up_at,
+        };
         if from.request == "init" {
             self.on_init(from, body);
             Ok(())
@@ -338,13 +395,21 @@ impl<H: Handler> Machine for Server<H> {
     fn work(&mut self) {
         self.cx.stalled = false;
         let now = self.cx.clock.now();
-        while let Some(timer) = self.cx.timers.first_entry().filter(|timer| timer.key().0 <= now) {
+        while let Some(timer) = self
+            .cx
+            .timers
+            .first_entry()
+            .filter(|timer| timer.key().0 <= now)
+        {
             timer.remove()(&mut self.handler, &mut self.cx);
         }
     }
 
     fn next_deadline(&self) -> Option<Time> {
-        self.cx.timers.first_key_value().map(|((deadline, _), _)| *deadline)
+        self.cx
+            .timers
+            .first_key_value()
+            .map(|((deadline, _), _)| *deadline)
     }
 
     fn on_stall(&mut self) {
@@ -369,10 +434,15 @@ mod tests {
         type Request = Value;
 
         fn on_request(&mut self, cx: &mut Context<Asking>, from: Caller, _: Value) {
-            cx.rpc("n1", json!({"type": "ask"}), Duration::ZERO, |_, cx, answer: Result<Value, Error>| {
-                assert!(answer.expect_err("no answer came").is(ErrorCode::Timeout));
-                cx.reply(from, ());
-            });
+            cx.rpc(
+                "n1",
+                json!({"type": "ask"}),
+                Duration::ZERO,
+                |_, cx, answer: Result<Value, Error>| {
+                    assert!(answer.expect_err("no answer came").is(ErrorCode::Timeout));
+                    cx.reply(from, ());
+                },
+            );
         }
     }
 
@@ -383,7 +453,13 @@ mod tests {
             if stalled {
                 server.on_stall();
             }
-            server.on_line(json!({"src": src, "dest": "n0", "body": body}).to_string().as_bytes()).unwrap();
+            server
+                .on_line(
+                    json!({"src": src, "dest": "n0", "body": body})
+                        .to_string()
+                        .as_bytes(),
+                )
+                .unwrap();
             server.work();
             let sent = String::from_utf8(std::mem::take(server.output())).unwrap();
             sent.matches("in_reply_to").count()

@@ -87,12 +87,14 @@ fn drive(
     output: impl Write,
 ) -> io::Result<()> {
     let (sender, chunks) = sync_channel(MAX_CHUNKS);
-    thread::Builder::new().name("stdin".to_owned()).spawn(move || {
-        if let Err(error) = read_lines(input, &sender) {
-            // This fails only if the main thread has ended, which makes the error irrelevant.
-            let _ = sender.send(Err(error));
-        }
-    })?;
+    thread::Builder::new()
+        .name("stdin".to_owned())
+        .spawn(move || {
+            if let Err(error) = read_lines(input, &sender) {
+                // This fails only if the main thread has ended, which makes the error irrelevant.
+                let _ = sender.send(Err(error));
+            }
+        })?;
     match (Loop { machine, output }).run(clock, &chunks) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         result => result,
@@ -110,7 +112,12 @@ fn read_lines(input: impl Read, chunks: &SyncSender<Chunk>) -> io::Result<()> {
         let mut lines = Vec::new();
         while lines.is_empty() || input.buffer().contains(&b'\n') {
             let start = lines.len();
-            if input.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut lines)? == 0 {
+            if input
+                .by_ref()
+                .take(MAX_LINE as u64)
+                .read_until(b'\n', &mut lines)?
+                == 0
+            {
                 return Ok(());
             }
             if lines.len() - start == MAX_LINE && !lines.ends_with(b"\n") {
@@ -140,7 +147,10 @@ impl<M: Machine, W: Write> Loop<M, W> {
     fn run(mut self, clock: Clock, chunks: &Receiver<Chunk>) -> io::Result<()> {
         let mut awake_at = clock.now();
         loop {
-            let left = self.machine.next_deadline().map(|deadline| deadline.saturating_since(clock.now()));
+            let left = self
+                .machine
+                .next_deadline()
+                .map(|deadline| deadline.saturating_since(clock.now()));
             let first = chunks.recv_timeout(left.unwrap_or(MAX_SLEEP).min(MAX_SLEEP));
             let now = clock.now();
             let stalled = now.saturating_since(awake_at) > MAX_SLEEP + STALL;
@@ -150,7 +160,10 @@ impl<M: Machine, W: Write> Loop<M, W> {
             }
             let is_open = !matches!(first, Err(RecvTimeoutError::Disconnected));
             // Limit the burst, so that a flood of input cannot starve timers and replies.
-            for chunk in first.into_iter().chain(chunks.try_iter().take(BURST / READ_SIZE)) {
+            for chunk in first
+                .into_iter()
+                .chain(chunks.try_iter().take(BURST / READ_SIZE))
+            {
                 self.take_chunk(&chunk?)?;
             }
             if stalled {
@@ -177,7 +190,10 @@ impl<M: Machine, W: Write> Loop<M, W> {
             }
             if let Err(why) = self.machine.on_line(line) {
                 let shown = &line[..line.len().min(200)];
-                report(format_args!("{why}; the line: {}", String::from_utf8_lossy(shown).escape_debug()));
+                report(format_args!(
+                    "{why}; the line: {}",
+                    String::from_utf8_lossy(shown).escape_debug()
+                ));
             }
             if self.machine.output().len() >= BURST {
                 self.write()?;

@@ -120,7 +120,9 @@ pub struct Opened {
 /// Returns the current Unix time in milliseconds as an [`Incarnation`], so that each restart gets a higher
 /// number even without a log.
 pub fn incarnation_by_clock() -> Incarnation {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let since = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default();
     Incarnation(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }
 
@@ -133,25 +135,42 @@ impl Log {
         let path = disk.directory.join(file_name(id));
         let failed = |action| {
             let path = path.clone();
-            move |error| LogError { action, path, error }
+            move |error| LogError {
+                action,
+                path,
+                error,
+            }
         };
         fs::create_dir_all(&disk.directory).map_err(failed("cannot make the directory of"))?;
-        let file = OpenOptions::new().read(true).append(true).create(true).open(&path);
+        let file = OpenOptions::new()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(&path);
         let mut file = file.map_err(failed("cannot open"))?;
         // The lock only guards against misconfiguration, so carry on if the file system has no locks.
         if let Err(TryLockError::WouldBlock) = file.try_lock() {
-            let error =
-                io::Error::other("another process has it open; each cluster needs a directory of its own");
+            let error = io::Error::other(
+                "another process has it open; each cluster needs a directory of its own",
+            );
             return Err(failed("cannot lock")(error));
         }
         let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(failed("cannot read"))?;
+        file.read_to_end(&mut bytes)
+            .map_err(failed("cannot read"))?;
         let held = record::read(&bytes);
         let torn = bytes.len() - held.length;
         let notice = (torn > 0).then(|| {
             let values = held.values.len();
-            let values = if values == 1 { "1 value".to_owned() } else { format!("{values} values") };
-            format!("cut {torn} bytes off {}, which are torn or corrupt; it holds {values}", path.display())
+            let values = if values == 1 {
+                "1 value".to_owned()
+            } else {
+                format!("{values} values")
+            };
+            format!(
+                "cut {torn} bytes off {}, which are torn or corrupt; it holds {values}",
+                path.display()
+            )
         });
         let mut log = Log {
             file,
@@ -162,8 +181,14 @@ impl Log {
             is_broken: false,
             path,
         };
-        let start = if held.incarnation.is_some() { Start::Restarted } else { Start::Unknown };
-        let after_last = held.incarnation.map_or(0, |Incarnation(last)| last.saturating_add(1));
+        let start = if held.incarnation.is_some() {
+            Start::Restarted
+        } else {
+            Start::Unknown
+        };
+        let after_last = held
+            .incarnation
+            .map_or(0, |Incarnation(last)| last.saturating_add(1));
         let incarnation = incarnation_by_clock().max(Incarnation(after_last));
         log.append_line(&record::life(incarnation))?;
         if disk.fsync {
@@ -172,7 +197,15 @@ impl Log {
                 .and_then(|directory| directory.sync_all())
                 .map_err(|error| log.error("cannot sync the directory of", error))?;
         }
-        Ok(Opened { log, recovery: Recovery { incarnation, start, log: Some(held.values) }, notice })
+        Ok(Opened {
+            log,
+            recovery: Recovery {
+                incarnation,
+                start,
+                log: Some(held.values),
+            },
+            notice,
+        })
     }
 
     /// Adds values. They are in the log when this returns.
@@ -185,12 +218,15 @@ impl Log {
 
     fn append_line(&mut self, body: &str) -> Result<(), LogError> {
         if self.is_broken {
-            return Err(
-                self.error("cannot write", io::Error::other("an earlier fsync failed; restart the node"))
-            );
+            return Err(self.error(
+                "cannot write",
+                io::Error::other("an earlier fsync failed; restart the node"),
+            ));
         }
         if self.is_torn {
-            self.file.set_len(self.length).map_err(|error| self.error("cannot truncate", error))?;
+            self.file
+                .set_len(self.length)
+                .map_err(|error| self.error("cannot truncate", error))?;
             self.is_torn = false;
         }
         let mut checksum = self.checksum;
@@ -218,7 +254,11 @@ impl Log {
     }
 
     fn error(&self, action: &'static str, error: io::Error) -> LogError {
-        LogError { action, path: self.path.clone(), error }
+        LogError {
+            action,
+            path: self.path.clone(),
+            error,
+        }
     }
 }
 
@@ -239,27 +279,50 @@ mod tests {
     use super::*;
 
     fn disk(directory: &Path) -> Disk {
-        Disk { directory: directory.to_owned(), fsync: false }
+        Disk {
+            directory: directory.to_owned(),
+            fsync: false,
+        }
     }
 
     fn known(opened: &Opened) -> Vec<Value> {
-        opened.recovery.log.as_ref().map_or_else(Vec::new, |values| values.as_slice().to_vec())
+        opened
+            .recovery
+            .log
+            .as_ref()
+            .map_or_else(Vec::new, |values| values.as_slice().to_vec())
     }
 
     #[test]
     fn a_log_is_read_back_and_each_life_has_a_higher_incarnation() {
         let folder = tempfile::tempdir().unwrap();
-        let disk = Disk { fsync: true, ..disk(folder.path()) };
+        let disk = Disk {
+            fsync: true,
+            ..disk(folder.path())
+        };
         let mut first = Log::open(&disk, "n0").unwrap();
-        assert_eq!((first.recovery.start, known(&first)), (Start::Unknown, vec![]));
-        first.log.append(&[Value::Int(5), Value::from_json("\"a\\nb\"").unwrap()]).unwrap();
+        assert_eq!(
+            (first.recovery.start, known(&first)),
+            (Start::Unknown, vec![])
+        );
+        first
+            .log
+            .append(&[Value::Int(5), Value::from_json("\"a\\nb\"").unwrap()])
+            .unwrap();
         first.log.append(&[Value::Int(6)]).unwrap();
         let (before, path) = (first.recovery.incarnation, first.log.path().to_owned());
         drop(first);
         let again = Log::open(&disk, "n0").unwrap();
         assert_eq!(again.recovery.start, Start::Restarted);
         assert!(again.recovery.incarnation > before && again.notice.is_none());
-        assert_eq!(known(&again), [Value::Int(5), Value::from_json("\"a\\nb\"").unwrap(), Value::Int(6)]);
+        assert_eq!(
+            known(&again),
+            [
+                Value::Int(5),
+                Value::from_json("\"a\\nb\"").unwrap(),
+                Value::Int(6)
+            ]
+        );
         assert_eq!(path, folder.path().join("n0.log"));
     }
 
@@ -273,18 +336,29 @@ mod tests {
         let path = opened.log.path().to_owned();
         drop(opened);
         let length = fs::metadata(&path).unwrap().len();
-        OpenOptions::new().write(true).open(&path).unwrap().set_len(length - 3).unwrap();
+        OpenOptions::new()
+            .write(true)
+            .open(&path)
+            .unwrap()
+            .set_len(length - 3)
+            .unwrap();
         let mut opened = Log::open(&disk, "n0").unwrap();
         assert_eq!(known(&opened), [Value::Int(1)]);
         assert!(
-            opened.notice.as_deref().is_some_and(|notice| notice.contains("torn")),
+            opened
+                .notice
+                .as_deref()
+                .is_some_and(|notice| notice.contains("torn")),
             "{:?}",
             opened.notice
         );
         opened.log.append(&[Value::Int(3)]).unwrap();
         drop(opened);
         let opened = Log::open(&disk, "n0").unwrap();
-        assert_eq!((known(&opened), opened.notice), (vec![Value::Int(1), Value::Int(3)], None));
+        assert_eq!(
+            (known(&opened), opened.notice),
+            (vec![Value::Int(1), Value::Int(3)], None)
+        );
     }
 
     #[test]

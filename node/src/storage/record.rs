@@ -47,7 +47,9 @@ pub fn read(bytes: &[u8]) -> Held {
     let mut held = Held::default();
     while let Some(length) = bytes[held.length..].iter().position(|byte| *byte == b'\n') {
         let line = &bytes[held.length..held.length + length];
-        let Some(checksum) = held.take(line) else { break };
+        let Some(checksum) = held.take(line) else {
+            break;
+        };
         held.checksum = checksum;
         held.length += length + 1;
     }
@@ -95,7 +97,9 @@ mod tests {
     fn log(batches: &[Vec<Value>]) -> Vec<u8> {
         let mut checksum = Checksum::default();
         let mut log = checksum.line(&life(Incarnation(7)));
-        batches.iter().for_each(|batch| log += &checksum.line(&values(batch)));
+        batches
+            .iter()
+            .for_each(|batch| log += &checksum.line(&values(batch)));
         log.into_bytes()
     }
 
@@ -122,8 +126,11 @@ mod tests {
 
     #[test]
     fn the_format_is_pinned() {
-        let text =
-            String::from_utf8(log(&[vec![Value::Int(1000), Value::from_json("\"x\"").unwrap()]])).unwrap();
+        let text = String::from_utf8(log(&[vec![
+            Value::Int(1000),
+            Value::from_json("\"x\"").unwrap(),
+        ]]))
+        .unwrap();
         assert_eq!(text, "75f692d2 life 7\n77ce5256 values [1000,\"x\"]\n");
     }
 

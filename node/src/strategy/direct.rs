@@ -25,7 +25,13 @@ pub(super) struct Direct {
 
 impl Direct {
     pub(super) fn new(me: PeerId, nodes: u32, window: Duration, links: Links) -> Direct {
-        Direct { me, nodes, window, links, flush_at: None }
+        Direct {
+            me,
+            nodes,
+            window,
+            links,
+            flush_at: None,
+        }
     }
 }
 
@@ -54,7 +60,9 @@ impl Strategy for Direct {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage) {
-        let PeerMessage::Link(message) = message else { return };
+        let PeerMessage::Link(message) = message else {
+            return;
+        };
         if self.links.on_message(cx.now, from, &message).restarted {
             self.links.resync(from, cx.values.len());
         }

@@ -61,7 +61,10 @@ impl From<&LinkMessage> for Body {
             take(&mut header.seq),
             take(&mut header.ack),
             from,
-            header.to.take().map(|Incarnation(to)| to.wrapping_sub(from).cast_signed()),
+            header
+                .to
+                .take()
+                .map(|Incarnation(to)| to.wrapping_sub(from).cast_signed()),
             header.ack_delay.take().map(micros),
             announcement.next_flush.take().map(micros),
         );
@@ -78,7 +81,14 @@ impl From<&LinkMessage> for Body {
 
 impl From<Body> for LinkMessage {
     fn from(body: Body) -> LinkMessage {
-        let Body { seq, mut header, values, aimed, hub_unreachable, mut announcement } = body;
+        let Body {
+            seq,
+            mut header,
+            values,
+            aimed,
+            hub_unreachable,
+            mut announcement,
+        } = body;
         if let Some(Counters(seq, ack, from, to, ack_delay, next_flush)) = seq {
             header = Header {
                 seq,
@@ -91,7 +101,13 @@ impl From<Body> for LinkMessage {
             announcement.next_flush = next_flush.map(Duration::from_micros);
         }
         let announcement = (!is_default(&announcement)).then(|| Box::new(announcement));
-        LinkMessage { header, values, aimed, hub_unreachable, announcement }
+        LinkMessage {
+            header,
+            values,
+            aimed,
+            hub_unreachable,
+            announcement,
+        }
     }
 }
 
@@ -129,7 +145,8 @@ mod tests {
                           "ack_delay":{"secs":0,"nanos":10500000}},
                 "announcement":{"next_flush":{"secs":0,"nanos":485000000},"plan":null}}"#,
         );
-        let short = r#"{"type":"batch","seq":[12,40,1764230000123,-3,10500,485000],"values":[7,8]}"#;
+        let short =
+            r#"{"type":"batch","seq":[12,40,1764230000123,-3,10500,485000],"values":[7,8]}"#;
         assert_eq!(encode(&earlier), short);
         assert_eq!(parse(short), earlier);
     }
@@ -137,9 +154,20 @@ mod tests {
     #[test]
     fn rare_fields_keep_their_names() {
         let probe = r#"{"type":"batch","seq":[12,40,5,null,null],"header":{"ack_requested":true}}"#;
-        let header =
-            Header { seq: 12, ack: 40, from: Incarnation(5), ack_requested: true, ..Header::default() };
-        assert_eq!(parse(probe), LinkMessage { header, ..LinkMessage::default() });
+        let header = Header {
+            seq: 12,
+            ack: 40,
+            from: Incarnation(5),
+            ack_requested: true,
+            ..Header::default()
+        };
+        assert_eq!(
+            parse(probe),
+            LinkMessage {
+                header,
+                ..LinkMessage::default()
+            }
+        );
         assert_eq!(encode(&parse(probe)), probe);
     }
 
@@ -148,8 +176,15 @@ mod tests {
         let incarnations = [0, 1, 1_764_230_000_123, 1 << 63, u64::MAX].map(Incarnation);
         for from in incarnations {
             for to in incarnations {
-                let header = Header { from, to: Some(to), ..Header::default() };
-                let message = LinkMessage { header, ..LinkMessage::default() };
+                let header = Header {
+                    from,
+                    to: Some(to),
+                    ..Header::default()
+                };
+                let message = LinkMessage {
+                    header,
+                    ..LinkMessage::default()
+                };
                 assert_eq!(parse(&encode(&message)), message);
             }
         }

@@ -19,7 +19,9 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
-use crate::message::{Batch, ErrorCode, LinkMessage, PeerId, PeerMessage, Reply, ReplyTo, Request, Transmit};
+use crate::message::{
+    Batch, ErrorCode, LinkMessage, PeerId, PeerMessage, Reply, ReplyTo, Request, Transmit,
+};
 use crate::names::{Names, RequestError};
 use crate::values::{Value, Values};
 
@@ -110,7 +112,10 @@ impl Wire {
         let head: Head = serde_json::from_str(body.get()).map_err(not_a_message)?;
         let kind = head.kind.as_str();
         let skipped = |why: &str| {
-            Err(format!("message of type {:?} from {src:?} skipped: {why}", kind.unwrap_or_default()))
+            Err(format!(
+                "message of type {:?} from {src:?} skipped: {why}",
+                kind.unwrap_or_default()
+            ))
         };
         if let Some(peer) = self.names.find(&src)
             && let Some(message) = parse_peer(kind, &head, body)
@@ -125,29 +130,49 @@ impl Wire {
         let Some(msg_id) = head.msg_id else {
             return skipped("no msg_id to answer to, so it is not a request");
         };
-        let from = ReplyTo { client: src.into(), msg_id };
+        let from = ReplyTo {
+            client: src.into(),
+            msg_id,
+        };
         Ok(match self.parse_request(kind, body) {
             Ok(request) => Incoming::Request(from, request),
-            Err((code, text)) => Incoming::Rejected(from, Reply::Error { code, text: text.into() }),
+            Err((code, text)) => Incoming::Rejected(
+                from,
+                Reply::Error {
+                    code,
+                    text: text.into(),
+                },
+            ),
         })
     }
 
-    fn parse_request(&mut self, kind: Option<&str>, body: &RawValue) -> Result<Request, RequestError> {
+    fn parse_request(
+        &mut self,
+        kind: Option<&str>,
+        body: &RawValue,
+    ) -> Result<Request, RequestError> {
         match kind {
             Some("init") => {
                 let me = self.names.init(serde_json::from_str(body.get()))?;
-                Ok(Request::Init { me, nodes: self.names.all().len() as u32 })
+                Ok(Request::Init {
+                    me,
+                    nodes: self.names.all().len() as u32,
+                })
             }
             Some("topology") => Ok(Request::Topology),
             Some("read") => Ok(Request::Read),
             Some("broadcast") => {
-                let Broadcast { message } = fields(body, "broadcast needs a field message, a JSON value")?;
+                let Broadcast { message } =
+                    fields(body, "broadcast needs a field message, a JSON value")?;
                 Ok(Request::Broadcast(message))
             }
             Some(other) => {
                 let known = "this node knows init, topology, broadcast and read";
                 let shown: String = other.chars().take(50).collect();
-                Err((ErrorCode::NotSupported, format!("unknown request type {shown:?}: {known}")))
+                Err((
+                    ErrorCode::NotSupported,
+                    format!("unknown request type {shown:?}: {known}"),
+                ))
             }
             None => malformed("the body needs a field type, a string".to_owned()),
         }
@@ -163,15 +188,37 @@ impl Wire {
                     Reply::InitOk => ReplyContent::InitOk,
                     Reply::TopologyOk => ReplyContent::TopologyOk,
                     Reply::BroadcastOk => ReplyContent::BroadcastOk,
-                    Reply::ReadOk { len } => ReplyContent::ReadOk { messages: &values.as_slice()[..*len] },
-                    Reply::Error { code, text } => ReplyContent::Error { code: code.number(), text },
+                    Reply::ReadOk { len } => ReplyContent::ReadOk {
+                        messages: &values.as_slice()[..*len],
+                    },
+                    Reply::Error { code, text } => ReplyContent::Error {
+                        code: code.number(),
+                        text,
+                    },
                 };
-                let body = ReplyBody { in_reply_to: to.msg_id, content };
-                serde_json::to_writer(&mut *out, &OutgoingLine { src, dest: &to.client, body })
+                let body = ReplyBody {
+                    in_reply_to: to.msg_id,
+                    content,
+                };
+                serde_json::to_writer(
+                    &mut *out,
+                    &OutgoingLine {
+                        src,
+                        dest: &to.client,
+                        body,
+                    },
+                )
             }
             Transmit::ToPeer { to, message } => {
                 let dest = self.names.name(*to);
-                serde_json::to_writer(&mut *out, &OutgoingLine { src, dest, body: message })
+                serde_json::to_writer(
+                    &mut *out,
+                    &OutgoingLine {
+                        src,
+                        dest,
+                        body: message,
+                    },
+                )
             }
         };
         written.expect("every message has a JSON form");
@@ -180,13 +227,23 @@ impl Wire {
 }
 
 /// Parses the body of a message from a peer. Returns `None` if `kind` is not a type that nodes exchange.
-fn parse_peer(kind: Option<&str>, head: &Head, body: &RawValue) -> Option<serde_json::Result<PeerMessage>> {
+fn parse_peer(
+    kind: Option<&str>,
+    head: &Head,
+    body: &RawValue,
+) -> Option<serde_json::Result<PeerMessage>> {
     Some(match (kind?, head.in_reply_to) {
         ("batch", _) => {
             serde_json::from_str(body.get()).map(|link: Box<LinkMessage>| PeerMessage::Link(link))
         }
-        ("broadcast_internal", _) => serde_json::from_str(body.get())
-            .map(|TreeBatch { msg_id, messages }| PeerMessage::TreeBatch { msg_id, values: messages }),
+        ("broadcast_internal", _) => {
+            serde_json::from_str(body.get()).map(|TreeBatch { msg_id, messages }| {
+                PeerMessage::TreeBatch {
+                    msg_id,
+                    values: messages,
+                }
+            })
+        }
         ("broadcast_internal_ok", Some(in_reply_to)) => Ok(PeerMessage::TreeAck { in_reply_to }),
         _ => return None,
     })
@@ -217,8 +274,14 @@ mod tests {
     fn wire() -> Wire {
         let mut wire = Wire::default();
         let init = br#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n0","n1"]}}"#;
-        let request = Request::Init { me: PeerId(1), nodes: 2 };
-        let from = ReplyTo { client: "c0".into(), msg_id: 1 };
+        let request = Request::Init {
+            me: PeerId(1),
+            nodes: 2,
+        };
+        let from = ReplyTo {
+            client: "c0".into(),
+            msg_id: 1,
+        };
         assert_eq!(wire.parse(init).unwrap(), Incoming::Request(from, request));
         wire
     }
@@ -226,7 +289,9 @@ mod tests {
     fn error_of(body: &str) -> (u32, String) {
         let line = format!(r#"{{"src":"c7","dest":"n1","body":{body}}}"#);
         match wire().parse(line.as_bytes()).unwrap() {
-            Incoming::Rejected(_, Reply::Error { code, text }) => (code.number(), text.into_owned()),
+            Incoming::Rejected(_, Reply::Error { code, text }) => {
+                (code.number(), text.into_owned())
+            }
             other => panic!("{other:?}"),
         }
     }
@@ -235,29 +300,46 @@ mod tests {
     fn requests_are_read_whatever_their_spelling() {
         let line =
             br#" {"body": {"message" : [1, "x"], "msg_id":5, "\u0074ype":"broad\u0063ast", "extra":{}}, "id":3, "src":"c\n"} "#;
-        let from = ReplyTo { client: "c\n".into(), msg_id: 5 };
+        let from = ReplyTo {
+            client: "c\n".into(),
+            msg_id: 5,
+        };
         let value = Value::from_json(r#"[1,"x"]"#).unwrap();
-        assert_eq!(wire().parse(line).unwrap(), Incoming::Request(from, Request::Broadcast(value)));
+        assert_eq!(
+            wire().parse(line).unwrap(),
+            Incoming::Request(from, Request::Broadcast(value))
+        );
     }
 
     #[test]
     fn errors_say_which_field_is_wrong() {
         let (code, text) = error_of(r#"{"type":"broadcast","msg_id":2}"#);
-        assert!(code == 12 && text.contains("needs a field message"), "{text}");
+        assert!(
+            code == 12 && text.contains("needs a field message"),
+            "{text}"
+        );
         let (code, text) = error_of(r#"{"type":"init","msg_id":2,"node_id":3}"#);
         assert!(code == 12 && text.contains("node_id"), "{text}");
-        let (code, text) = error_of(r#"{"type":"init","msg_id":2,"node_id":"n9","node_ids":["n0"]}"#);
+        let (code, text) =
+            error_of(r#"{"type":"init","msg_id":2,"node_id":"n9","node_ids":["n0"]}"#);
         assert!(code == 12 && text.contains("n9"), "{text}");
-        let (code, text) = error_of(r#"{"type":"init","msg_id":2,"node_id":"n0","node_ids":["n0","n0"]}"#);
+        let (code, text) =
+            error_of(r#"{"type":"init","msg_id":2,"node_id":"n0","node_ids":["n0","n0"]}"#);
         assert!(code == 12 && text.contains("twice"), "{text}");
         let (code, text) = error_of(r#"{"type":"frobnicate","msg_id":2}"#);
         assert!(code == 10 && text.contains("frobnicate"), "{text}");
         assert_eq!(error_of(r#"{"msg_id":2}"#).0, 12);
         assert_eq!(error_of(r#"{"type":7,"msg_id":2}"#).0, 12);
         let deep = "[".repeat(9999) + &"]".repeat(9999);
-        let (code, text) = error_of(&format!(r#"{{"type":"broadcast","msg_id":2,"message":{deep}}}"#));
+        let (code, text) = error_of(&format!(
+            r#"{{"type":"broadcast","msg_id":2,"message":{deep}}}"#
+        ));
         assert!(code == 12 && text.contains("recursion limit"), "{text}");
-        assert_eq!(error_of(r#"{"type":"batch","msg_id":2}"#).0, 10, "clients have no links");
+        assert_eq!(
+            error_of(r#"{"type":"batch","msg_id":2}"#).0,
+            10,
+            "clients have no links"
+        );
     }
 
     #[test]
@@ -287,8 +369,12 @@ mod tests {
 
     #[test]
     fn peers_understand_each_other() {
-        let values: Batch =
-            [Value::Int(7), Value::Int(-8), Value::from_json(r#"{"a":[-0,1.50]}"#).unwrap()].into();
+        let values: Batch = [
+            Value::Int(7),
+            Value::Int(-8),
+            Value::from_json(r#"{"a":[-0,1.50]}"#).unwrap(),
+        ]
+        .into();
         let us = Duration::from_micros;
         let full = LinkMessage {
             header: Header {
@@ -310,8 +396,14 @@ mod tests {
                 plan: Some(Plan::Direct(us(3))),
             })),
         };
-        let plan = Announcement { plan: Some(Plan::Hub(us(7))), ..Announcement::default() };
-        let hub = LinkMessage { announcement: Some(Box::new(plan)), ..LinkMessage::default() };
+        let plan = Announcement {
+            plan: Some(Plan::Hub(us(7))),
+            ..Announcement::default()
+        };
+        let hub = LinkMessage {
+            announcement: Some(Box::new(plan)),
+            ..LinkMessage::default()
+        };
         for message in [
             PeerMessage::TreeBatch { msg_id: 3, values },
             PeerMessage::TreeAck { in_reply_to: 3 },
@@ -321,9 +413,15 @@ mod tests {
         ] {
             let mut line = Vec::new();
             // `wire()` is n1, so the encoded message parses back as one from peer 1.
-            let transmit = Transmit::ToPeer { to: PeerId(0), message: message.clone() };
+            let transmit = Transmit::ToPeer {
+                to: PeerId(0),
+                message: message.clone(),
+            };
             wire().encode(&transmit, &Values::default(), &mut line);
-            assert_eq!(wire().parse(&line).unwrap(), Incoming::Peer(PeerId(1), message));
+            assert_eq!(
+                wire().parse(&line).unwrap(),
+                Incoming::Peer(PeerId(1), message)
+            );
         }
     }
 
@@ -335,15 +433,24 @@ mod tests {
         values.insert(&Value::Int(2));
         let encode = |reply| {
             let mut out = Vec::new();
-            let to = ReplyTo { client: "c\"1".into(), msg_id: 9 };
+            let to = ReplyTo {
+                client: "c\"1".into(),
+                msg_id: 9,
+            };
             wire.encode(&Transmit::ToClient { to, reply }, &values, &mut out);
             serde_json::from_slice::<serde_json::Value>(&out).unwrap()
         };
         let expected = serde_json::json!({"src": "n1", "dest": "c\"1",
             "body": {"type": "read_ok", "in_reply_to": 9, "messages": [1, 2]}});
         assert_eq!(encode(Reply::ReadOk { len: 2 }), expected);
-        assert_eq!(encode(Reply::ReadOk { len: 0 })["body"]["messages"], serde_json::json!([]));
-        let error = encode(Reply::Error { code: ErrorCode::NotSupported, text: "a\"b".into() });
+        assert_eq!(
+            encode(Reply::ReadOk { len: 0 })["body"]["messages"],
+            serde_json::json!([])
+        );
+        let error = encode(Reply::Error {
+            code: ErrorCode::NotSupported,
+            text: "a\"b".into(),
+        });
         assert_eq!(error["body"]["code"], 10);
         assert_eq!(error["body"]["text"], "a\"b");
     }

@@ -33,13 +33,25 @@ enum Load {
 }
 
 fn run(strategy: StrategyKind, batch_timeout: Duration, load: Load, seed: u64) -> Outcome {
-    let config = Config { strategy, batch_timeout };
-    let mut sim = Sim::new(config, NODES, Network::perfect(Latency::Constant(100)), seed);
+    let config = Config {
+        strategy,
+        batch_timeout,
+    };
+    let mut sim = Sim::new(
+        config,
+        NODES,
+        Network::perfect(Latency::Constant(100)),
+        seed,
+    );
     let start = sim.now + MS * 300;
     let (mut at, mut op, mut value) = (start, 0usize, 0i64);
     while at < start + MS * 1000 * SECONDS {
         if sim.dice.unit() < 0.5 {
-            let node = if load == Load::Maelstrom { op % NODES } else { sim.dice.below(NODES) };
+            let node = if load == Load::Maelstrom {
+                op % NODES
+            } else {
+                sim.dice.below(NODES)
+            };
             sim.request(at, node, Request::Broadcast(value.into()));
             value += 1;
         }
@@ -52,7 +64,10 @@ fn run(strategy: StrategyKind, batch_timeout: Duration, load: Load, seed: u64) -
                 (MS * 10).mul_f64(-(1.0 - gap).ln())
             };
     }
-    assert!(sim.run(start + MS * 1000 * 60), "no rest: still busy 40 s after the last operation");
+    assert!(
+        sim.run(start + MS * 1000 * 60),
+        "no rest: still busy 40 s after the last operation"
+    );
     assert_eq!(sim.complaint(), None, "seed {seed}");
     let times = sim.delivery_times();
     let bare = |message: &PeerMessage| match message {
@@ -60,7 +75,11 @@ fn run(strategy: StrategyKind, batch_timeout: Duration, load: Load, seed: u64) -
         PeerMessage::TreeAck { .. } => true,
         PeerMessage::TreeBatch { .. } => false,
     };
-    let extra = sim.sent.iter().filter(|(.., message)| bare(message)).count();
+    let extra = sim
+        .sent
+        .iter()
+        .filter(|(.., message)| bare(message))
+        .count();
     Outcome {
         values: value as usize,
         per_op: sim.sent.len() as f64 / op as f64,
@@ -88,8 +107,17 @@ fn direct_costs_one_message_a_node_and_hardly_an_acknowledgement() {
     for seed in 0..3 {
         let o = run(StrategyKind::Direct, Duration::ZERO, Load::Maelstrom, seed);
         print("direct", 0, &o);
-        assert_eq!(o.data, 24 * o.values, "every value once to every other node, nothing twice");
-        assert!(o.extra * 100 <= 3 * o.data, "{} acks for {}", o.extra, o.data);
+        assert_eq!(
+            o.data,
+            24 * o.values,
+            "every value once to every other node, nothing twice"
+        );
+        assert!(
+            o.extra * 100 <= 3 * o.data,
+            "{} acks for {}",
+            o.extra,
+            o.data
+        );
         assert_eq!(o.max, MS * 100);
     }
     for w in [50, 400, 1500] {
@@ -100,7 +128,10 @@ fn direct_costs_one_message_a_node_and_hardly_an_acknowledgement() {
 }
 
 fn arrivals(values: usize) -> Poisson {
-    Poisson { nodes: NODES as u32, values_per_second: values as f64 / f64::from(SECONDS) }
+    Poisson {
+        nodes: NODES as u32,
+        values_per_second: values as f64 / f64::from(SECONDS),
+    }
 }
 
 /// Predicts the messages in a run with `values` values, if the leaves and the hub share the period `w`.
@@ -139,7 +170,10 @@ fn the_hub_keeps_to_the_limit_from_the_first_value_on() {
             print("hub", w, &o);
             let limit = with_common_period(MS * w, o.values);
             let total = (o.data + o.extra) as f64;
-            println!("  limit {limit:.0}, measured {total} ({:+.1} %)", 100.0 * (total / limit - 1.0));
+            println!(
+                "  limit {limit:.0}, measured {total} ({:+.1} %)",
+                100.0 * (total / limit - 1.0)
+            );
             assert!(total <= limit * more, "{total} messages, limit {limit:.0}");
             // Allow some slack, since leaves send a safety margin ahead of the flush.
             assert!(o.max <= MS * (w + 200 + w / 100 + 10), "max {:?}", o.max);
@@ -154,7 +188,10 @@ fn short_windows_are_no_dearer_than_leaves_that_send_at_once() {
         print("hub", w, &o);
         let limit = with_windows(MS * w, o.values);
         let total = (o.data + o.extra) as f64;
-        println!("  limit {limit:.0}, measured {total} ({:+.1} %)", 100.0 * (total / limit - 1.0));
+        println!(
+            "  limit {limit:.0}, measured {total} ({:+.1} %)",
+            100.0 * (total / limit - 1.0)
+        );
         assert!(total <= limit * 1.08, "{total} messages, limit {limit:.0}");
         assert!(o.max <= MS * (w + 200 + 10), "max {:?}", o.max);
     }
@@ -173,7 +210,10 @@ fn the_tree_costs_what_the_tutorial_measured() {
 
 #[test]
 fn a_period_has_at_most_one_message_each_way() {
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 500 };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 500,
+    };
     let mut sim = Sim::new(config, 10, Network::perfect(Latency::Constant(50)), 5);
     for i in 0..2000 {
         sim.request(
@@ -187,12 +227,18 @@ fn a_period_has_at_most_one_message_each_way() {
     sim.run(Time::ZERO + MS * 10_000);
     let periods = 10;
     let sent = sim.sent.len() - before;
-    assert!(sent <= 2 * 9 * (periods + 1), "{sent} messages in {periods} periods");
+    assert!(
+        sent <= 2 * 9 * (periods + 1),
+        "{sent} messages in {periods} periods"
+    );
 }
 
 #[test]
 fn a_standstill_at_the_hubs_flush_does_not_cost_a_period() {
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 500 };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 500,
+    };
     let network = Network::perfect(Latency::Constant(100));
     let mut sim = Sim::new(config, NODES, network, 1);
     let start = Time::ZERO + MS * 300;
@@ -216,15 +262,30 @@ fn a_standstill_at_the_hubs_flush_does_not_cost_a_period() {
 #[test]
 fn leaves_trust_a_hub_that_is_far_away() {
     // The round trip is longer than a leaf's initial timeout.
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 200,
+    };
     let mut sim = Sim::new(config, 9, Network::perfect(Latency::Constant(1500)), 1);
     for i in 0..600u32 {
         let value = i64::from(i).into();
-        sim.request(Time::ZERO + MS * (300 + 50 * i), i as usize % 9, Request::Broadcast(value));
+        sim.request(
+            Time::ZERO + MS * (300 + 50 * i),
+            i as usize % 9,
+            Request::Broadcast(value),
+        );
     }
     sim.run(Time::ZERO + MS * 30_000);
-    let late = sim.sent.iter().filter(|(at, ..)| *at > Time::ZERO + MS * 20_000);
-    assert_eq!(late.filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0).count(), 0, "leaves go around the hub");
+    let late = sim
+        .sent
+        .iter()
+        .filter(|(at, ..)| *at > Time::ZERO + MS * 20_000);
+    assert_eq!(
+        late.filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0)
+            .count(),
+        0,
+        "leaves go around the hub"
+    );
     assert!(sim.run(Time::ZERO + MS * 90_000));
     assert_eq!(sim.complaint(), None);
 }
@@ -232,16 +293,27 @@ fn leaves_trust_a_hub_that_is_far_away() {
 #[test]
 fn leaves_trust_a_hub_that_stood_still_for_a_moment() {
     for still in [60, 150, 300] {
-        let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 };
+        let config = Config {
+            strategy: StrategyKind::Hub,
+            batch_timeout: MS * 200,
+        };
         let mut sim = Sim::new(config, 9, Network::perfect(Latency::Constant(1)), 1);
         for i in 0..200u32 {
             let value = i64::from(i).into();
-            sim.request(Time::ZERO + MS * (300 + 50 * i), i as usize % 9, Request::Broadcast(value));
+            sim.request(
+                Time::ZERO + MS * (300 + 50 * i),
+                i as usize % 9,
+                Request::Broadcast(value),
+            );
         }
         let from = Time::ZERO + MS * 5100;
         sim.network.standstill = Some((from, from + MS * still));
         assert!(sim.run(Time::ZERO + MS * 60_000));
-        let around = sim.sent.iter().filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0).count();
+        let around = sim
+            .sent
+            .iter()
+            .filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0)
+            .count();
         assert_eq!(around, 0, "leaves go around the hub after {still} ms");
         assert_eq!(sim.complaint(), None);
     }
@@ -250,15 +322,24 @@ fn leaves_trust_a_hub_that_stood_still_for_a_moment() {
 /// Runs `auto` with a target. Returns the messages per operation after the first 5 s, the plans that were
 /// announced, and the maximum delivery time.
 fn run_auto(target: Target) -> (f64, Vec<Plan>, Duration) {
-    let config = Config { strategy: StrategyKind::Auto(target), batch_timeout: MS * 200 };
+    let config = Config {
+        strategy: StrategyKind::Auto(target),
+        batch_timeout: MS * 200,
+    };
     let mut sim = Sim::new(config, NODES, Network::perfect(Latency::Constant(100)), 1);
     let start = Time::ZERO + MS * 300;
     for i in 0..2000u32 {
-        let request =
-            if sim.dice.unit() < 0.5 { Request::Broadcast(i64::from(i).into()) } else { Request::Read };
+        let request = if sim.dice.unit() < 0.5 {
+            Request::Broadcast(i64::from(i).into())
+        } else {
+            Request::Read
+        };
         sim.request(start + MS * 10 * i, i as usize % NODES, request);
     }
-    assert!(sim.run(start + MS * 60_000), "still busy 40 s after the last operation");
+    assert!(
+        sim.run(start + MS * 60_000),
+        "still busy 40 s after the last operation"
+    );
     assert_eq!(sim.complaint(), None);
     let plans = sim.sent.iter().filter_map(|(.., message)| match message {
         PeerMessage::Link(link) => link.announcement().plan,
@@ -266,24 +347,40 @@ fn run_auto(target: Target) -> (f64, Vec<Plan>, Duration) {
     });
     let mut plans: Vec<Plan> = plans.collect();
     plans.dedup();
-    let settled = sim.sent.iter().filter(|(at, ..)| *at >= start + MS * 5000 && *at < start + MS * 20_000);
-    (settled.count() as f64 / 1500.0, plans, *sim.delivery_times().last().expect("some values"))
+    let settled = sim
+        .sent
+        .iter()
+        .filter(|(at, ..)| *at >= start + MS * 5000 && *at < start + MS * 20_000);
+    (
+        settled.count() as f64 / 1500.0,
+        plans,
+        *sim.delivery_times().last().expect("some values"),
+    )
 }
 
 #[test]
 fn auto_meets_its_targets() {
     let (per_op, plans, max) = run_auto(Target::Latency(MS * 600));
     println!("600 ms: {plans:?}, {per_op:.3} msgs/op, max {max:?}");
-    assert!(matches!(plans[..], [Plan::Hub(period)] if period > MS * 380 && period < MS * 420), "{plans:?}");
+    assert!(
+        matches!(plans[..], [Plan::Hub(period)] if period > MS * 380 && period < MS * 420),
+        "{plans:?}"
+    );
     assert!(per_op < 1.1 && max < MS * 630);
 
     let (per_op, plans, max) = run_auto(Target::MsgsPerOp { thousandths: 500 });
     println!("0.5 msgs/op: {plans:?}, {per_op:.3} msgs/op, max {max:?}");
-    assert!(plans.iter().all(|plan| matches!(plan, Plan::Hub(_))), "{plans:?}");
+    assert!(
+        plans.iter().all(|plan| matches!(plan, Plan::Hub(_))),
+        "{plans:?}"
+    );
     assert!(per_op > 0.4 && per_op < 0.55);
 
     let (per_op, plans, max) = run_auto(Target::Latency(MS * 120));
     println!("120 ms: {plans:?}, {per_op:.3} msgs/op, max {max:?}");
-    assert!(matches!(plans[..], [Plan::Direct(window)] if window < MS * 30), "{plans:?}");
+    assert!(
+        matches!(plans[..], [Plan::Direct(window)] if window < MS * 30),
+        "{plans:?}"
+    );
     assert!(per_op > 8.0 && per_op < 13.0);
 }

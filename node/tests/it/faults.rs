@@ -33,7 +33,9 @@ fn settings() -> impl Strategy<Value = Setting> {
         Target::MsgsPerOp { thousandths: 500 },
         Target::MsgsPerOp { thousandths: 5000 },
     ];
-    let strategies = StrategyKind::ALL.into_iter().chain(auto.map(StrategyKind::Auto));
+    let strategies = StrategyKind::ALL
+        .into_iter()
+        .chain(auto.map(StrategyKind::Auto));
     let strategy = prop::sample::select(strategies.collect::<Vec<_>>());
     let latency = prop_oneof![
         (0u32..300).prop_map(Latency::Constant),
@@ -41,8 +43,21 @@ fn settings() -> impl Strategy<Value = Setting> {
         (1u32..300).prop_map(Latency::Exponential),
     ];
     let window = prop_oneof![Just(0), 1u32..50, 50u32..2000];
-    let faults = (prop_oneof![Just(0.0), 0.0..0.5], prop_oneof![Just(0.0), 0.0..0.5]);
-    (strategy, window, 1usize..=12, 0usize..200, latency, faults, 0usize..4, any::<bool>(), any::<u64>())
+    let faults = (
+        prop_oneof![Just(0.0), 0.0..0.5],
+        prop_oneof![Just(0.0), 0.0..0.5],
+    );
+    (
+        strategy,
+        window,
+        1usize..=12,
+        0usize..200,
+        latency,
+        faults,
+        0usize..4,
+        any::<bool>(),
+        any::<u64>(),
+    )
         .prop_map(
             |(
                 strategy,
@@ -79,9 +94,16 @@ fn network(setting: &Setting, dice: &mut Dice) -> Network {
     let slot = HEALED / setting.partitions.max(1) as u64;
     let partitions = (0..setting.partitions as u64).map(|i| {
         let sides = 2 + dice.below(2);
-        let side = (0..setting.nodes).map(|_| dice.below(sides) as u8).collect();
+        let side = (0..setting.nodes)
+            .map(|_| dice.below(sides) as u8)
+            .collect();
         let from = i * slot + dice.below(slot as usize / 2) as u64;
-        Partition { from: at(from), until: at((i + 1) * slot), side, one_way: setting.one_way }
+        Partition {
+            from: at(from),
+            until: at((i + 1) * slot),
+            side,
+            one_way: setting.one_way,
+        }
     });
     Network {
         partitions: partitions.collect(),
@@ -98,13 +120,20 @@ fn network(setting: &Setting, dice: &mut Dice) -> Network {
 fn build(setting: &Setting) -> Sim {
     let mut dice = Dice(setting.seed);
     let network = network(setting, &mut dice);
-    let config = Config { strategy: setting.strategy, batch_timeout: MS * setting.window_ms };
+    let config = Config {
+        strategy: setting.strategy,
+        batch_timeout: MS * setting.window_ms,
+    };
     let mut sim = Sim::new(config, setting.nodes, network, setting.seed);
     for i in 0..setting.values {
         let when = at(200 + dice.below(HEALED as usize) as u64);
         let node = dice.below(setting.nodes);
         // Now and then a value that was sent before, perhaps to another node.
-        let value = if dice.below(10) == 0 { dice.below(i + 1) } else { i };
+        let value = if dice.below(10) == 0 {
+            dice.below(i + 1)
+        } else {
+            i
+        };
         sim.request(when, node, Request::Broadcast((value as i64).into()));
     }
     sim
@@ -120,7 +149,9 @@ fn check(setting: &Setting) -> Result<(), String> {
     let known: Vec<_> = sim.nodes.iter().map(|node| node.values().len()).collect();
     if known.iter().any(|known| *known != sim.accepted.len()) {
         let accepted = sim.accepted.len();
-        return Err(format!("{recovery_s} s after healing, of {accepted} values the nodes know {known:?}"));
+        return Err(format!(
+            "{recovery_s} s after healing, of {accepted} values the nodes know {known:?}"
+        ));
     }
     if !sim.run(at(HEALED + 120_000)) {
         return Err("two minutes after healing there is still traffic".to_owned());
@@ -186,7 +217,10 @@ fn equal_seeds_give_equal_runs() {
         seed: 11,
     };
     let trace = |seed| {
-        let mut sim = build(&Setting { seed, ..setting.clone() });
+        let mut sim = build(&Setting {
+            seed,
+            ..setting.clone()
+        });
         sim.run(at(60_000));
         sim.sent
     };
@@ -197,23 +231,54 @@ fn equal_seeds_give_equal_runs() {
 /// Builds a cluster of 9 nodes whose hub is cut off from 2 s to 12 s.
 fn hub_cut_off() -> Sim {
     let side = (0..9).map(|i| u8::from(i == 0)).collect();
-    let partition = Partition { from: at(2000), until: at(12_000), side, one_way: false };
-    let network = Network { partitions: vec![partition], ..Network::perfect(Latency::Constant(50)) };
-    Sim::new(Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 }, 9, network, 3)
+    let partition = Partition {
+        from: at(2000),
+        until: at(12_000),
+        side,
+        one_way: false,
+    };
+    let network = Network {
+        partitions: vec![partition],
+        ..Network::perfect(Latency::Constant(50))
+    };
+    Sim::new(
+        Config {
+            strategy: StrategyKind::Hub,
+            batch_timeout: MS * 200,
+        },
+        9,
+        network,
+        3,
+    )
 }
 
 #[test]
 fn values_spread_while_the_hub_is_unreachable() {
     let mut sim = hub_cut_off();
     for i in 0..300u64 {
-        sim.request(at(200 + 50 * i), (i % 9) as usize, Request::Broadcast((i as i64).into()));
+        sim.request(
+            at(200 + 50 * i),
+            (i % 9) as usize,
+            Request::Broadcast((i as i64).into()),
+        );
     }
     // Long before healing, all leaves know every value that a leaf accepted at least a second ago.
     sim.run(at(10_000));
-    let old: Vec<i64> = sim.accepted.iter().filter(|(_, t)| **t < at(9000)).map(|(int, _)| *int).collect();
+    let old: Vec<i64> = sim
+        .accepted
+        .iter()
+        .filter(|(_, t)| **t < at(9000))
+        .map(|(int, _)| *int)
+        .collect();
     for leaf in 1..9 {
-        for int in old.iter().filter(|int| **int % 9 != 0 || sim.accepted[*int] < at(1500)) {
-            assert!(sim.nodes[leaf].values().contains(&(*int).into()), "n{leaf} lacks {int}");
+        for int in old
+            .iter()
+            .filter(|int| **int % 9 != 0 || sim.accepted[*int] < at(1500))
+        {
+            assert!(
+                sim.nodes[leaf].values().contains(&(*int).into()),
+                "n{leaf} lacks {int}"
+            );
         }
     }
     // Three seconds after healing the hub knows everything too, and every node knows the values of the hub.
@@ -243,15 +308,31 @@ fn a_long_period_does_not_make_leaves_wait_longer_for_the_hub() {
     // The leaf's batch goes to an unreachable hub. A live hub would acknowledge it after 3 s, long before its
     // flush.
     let side = vec![1, 0, 0];
-    let partition = Partition { from: at(10_500), until: at(100_000), side, one_way: false };
-    let network = Network { partitions: vec![partition], ..Network::perfect(Latency::Constant(50)) };
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 10_000 };
+    let partition = Partition {
+        from: at(10_500),
+        until: at(100_000),
+        side,
+        one_way: false,
+    };
+    let network = Network {
+        partitions: vec![partition],
+        ..Network::perfect(Latency::Constant(50))
+    };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 10_000,
+    };
     let mut sim = Sim::new(config, 3, network, 3);
     // The first value teaches the leaf the hub's phase and round-trip time.
     sim.request(at(200), 1, Request::Broadcast(1.into()));
     sim.request(at(12_000), 1, Request::Broadcast(2.into()));
-    let sent =
-        |sim: &Sim| sim.sent.iter().filter(|(.., to, _)| *to == PeerId(0)).map(|(t, ..)| *t).next_back();
+    let sent = |sim: &Sim| {
+        sim.sent
+            .iter()
+            .filter(|(.., to, _)| *to == PeerId(0))
+            .map(|(t, ..)| *t)
+            .next_back()
+    };
     sim.run(at(22_000));
     let batch = sent(&sim).expect("the batch");
     sim.run(batch + MS * 4500);
@@ -262,31 +343,66 @@ fn a_long_period_does_not_make_leaves_wait_longer_for_the_hub() {
 fn a_healed_partition_is_no_storm() {
     let mut sim = hub_cut_off();
     for i in 0..300u64 {
-        sim.request(at(200 + 50 * i), (i % 9) as usize, Request::Broadcast((i as i64).into()));
+        sim.request(
+            at(200 + 50 * i),
+            (i % 9) as usize,
+            Request::Broadcast((i as i64).into()),
+        );
     }
     sim.run(at(15_000));
-    let sent = |from, until| sim.sent.iter().filter(|(t, ..)| *t >= at(from) && *t < at(until)).count();
+    let sent = |from, until| {
+        sim.sent
+            .iter()
+            .filter(|(t, ..)| *t >= at(from) && *t < at(until))
+            .count()
+    };
     let (during, healing, normal) = (sent(10_000, 12_000), sent(12_000, 14_000), sent(0, 2000));
-    println!("in two seconds: {normal} normally, {during} without the hub, {healing} while it heals");
+    println!(
+        "in two seconds: {normal} normally, {during} without the hub, {healing} while it heals"
+    );
     // Each leaf works without the hub until a probe gets through. Recovery adds a few messages for each.
-    assert!(healing <= during + 9 * 4, "{healing} messages after healing, {during} before");
+    assert!(
+        healing <= during + 9 * 4,
+        "{healing} messages after healing, {during} before"
+    );
 }
 
 /// Splits a cluster in half for 5 s. Returns the leaf-to-leaf messages per value in the 10 s after healing.
 fn cost_after_halves(nodes: usize) -> f64 {
     let side = (0..nodes).map(|i| (i * 2 / nodes) as u8).collect();
-    let partition = Partition { from: at(5000), until: at(10_000), side, one_way: false };
-    let network = Network { partitions: vec![partition], ..Network::perfect(Latency::Uniform(100)) };
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 };
+    let partition = Partition {
+        from: at(5000),
+        until: at(10_000),
+        side,
+        one_way: false,
+    };
+    let network = Network {
+        partitions: vec![partition],
+        ..Network::perfect(Latency::Uniform(100))
+    };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 200,
+    };
     let mut sim = Sim::new(config, nodes, network, 5);
     for i in 0..1000u64 {
         let value = (i as i64).into();
-        sim.request(at(200 + 20 * i), (i * 7 % nodes as u64) as usize, Request::Broadcast(value));
+        sim.request(
+            at(200 + 20 * i),
+            (i * 7 % nodes as u64) as usize,
+            Request::Broadcast(value),
+        );
     }
     assert!(sim.run(at(100_000)));
     assert_eq!(sim.complaint(), None);
-    let after = sim.sent.iter().filter(|(t, ..)| *t >= at(10_000) && *t < at(20_000));
-    after.filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0).count() as f64 / 500.0
+    let after = sim
+        .sent
+        .iter()
+        .filter(|(t, ..)| *t >= at(10_000) && *t < at(20_000));
+    after
+        .filter(|(_, from, to, _)| from.0 > 0 && to.0 > 0)
+        .count() as f64
+        / 500.0
 }
 
 #[test]
@@ -303,11 +419,21 @@ fn leaves_soon_send_through_the_hub_again() {
 fn one_cut_off_leaf_still_gets_its_values_out_and_others_in() {
     // n5 and the hub cannot reach each other, but both reach everyone else.
     let cut = (PeerId(0), PeerId(5), at(1000), at(20_000));
-    let network = Network { cut: Some(cut), ..Network::perfect(Latency::Constant(50)) };
-    let config = Config { strategy: StrategyKind::Hub, batch_timeout: MS * 200 };
+    let network = Network {
+        cut: Some(cut),
+        ..Network::perfect(Latency::Constant(50))
+    };
+    let config = Config {
+        strategy: StrategyKind::Hub,
+        batch_timeout: MS * 200,
+    };
     let mut sim = Sim::new(config, 6, network, 4);
     for i in 0..350u64 {
-        sim.request(at(200 + 50 * i), (i % 6) as usize, Request::Broadcast((i as i64).into()));
+        sim.request(
+            at(200 + 50 * i),
+            (i % 6) as usize,
+            Request::Broadcast((i as i64).into()),
+        );
     }
     sim.run(at(18_000));
     for (int, t) in &sim.accepted {
@@ -315,10 +441,16 @@ fn one_cut_off_leaf_still_gets_its_values_out_and_others_in() {
         // n5 itself reports that it is cut off, before the hub can know.
         let settled = *t > at(3000) && *t < at(17_000);
         if settled && origin == 5 {
-            assert!((1..5).all(|i| sim.nodes[i].values().contains(&(*int).into())), "{int} did not get out");
+            assert!(
+                (1..5).all(|i| sim.nodes[i].values().contains(&(*int).into())),
+                "{int} did not get out"
+            );
         }
         if settled && (1..5).contains(&origin) {
-            assert!(sim.nodes[5].values().contains(&(*int).into()), "{int} did not get in");
+            assert!(
+                sim.nodes[5].values().contains(&(*int).into()),
+                "{int} did not get in"
+            );
         }
     }
     assert!(sim.run(at(90_000)));
@@ -328,10 +460,17 @@ fn one_cut_off_leaf_still_gets_its_values_out_and_others_in() {
 /// Spreads 90 values, restarts the nodes in `restarted` without any, and sends a new value to the first of
 /// them. Returns the cluster once it is idle again.
 fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
-    let config = Config { strategy, batch_timeout: MS * 200 };
+    let config = Config {
+        strategy,
+        batch_timeout: MS * 200,
+    };
     let mut sim = Sim::new(config, 9, Network::perfect(Latency::Constant(50)), 6);
     for i in 0..90u64 {
-        sim.request(at(200 + 20 * i), (i % 9) as usize, Request::Broadcast((i as i64).into()));
+        sim.request(
+            at(200 + 20 * i),
+            (i % 9) as usize,
+            Request::Broadcast((i as i64).into()),
+        );
     }
     assert!(sim.run(at(20_000)), "{strategy:?} is not at rest");
     assert_eq!(sim.complaint(), None);
@@ -339,7 +478,10 @@ fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
         sim.restart(at(21_000), i, config);
     }
     sim.request(at(22_000), restarted[0], Request::Broadcast(90.into()));
-    assert!(sim.run(at(90_000)), "{strategy:?} is not at rest after {restarted:?}");
+    assert!(
+        sim.run(at(90_000)),
+        "{strategy:?} is not at rest after {restarted:?}"
+    );
     sim
 }
 
@@ -347,7 +489,12 @@ fn restarted_empty(strategy: StrategyKind, restarted: &[usize]) -> Sim {
 #[test]
 fn nodes_that_come_back_empty_are_filled_by_their_peers() {
     for strategy in [StrategyKind::Hub, StrategyKind::Direct] {
-        for restarted in [&[0][..], &[4], &[0, 1, 2, 3, 5, 6, 7, 8], &[1, 2, 3, 4, 5, 6, 7, 8]] {
+        for restarted in [
+            &[0][..],
+            &[4],
+            &[0, 1, 2, 3, 5, 6, 7, 8],
+            &[1, 2, 3, 4, 5, 6, 7, 8],
+        ] {
             let mut sim = restarted_empty(strategy, restarted);
             assert_eq!(sim.complaint(), None, "{strategy:?} after {restarted:?}");
         }

@@ -25,7 +25,11 @@ impl Node {
             .unwrap();
         let stdin = BufWriter::new(child.stdin.take().unwrap());
         let stdout = BufReader::new(child.stdout.take().unwrap());
-        let mut node = Node { child, stdin, stdout };
+        let mut node = Node {
+            child,
+            stdin,
+            stdout,
+        };
         node.ask(r#"{"type":"init","msg_id":1,"node_id":"n0","node_ids":["n0"]}"#);
         node
     }
@@ -51,7 +55,9 @@ impl Node {
     fn learn(&mut self, values: std::ops::Range<u64>) {
         for start in values.clone().step_by(PIPELINE_DEPTH) {
             for value in start..start + PIPELINE_DEPTH as u64 {
-                self.send(&format!(r#"{{"type":"broadcast","message":{value},"msg_id":2}}"#));
+                self.send(&format!(
+                    r#"{{"type":"broadcast","message":{value},"msg_id":2}}"#
+                ));
             }
             assert!((0..PIPELINE_DEPTH).all(|_| self.answer() > 0));
         }
@@ -60,7 +66,9 @@ impl Node {
 
     /// Returns the resident set size in bytes.
     fn resident(&self) -> u64 {
-        let output = Command::new("ps").args(["-o", "rss=", "-p", &self.child.id().to_string()]).output();
+        let output = Command::new("ps")
+            .args(["-o", "rss=", "-p", &self.child.id().to_string()])
+            .output();
         let said = String::from_utf8(output.unwrap().stdout).unwrap();
         said.trim().parse::<u64>().unwrap() * 1024
     }
@@ -75,7 +83,10 @@ fn memory_for_each_value_is_bounded() {
     node.learn(1_020_000..1_100_000);
     let per_value = node.resident().saturating_sub(before) / 80_000;
     println!("{per_value} bytes for each value");
-    assert!(per_value < MAX_BYTES_PER_VALUE, "{per_value} bytes for each value");
+    assert!(
+        per_value < MAX_BYTES_PER_VALUE,
+        "{per_value} bytes for each value"
+    );
     drop(node.stdin);
     node.child.wait().unwrap();
 }

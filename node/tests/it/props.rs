@@ -16,5 +16,10 @@ pub fn config(cases: u32) -> Config {
         chosen => chosen,
     };
     let factor = std::env::var(CASES_FACTOR).map_or(1, |text| text.parse().expect(CASES_FACTOR));
-    Config { cases: cases * factor, rng_seed, failure_persistence: None, ..from_environment }
+    Config {
+        cases: cases * factor,
+        rng_seed,
+        failure_persistence: None,
+        ..from_environment
+    }
 }

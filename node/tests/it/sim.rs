@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::time::Duration;
 
 use node::{
-    Config, Incarnation, Node, PeerId, PeerMessage, Recovery, Reply, ReplyTo, Request, Start, Time, Transmit,
-    Value,
+    Config, Incarnation, Node, PeerId, PeerMessage, Recovery, Reply, ReplyTo, Request, Start, Time,
+    Transmit, Value,
 };
 
 pub const MS: Duration = Duration::from_millis(1);
@@ -98,7 +98,11 @@ impl Network {
 
 enum Event {
     Client(usize, Request),
-    Arrival { from: PeerId, to: PeerId, message: PeerMessage },
+    Arrival {
+        from: PeerId,
+        to: PeerId,
+        message: PeerMessage,
+    },
     Timer(usize),
 }
 
@@ -128,8 +132,9 @@ impl Sim {
     pub fn new(config: Config, nodes: usize, network: Network, seed: u64) -> Sim {
         let mut dice = Dice(seed);
         let start = |dice: &mut Dice| Time::ZERO + MS.mul_f64(dice.unit() * 60.0);
-        let nodes: Vec<Node> =
-            (0..nodes).map(|i| Node::new(config, start(&mut dice), seed ^ (i as u64) << 32)).collect();
+        let nodes: Vec<Node> = (0..nodes)
+            .map(|i| Node::new(config, start(&mut dice), seed ^ (i as u64) << 32))
+            .collect();
         let count = nodes.len();
         let mut sim = Sim {
             now: Time::ZERO + MS * 100,
@@ -146,7 +151,14 @@ impl Sim {
             wakeups: 0,
         };
         for i in 0..count {
-            sim.request(sim.now, i, Request::Init { me: PeerId(i as u32), nodes: count as u32 });
+            sim.request(
+                sim.now,
+                i,
+                Request::Init {
+                    me: PeerId(i as u32),
+                    nodes: count as u32,
+                },
+            );
             let learns = sim.now + MS.mul_f64(sim.dice.unit() * TOPOLOGY_SKEW_MS);
             sim.request(learns, i, Request::Topology);
         }
@@ -163,10 +175,21 @@ impl Sim {
         let nodes = self.nodes.len() as u32;
         let incarnation = Incarnation(at.saturating_since(Time::ZERO).as_millis() as u64);
         self.nodes[i] = Node::new(config, at, i as u64);
-        self.nodes[i].recover(Recovery { incarnation, start: Start::Unknown, log: None });
+        self.nodes[i].recover(Recovery {
+            incarnation,
+            start: Start::Unknown,
+            log: None,
+        });
         self.arrived[i].clear();
         self.timers[i] = None;
-        self.request(at, i, Request::Init { me: PeerId(i as u32), nodes });
+        self.request(
+            at,
+            i,
+            Request::Init {
+                me: PeerId(i as u32),
+                nodes,
+            },
+        );
     }
 
     fn push(&mut self, at: Time, event: Event) {
@@ -195,7 +218,10 @@ impl Sim {
                 if let Request::Broadcast(Value::Int(int)) = request {
                     self.accepted.entry(int).or_insert(self.now);
                 }
-                let from = ReplyTo { client: "c1".into(), msg_id: 1 };
+                let from = ReplyTo {
+                    client: "c1".into(),
+                    msg_id: 1,
+                };
                 self.nodes[i].on_request(self.now, from, request);
                 i
             }
@@ -214,7 +240,10 @@ impl Sim {
                 i
             }
         };
-        while self.nodes[i].next_deadline().is_some_and(|deadline| deadline <= self.now) {
+        while self.nodes[i]
+            .next_deadline()
+            .is_some_and(|deadline| deadline <= self.now)
+        {
             self.wakeups += 1;
             self.nodes[i].on_timeout(self.now);
         }
@@ -251,9 +280,19 @@ impl Sim {
         };
         for _ in 0..copies {
             let due = self.now + self.network.latency.draw(&mut self.dice);
-            let standstill = self.network.standstill.filter(|(from, until)| (*from..*until).contains(&due));
+            let standstill = self
+                .network
+                .standstill
+                .filter(|(from, until)| (*from..*until).contains(&due));
             let at = standstill.map_or(due, |(_, until)| until);
-            self.push(at, Event::Arrival { from, to, message: message.clone() });
+            self.push(
+                at,
+                Event::Arrival {
+                    from,
+                    to,
+                    message: message.clone(),
+                },
+            );
         }
         self.sent.push((self.now, from, to, message));
     }
@@ -263,13 +302,18 @@ impl Sim {
         let mut last: BTreeMap<i64, Time> = BTreeMap::new();
         for (node, times) in self.nodes.iter().zip(&self.arrived) {
             for (value, time) in node.values().as_slice().iter().zip(times) {
-                let Value::Int(int) = value else { panic!("{value:?}") };
+                let Value::Int(int) = value else {
+                    panic!("{value:?}")
+                };
                 let latest = last.entry(*int).or_default();
                 *latest = (*latest).max(*time);
             }
         }
-        let mut times: Vec<_> =
-            self.accepted.iter().map(|(int, at)| last[int].saturating_since(*at)).collect();
+        let mut times: Vec<_> = self
+            .accepted
+            .iter()
+            .map(|(int, at)| last[int].saturating_since(*at))
+            .collect();
         times.sort();
         times
     }
@@ -278,8 +322,11 @@ impl Sim {
     pub fn complaint(&mut self) -> Option<String> {
         for (i, node) in self.nodes.iter_mut().enumerate() {
             if node.values().len() != self.accepted.len() {
-                let missing: Vec<_> =
-                    self.accepted.keys().filter(|int| !node.values().contains(&Value::Int(**int))).collect();
+                let missing: Vec<_> = self
+                    .accepted
+                    .keys()
+                    .filter(|int| !node.values().contains(&Value::Int(**int)))
+                    .collect();
                 return Some(format!("n{i} lacks {missing:?}"));
             }
             if !node.is_idle() || node.next_deadline().is_some() {

@@ -21,7 +21,11 @@ impl Running {
         let mut child = command.spawn().expect("the binary starts");
         let stdin = child.stdin.take().expect("piped");
         let stdout = BufReader::new(child.stdout.take().expect("piped"));
-        Running { child, stdin, stdout }
+        Running {
+            child,
+            stdin,
+            stdout,
+        }
     }
 
     /// Starts a node that logs to `directory`, and initialises it.
@@ -59,7 +63,10 @@ fn a_killed_node_still_has_all_that_it_acknowledged() {
             let mut node = Running::in_directory(&directory, flags);
             assert_eq!(node.ask(read(1))["messages"], json!(expected));
             for value in [json!(life), json!({"text": format!("line {life}\n")})] {
-                assert_eq!(node.ask(broadcast(2, value.clone()))["type"], "broadcast_ok");
+                assert_eq!(
+                    node.ask(broadcast(2, value.clone()))["type"],
+                    "broadcast_ok"
+                );
                 expected.push(value);
             }
             assert_eq!(node.kill(), "");
@@ -80,7 +87,10 @@ fn a_torn_log_is_cut_with_a_message() {
     let mut node = Running::in_directory(folder.path(), &[]);
     assert_eq!(node.ask(read(1))["messages"], json!([1]));
     let stderr = node.kill();
-    assert!(stderr.contains("n0.log, which are torn or corrupt; it holds 1 value"), "{stderr}");
+    assert!(
+        stderr.contains("n0.log, which are torn or corrupt; it holds 1 value"),
+        "{stderr}"
+    );
 }
 
 #[test]
@@ -89,8 +99,17 @@ fn a_full_disk_is_an_error_and_never_a_lie() {
     // `ulimit -f 1` limits files to one block of 512 or 1024 bytes. With SIGXFSZ ignored, larger writes fail
     // as on a full disk.
     let mut command = Command::new("sh");
-    command.args(["-c", "trap '' XFSZ; ulimit -f 1; exec \"$0\" --data-dir \"$1\"", NODE]).arg(folder.path());
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+        .args([
+            "-c",
+            "trap '' XFSZ; ulimit -f 1; exec \"$0\" --data-dir \"$1\"",
+            NODE,
+        ])
+        .arg(folder.path());
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped());
     let mut node = Running::start(command);
     node.ask(init(&["n0"]));
     let mut accepted = Vec::new();
@@ -102,17 +121,28 @@ fn a_full_disk_is_an_error_and_never_a_lie() {
             accepted.push(text);
         } else {
             assert_eq!(reply["code"], 11, "{reply}");
-            assert!(reply["text"].as_str().expect("a text").contains("n0.log"), "{reply}");
+            assert!(
+                reply["text"].as_str().expect("a text").contains("n0.log"),
+                "{reply}"
+            );
             refused += 1;
         }
     }
-    assert!(accepted.len() >= 2 && refused >= 2, "{} accepted", accepted.len());
+    assert!(
+        accepted.len() >= 2 && refused >= 2,
+        "{} accepted",
+        accepted.len()
+    );
     assert_eq!(node.ask(read(1))["messages"], json!(accepted));
     let stderr = node.kill();
     assert_eq!(stderr.lines().count(), 1, "{stderr}");
     let mut node = Running::in_directory(folder.path(), &[]);
     assert_eq!(node.ask(read(1))["messages"], json!(accepted));
-    assert_eq!(node.ask(broadcast(2, json!(1)))["type"], "broadcast_ok", "there is room again");
+    assert_eq!(
+        node.ask(broadcast(2, json!(1)))["type"],
+        "broadcast_ok",
+        "there is room again"
+    );
     assert_eq!(node.kill(), "");
 }
 
@@ -126,5 +156,11 @@ fn a_directory_that_cannot_be_used_is_an_error_at_init() {
     let output = feed(node, init(&["n0"]));
     let error = &replies(&output)[0]["body"];
     assert_eq!(error["code"], 11);
-    assert!(error["text"].as_str().expect("a text").contains("file/n0.log"), "{error}");
+    assert!(
+        error["text"]
+            .as_str()
+            .expect("a text")
+            .contains("file/n0.log"),
+        "{error}"
+    );
 }

@@ -80,13 +80,19 @@ struct Stagger {
 
 impl Stagger {
     /// A schedule that never fires.
-    const NONE: Stagger = Stagger { max_nanos: 0, next: Time::NEVER };
+    const NONE: Stagger = Stagger {
+        max_nanos: 0,
+        next: Time::NEVER,
+    };
 
     /// Creates a schedule with a mean interval of `mean_seconds`. The first event is due immediately.
     fn new(mean_seconds: f64) -> Stagger {
         /// The cap on an interval, about 73 years. It keeps scheduled times below [`Time::NEVER`].
         const MAX_NANOS: u64 = u64::MAX / 8;
-        Stagger { max_nanos: ((2.0 * mean_seconds * 1e9) as u64).min(MAX_NANOS), next: Time::ZERO }
+        Stagger {
+            max_nanos: ((2.0 * mean_seconds * 1e9) as u64).min(MAX_NANOS),
+            next: Time::ZERO,
+        }
     }
 
     /// Schedules the next event a random interval after `from`.
@@ -99,9 +105,18 @@ impl Generator {
     pub fn new(settings: &Settings, seed: u64) -> Generator {
         let interval = settings.nemesis.interval.as_secs_f64();
         let faults = settings.nemesis.faults;
-        let process_faults: Vec<(Fault, bool)> =
-            faults.without(Fault::Partition).kinds().map(|kind| (kind, false)).collect();
-        let stagger = |exists: bool, mean| if exists { Stagger::new(mean) } else { Stagger::NONE };
+        let process_faults: Vec<(Fault, bool)> = faults
+            .without(Fault::Partition)
+            .kinds()
+            .map(|kind| (kind, false))
+            .collect();
+        let stagger = |exists: bool, mean| {
+            if exists {
+                Stagger::new(mean)
+            } else {
+                Stagger::NONE
+            }
+        };
         Generator {
             clients: stagger(settings.rate > 0.0, 1.0 / settings.rate),
             partitions: stagger(faults.contains(Fault::Partition), interval),
@@ -148,13 +163,25 @@ impl Generator {
     /// perform it.
     pub fn step(&mut self, now: Time, client_is_free: bool, nemesis_is_free: bool) -> Due {
         self.blocked |= !client_is_free;
-        let client = if client_is_free { self.clients.next.max(now) } else { Time::NEVER };
+        let client = if client_is_free {
+            self.clients.next.max(now)
+        } else {
+            Time::NEVER
+        };
         let fault = self.partitions.next.min(self.processes.next);
-        let nemesis = if nemesis_is_free { fault.max(now) } else { Time::NEVER };
+        let nemesis = if nemesis_is_free {
+            fault.max(now)
+        } else {
+            Time::NEVER
+        };
         let at = client.min(nemesis);
         if at == Time::NEVER {
             let is_waiting = self.has_operations() || !nemesis_is_free;
-            return if is_waiting { Due::Blocked } else { Due::Exhausted };
+            return if is_waiting {
+                Due::Blocked
+            } else {
+                Due::Exhausted
+            };
         }
         let is_nemesis = match nemesis.cmp(&client) {
             Ordering::Less => true,
@@ -164,7 +191,11 @@ impl Generator {
         };
         if at >= self.start_limit(at) {
             // A busy client or nemesis may still have a step that is due before the limit.
-            return if client_is_free && nemesis_is_free { Due::Exhausted } else { Due::Blocked };
+            return if client_is_free && nemesis_is_free {
+                Due::Exhausted
+            } else {
+                Due::Blocked
+            };
         }
         if at > now {
             return Due::Wait(at);
@@ -181,7 +212,10 @@ impl Generator {
         // does not lower the rate. If the operation had to wait for a free client, measure from now instead.
         let from = if self.blocked { now } else { self.clients.next };
         let late = DISPATCH_LATENESS.nanos(&mut self.dispatch_rng) as f64 * self.lateness_share;
-        self.clients.advance(Time::from_nanos(from.as_nanos() + late as u64), &mut self.rng);
+        self.clients.advance(
+            Time::from_nanos(from.as_nanos() + late as u64),
+            &mut self.rng,
+        );
         self.blocked = false;
         if let Some(left) = self.operations_left {
             self.limit_operations(left - 1);
@@ -193,7 +227,9 @@ impl Generator {
         self.partitions.advance(now, &mut self.nemesis_rng);
         self.partitioned = !self.partitioned;
         if self.partitioned {
-            Due::StartPartition(PartitionKind::ALL[self.nemesis_rng.index(PartitionKind::ALL.len())])
+            Due::StartPartition(
+                PartitionKind::ALL[self.nemesis_rng.index(PartitionKind::ALL.len())],
+            )
         } else {
             Due::StopPartition
         }
@@ -247,8 +283,10 @@ mod tests {
         assert!((1870..2010).contains(&steps.len()), "{}", steps.len());
         let last = steps.last().expect("there are steps").0;
         assert!(last < start + seconds(20) && last > start + seconds(19));
-        let gaps: Vec<Duration> =
-            steps.windows(2).map(|pair| pair[1].0.saturating_since(pair[0].0)).collect();
+        let gaps: Vec<Duration> = steps
+            .windows(2)
+            .map(|pair| pair[1].0.saturating_since(pair[0].0))
+            .collect();
         assert!(gaps.iter().all(|&gap| gap < Duration::from_millis(40)));
         let mean = gaps.iter().sum::<Duration>().as_secs_f64() / gaps.len() as f64;
         assert!((0.0098..0.0108).contains(&mean), "{mean} s");
@@ -256,15 +294,27 @@ mod tests {
 
     #[test]
     fn a_high_rate_issues_as_many_operations_as_in_published_runs() {
-        let settings = Settings { rate: 1_000.0, time_limit: seconds(30), ..Settings::default() };
+        let settings = Settings {
+            rate: 1_000.0,
+            time_limit: seconds(30),
+            ..Settings::default()
+        };
         let count = steps(&settings, Time::ZERO).len();
         assert!((24_838..=28_203).contains(&count), "{count}");
     }
 
     #[test]
     fn partitions_start_and_stop_in_turn_at_their_own_pace() {
-        let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4) };
-        let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
+        let nemesis = Nemesis {
+            faults: Faults::partition(),
+            interval: seconds(4),
+        };
+        let settings = Settings {
+            nemesis,
+            time_limit: seconds(4_000),
+            rate: 0.1,
+            ..Settings::default()
+        };
         let faults: Vec<Due> = steps(&settings, Time::ZERO)
             .into_iter()
             .map(|(_, step)| step)
@@ -275,8 +325,14 @@ mod tests {
             assert_eq!(*fault == Due::StopPartition, i % 2 == 1);
         }
         for &kind in PartitionKind::ALL {
-            let count = faults.iter().filter(|&&fault| fault == Due::StartPartition(kind)).count();
-            assert!((90..160).contains(&count), "{kind:?} was chosen {count} times");
+            let count = faults
+                .iter()
+                .filter(|&&fault| fault == Due::StartPartition(kind))
+                .count();
+            assert!(
+                (90..160).contains(&count),
+                "{kind:?} was chosen {count} times"
+            );
         }
     }
 
@@ -292,13 +348,28 @@ mod tests {
 
     #[test]
     fn busy_clients_do_not_end_the_phase_if_no_more_faults_come() {
-        let nemesis = Nemesis { faults: Faults::partition(), interval: seconds(4_000) };
-        let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
+        let nemesis = Nemesis {
+            faults: Faults::partition(),
+            interval: seconds(4_000),
+        };
+        let mut generator = Generator::new(
+            &Settings {
+                nemesis,
+                ..Settings::default()
+            },
+            1,
+        );
         while generator.step(Time::ZERO, true, true) != Due::Operate {}
         while let Due::StartPartition(_) = generator.step(Time::ZERO, false, true) {}
         assert_eq!(generator.step(Time::ZERO, false, true), Due::Blocked);
-        assert_eq!(generator.step(Time::ZERO + seconds(1), true, true), Due::Operate);
-        assert_eq!(generator.step(Time::ZERO + seconds(20), true, true), Due::Exhausted);
+        assert_eq!(
+            generator.step(Time::ZERO + seconds(1), true, true),
+            Due::Operate
+        );
+        assert_eq!(
+            generator.step(Time::ZERO + seconds(20), true, true),
+            Due::Exhausted
+        );
     }
 
     #[test]
@@ -317,39 +388,89 @@ mod tests {
 
     #[test]
     fn a_rate_of_zero_has_no_operations() {
-        let mut generator = Generator::new(&Settings { rate: 0.0, ..Settings::default() }, 1);
+        let mut generator = Generator::new(
+            &Settings {
+                rate: 0.0,
+                ..Settings::default()
+            },
+            1,
+        );
         assert_eq!(generator.step(Time::ZERO, true, true), Due::Exhausted);
     }
 
     #[test]
     fn kills_and_pauses_share_one_pace_and_each_ends_before_it_begins_again() {
         let faults = Faults::of([Fault::Kill, Fault::Pause]);
-        let nemesis = Nemesis { faults, interval: seconds(4) };
-        let settings = Settings { nemesis, time_limit: seconds(4_000), rate: 0.1, ..Settings::default() };
-        let steps: Vec<Due> = steps(&settings, Time::ZERO).into_iter().map(|(_, step)| step).collect();
+        let nemesis = Nemesis {
+            faults,
+            interval: seconds(4),
+        };
+        let settings = Settings {
+            nemesis,
+            time_limit: seconds(4_000),
+            rate: 0.1,
+            ..Settings::default()
+        };
+        let steps: Vec<Due> = steps(&settings, Time::ZERO)
+            .into_iter()
+            .map(|(_, step)| step)
+            .collect();
         let mut total = 0;
         let is_kill: fn(&Due) -> bool = |step| matches!(step, Due::Kill(_));
         let is_pause: fn(&Due) -> bool = |step| matches!(step, Due::Pause(_));
         for (begins, ends) in [(is_kill, Due::Start), (is_pause, Due::Resume)] {
-            let of_kind: Vec<&Due> = steps.iter().filter(|step| begins(step) || **step == ends).collect();
-            assert!(of_kind.iter().enumerate().all(|(i, step)| begins(step) == (i % 2 == 0)));
+            let of_kind: Vec<&Due> = steps
+                .iter()
+                .filter(|step| begins(step) || **step == ends)
+                .collect();
+            assert!(
+                of_kind
+                    .iter()
+                    .enumerate()
+                    .all(|(i, step)| begins(step) == (i % 2 == 0))
+            );
             assert!((430..570).contains(&of_kind.len()), "{}", of_kind.len());
             total += of_kind.len();
         }
         assert!((930..1070).contains(&total), "{total}");
         for &targets in Targets::ALL {
-            let count = steps.iter().filter(|&&step| step == Due::Kill(targets)).count();
-            assert!((20..70).contains(&count), "{targets:?} was chosen {count} times");
+            let count = steps
+                .iter()
+                .filter(|&&step| step == Due::Kill(targets))
+                .count();
+            assert!(
+                (20..70).contains(&count),
+                "{targets:?} was chosen {count} times"
+            );
         }
     }
 
     #[test]
     fn a_busy_nemesis_delays_faults_and_not_operations() {
-        let nemesis = Nemesis { faults: Faults::of([Fault::Kill]), interval: seconds(1) };
-        let mut generator = Generator::new(&Settings { nemesis, ..Settings::default() }, 1);
+        let nemesis = Nemesis {
+            faults: Faults::of([Fault::Kill]),
+            interval: seconds(1),
+        };
+        let mut generator = Generator::new(
+            &Settings {
+                nemesis,
+                ..Settings::default()
+            },
+            1,
+        );
         assert_eq!(generator.step(Time::ZERO, true, false), Due::Operate);
-        assert!(matches!(generator.step(Time::ZERO, true, true), Due::Kill(_)));
-        let mut idle = Generator::new(&Settings { nemesis, rate: 0.0, ..Settings::default() }, 1);
+        assert!(matches!(
+            generator.step(Time::ZERO, true, true),
+            Due::Kill(_)
+        ));
+        let mut idle = Generator::new(
+            &Settings {
+                nemesis,
+                rate: 0.0,
+                ..Settings::default()
+            },
+            1,
+        );
         assert_eq!(idle.step(Time::ZERO, true, false), Due::Blocked);
     }
 }

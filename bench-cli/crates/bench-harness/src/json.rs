@@ -43,8 +43,10 @@ pub fn first_value(text: &str) -> Result<Value, NotJson> {
         reader.disable_recursion_limit();
         reader.into_iter().next()
     };
-    let read = first(text).map(|read| read.or_else(|error| first(&escaped(text)).unwrap_or(Err(error))));
-    read.unwrap_or_else(|| serde_json::from_str(text)).map_err(NotJson::Syntax)
+    let read =
+        first(text).map(|read| read.or_else(|error| first(&escaped(text)).unwrap_or(Err(error))));
+    read.unwrap_or_else(|| serde_json::from_str(text))
+        .map_err(NotJson::Syntax)
 }
 
 /// Returns the nesting depth of the first array or object in `text`.
@@ -68,7 +70,8 @@ fn depth(text: &str) -> usize {
 
 /// Escapes control characters inside string literals, which Maelstrom accepts and `serde_json` rejects.
 fn escaped(text: &str) -> String {
-    let (mut escaped, mut is_string, mut is_escape) = (String::with_capacity(text.len()), false, false);
+    let (mut escaped, mut is_string, mut is_escape) =
+        (String::with_capacity(text.len()), false, false);
     for character in text.chars() {
         if is_string && character < ' ' {
             escaped.push_str(&format!("\\u{:04x}", u32::from(character)));
@@ -99,7 +102,8 @@ pub fn to_edn(value: &Value) -> edn::Value {
         Value::String(text) => edn::Value::Str(text.clone()),
         Value::Array(items) => edn::Value::Vector(items.iter().map(to_edn).collect()),
         Value::Object(fields) => {
-            let entry = |(key, value): (&String, &Value)| (edn::Value::Str(key.clone()), to_edn(value));
+            let entry =
+                |(key, value): (&String, &Value)| (edn::Value::Str(key.clone()), to_edn(value));
             edn::Value::Map(fields.iter().map(entry).collect())
         }
     }
@@ -122,7 +126,10 @@ pub fn from_edn(value: &edn::Value) -> Value {
                 edn::Value::Str(text) => text.clone(),
                 other => other.to_string().trim_start_matches(':').to_owned(),
             };
-            entries.iter().map(|(name, value)| (key(name), from_edn(value))).collect()
+            entries
+                .iter()
+                .map(|(name, value)| (key(name), from_edn(value)))
+                .collect()
         }
         other => Value::from(other.to_string()),
     }
@@ -139,12 +146,20 @@ pub fn record(fields: &Object) -> edn::Value {
         true => edn::Value::Keyword(key.to_owned().into()),
         false => edn::Value::Str(key.to_owned()),
     };
-    edn::Value::Map(fields.iter().map(|(name, value)| (key(name), to_edn(value))).collect())
+    edn::Value::Map(
+        fields
+            .iter()
+            .map(|(name, value)| (key(name), to_edn(value)))
+            .collect(),
+    )
 }
 
 /// Returns whether a number is written without a decimal point or an exponent.
 pub fn is_whole(number: &serde_json::Number) -> bool {
-    number.as_str().bytes().all(|byte| byte == b'-' || byte.is_ascii_digit())
+    number
+        .as_str()
+        .bytes()
+        .all(|byte| byte == b'-' || byte.is_ascii_digit())
 }
 
 /// Normalizes floats so that equal values serialize identically: `1.00` becomes `1.0`. Object keys are
@@ -152,10 +167,15 @@ pub fn is_whole(number: &serde_json::Number) -> bool {
 pub fn canonical(value: Value) -> Value {
     match value {
         Value::Array(items) => items.into_iter().map(canonical).collect(),
-        Value::Object(fields) => fields.into_iter().map(|(key, value)| (key, canonical(value))).collect(),
+        Value::Object(fields) => fields
+            .into_iter()
+            .map(|(key, value)| (key, canonical(value)))
+            .collect(),
         Value::Number(number) if !is_whole(&number) => {
             // Adding zero makes negative zero positive.
-            number.as_f64().map_or(Value::Number(number), |float| Value::from(float + 0.0))
+            number
+                .as_f64()
+                .map_or(Value::Number(number), |float| Value::from(float + 0.0))
         }
         scalar => scalar,
     }
@@ -167,7 +187,10 @@ mod tests {
     use proptest::prelude::*;
 
     fn text(input: &str) -> String {
-        first_value(input).map_or_else(|error| format!("not JSON: {error}"), |value| value.to_string())
+        first_value(input).map_or_else(
+            |error| format!("not JSON: {error}"),
+            |value| value.to_string(),
+        )
     }
 
     #[test]
@@ -176,7 +199,10 @@ mod tests {
             (r#"{"a":1},"#, r#"{"a":1}"#),
             (r#"{"a":1}{"a":2}"#, r#"{"a":1}"#),
             ("[1] nonsense", "[1]"),
-            (r#" {"b":1,"a":2,"b":{"c":4,"c":5}}"#, r#"{"a":2,"b":{"c":5}}"#),
+            (
+                r#" {"b":1,"a":2,"b":{"c":4,"c":5}}"#,
+                r#"{"a":2,"b":{"c":5}}"#,
+            ),
             ("\"a\tb\u{1}c\\\"\t\"", r#""a\tb\u0001c\"\t""#),
         ] {
             assert_eq!(text(input), written, "{input}");
@@ -208,7 +234,11 @@ mod tests {
             ("NaN", "expected"),
             (&"[".repeat(1_001), "nest deeper than 1000 levels"),
         ] {
-            assert!(text(input).starts_with("not JSON: ") && text(input).contains(reason), "{}", text(input));
+            assert!(
+                text(input).starts_with("not JSON: ") && text(input).contains(reason),
+                "{}",
+                text(input)
+            );
         }
     }
 
@@ -224,22 +254,34 @@ mod tests {
             assert_eq!(from_edn(&edn), canonical(value));
         };
         // An unoptimized build needs more stack than a test thread has.
-        std::thread::Builder::new().stack_size(16 << 20).spawn(check).unwrap().join().unwrap();
+        std::thread::Builder::new()
+            .stack_size(16 << 20)
+            .spawn(check)
+            .unwrap()
+            .join()
+            .unwrap();
     }
 
     #[test]
     fn equal_values_have_one_form() {
         let form = |text: &str| canonical(first_value(text).unwrap()).to_string();
-        assert_eq!(form(r#"{"b":[1.00,-0.0],"a":null}"#), form(r#"{"a":null,"b":[1.0,0.0]}"#));
+        assert_eq!(
+            form(r#"{"b":[1.00,-0.0],"a":null}"#),
+            form(r#"{"a":null,"b":[1.0,0.0]}"#)
+        );
         assert_ne!(form("1"), form("1.0"));
     }
 
     #[test]
     fn odd_keys_of_a_record_stay_strings() {
-        let Ok(Value::Object(fields)) = first_value(r#"{"type":"x","my key":1,"größe":2,"@a":3}"#) else {
+        let Ok(Value::Object(fields)) = first_value(r#"{"type":"x","my key":1,"größe":2,"@a":3}"#)
+        else {
             panic!("an object");
         };
-        assert_eq!(record(&fields).to_string(), r#"{"@a" 3, :größe 2, "my key" 1, :type "x"}"#);
+        assert_eq!(
+            record(&fields).to_string(),
+            r#"{"@a" 3, :größe 2, "my key" 1, :type "x"}"#
+        );
         crate::edn::parse(&record(&fields).to_string()).unwrap();
     }
 

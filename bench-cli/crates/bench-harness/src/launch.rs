@@ -36,9 +36,12 @@ const RECORDED: &str = include_str!("../data/launches.csv");
 pub fn schedule(nodes: usize, seed: u64) -> Vec<(Duration, NodeId)> {
     let chosen = RngStream::new(seed, Purpose::Launch).index(RECORDED.lines().count());
     let recorded = RECORDED.lines().nth(chosen).unwrap_or_default().split(',');
-    let recorded: Vec<usize> = recorded.map(|time| time.parse().expect("a whole number")).collect();
-    let mut launches: Vec<(Duration, NodeId)> =
-        (0..nodes).map(|node| (offset(&recorded, node, nodes), NodeId(node as u32))).collect();
+    let recorded: Vec<usize> = recorded
+        .map(|time| time.parse().expect("a whole number"))
+        .collect();
+    let mut launches: Vec<(Duration, NodeId)> = (0..nodes)
+        .map(|node| (offset(&recorded, node, nodes), NodeId(node as u32)))
+        .collect();
     launches.sort_unstable();
     let first = launches.first().map_or(Duration::ZERO, |&(at, _)| at);
     for (at, _) in &mut launches {
@@ -52,7 +55,10 @@ fn offset(recorded: &[usize], node: usize, nodes: usize) -> Duration {
     let steps = (nodes - 1).max(1);
     let position = node * (recorded.len() - 1);
     let (index, rest) = (position / steps, position % steps);
-    let (here, next) = (recorded[index], recorded[(index + 1).min(recorded.len() - 1)]);
+    let (here, next) = (
+        recorded[index],
+        recorded[(index + 1).min(recorded.len() - 1)],
+    );
     let tenths = (here * (steps - rest) + next * rest) / steps;
     Duration::from_micros((tenths * 100 * nodes / recorded.len()) as u64)
 }
@@ -75,28 +81,45 @@ mod tests {
 
     #[test]
     fn twenty_five_nodes_are_launched_as_recorded() {
-        let launches =
-            RECORDED.lines().map(|launch| launch.split(',').map(|at| at.parse().unwrap()).collect());
+        let launches = RECORDED
+            .lines()
+            .map(|launch| launch.split(',').map(|at| at.parse().unwrap()).collect());
         let launches: Vec<Vec<u64>> = launches.collect();
-        assert!(launches.iter().all(|launch| launch.len() == 25 && launch.contains(&0)));
+        assert!(
+            launches
+                .iter()
+                .all(|launch| launch.len() == 25 && launch.contains(&0))
+        );
         for seed in 0..50 {
             let mut own = schedule(25, seed);
             own.sort_unstable_by_key(|(_, node)| node.index());
-            let own: Vec<u64> = own.iter().map(|(at, _)| at.as_micros() as u64 / 100).collect();
+            let own: Vec<u64> = own
+                .iter()
+                .map(|(at, _)| at.as_micros() as u64 / 100)
+                .collect();
             assert!(launches.contains(&own), "seed {seed}");
         }
     }
 
     #[test]
     fn more_nodes_take_longer() {
-        let spread = |nodes| schedule(nodes, 1).last().map_or(0.0, |&(at, _)| at.as_secs_f64());
+        let spread = |nodes| {
+            schedule(nodes, 1)
+                .last()
+                .map_or(0.0, |&(at, _)| at.as_secs_f64())
+        };
         let ratio = spread(100) / spread(25);
         assert!((3.5..=4.0).contains(&ratio), "{ratio}");
     }
 
     #[test]
     fn a_seed_decides_the_order() {
-        let order = |seed| schedule(25, seed).into_iter().map(|(_, node)| node).collect::<Vec<_>>();
+        let order = |seed| {
+            schedule(25, seed)
+                .into_iter()
+                .map(|(_, node)| node)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(order(1), order(1));
         assert!((2..20).any(|seed| order(seed) != order(1)));
     }

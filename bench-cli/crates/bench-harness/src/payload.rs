@@ -69,7 +69,13 @@ impl Call {
     }
 
     pub fn new<const N: usize>(kind: &'static str, fields: [(&str, Json); N]) -> Call {
-        Call { kind, fields: fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect() }
+        Call {
+            kind,
+            fields: fields
+                .into_iter()
+                .map(|(key, value)| (key.to_owned(), value))
+                .collect(),
+        }
     }
 }
 
@@ -149,14 +155,19 @@ pub fn fields<'a, const N: usize>(
     for (key, shape) in expected.iter().chain(&ours) {
         match body.get(*key) {
             Some(value) if !shape.fits(value) => {
-                problems.push(format!("{key} is {}, which is not {}", short(value), shape.name()));
+                problems.push(format!(
+                    "{key} is {}, which is not {}",
+                    short(value),
+                    shape.name()
+                ));
             }
             None if *key != "msg_id" => problems.push(format!("{key} is missing")),
             _ => {}
         }
     }
     let is_known = |key: &str| {
-        ["type", "in_reply_to", "msg_id"].contains(&key) || expected.iter().any(|(known, _)| *known == key)
+        ["type", "in_reply_to", "msg_id"].contains(&key)
+            || expected.iter().any(|(known, _)| *known == key)
     };
     let unknown = body.keys().filter(|key| !is_known(key));
     problems.extend(unknown.map(|key| format!("{key:?} is not a field of {reply}")));
@@ -207,11 +218,26 @@ mod tests {
     fn each_problem_of_a_reply_is_named() {
         let value = [("value", Shape::Int)];
         for (body, expected) in [
-            (r#"{"type":"read_ok","in_reply_to":1,"msg_id":4,"value":7}"#, ""),
-            (r#"{"type":"read_ok","value":123456789012345678901234567890}"#, ""),
-            (r#"{"type":"reads","value":7}"#, r#"type is "reads", not "read_ok""#),
-            (r#"{"value":7}"#, r#"type is missing; it should be "read_ok""#),
-            (r#"{"type":"read_ok","my key":7}"#, r#"value is missing; "my key" is not a field of read_ok"#),
+            (
+                r#"{"type":"read_ok","in_reply_to":1,"msg_id":4,"value":7}"#,
+                "",
+            ),
+            (
+                r#"{"type":"read_ok","value":123456789012345678901234567890}"#,
+                "",
+            ),
+            (
+                r#"{"type":"reads","value":7}"#,
+                r#"type is "reads", not "read_ok""#,
+            ),
+            (
+                r#"{"value":7}"#,
+                r#"type is missing; it should be "read_ok""#,
+            ),
+            (
+                r#"{"type":"read_ok","my key":7}"#,
+                r#"value is missing; "my key" is not a field of read_ok"#,
+            ),
             (
                 r#"{"type":"read_ok","value":"7","msg_id":1.5}"#,
                 r#"value is "7", which is not a whole number; msg_id is 1.5, which is not a whole number"#,
@@ -219,6 +245,12 @@ mod tests {
         ] {
             assert_eq!(problems(body, value), expected, "{body}");
         }
-        assert_eq!(problems(r#"{"type":"read_ok","value":null}"#, [("value", Shape::List)]), "");
+        assert_eq!(
+            problems(
+                r#"{"type":"read_ok","value":null}"#,
+                [("value", Shape::List)]
+            ),
+            ""
+        );
     }
 }

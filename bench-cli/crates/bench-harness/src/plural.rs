@@ -22,6 +22,9 @@ mod tests {
     #[test]
     fn one_thing_is_and_several_are() {
         let said = |number| format!("{} {}, {}", count(number, "run"), are(number), were(number));
-        assert_eq!([0, 1, 2].map(said), ["0 runs are, were", "1 run is, was", "2 runs are, were"]);
+        assert_eq!(
+            [0, 1, 2].map(said),
+            ["0 runs are, were", "1 run is, was", "2 runs are, were"]
+        );
     }
 }

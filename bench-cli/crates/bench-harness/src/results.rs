@@ -2,7 +2,8 @@
 
 use crate::checker::set_full::{Quantiles, SetFull, Stale};
 use crate::checker::{
-    AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult, messages_per_operation,
+    AvailabilityReport, Exceptions, Outcomes, Report, Stats, Validity, WorkloadResult,
+    messages_per_operation,
 };
 use crate::edn::Value;
 use crate::function::Function;
@@ -24,12 +25,19 @@ pub enum Plots {
 pub fn results(history: &History, counts: MessageCounts, report: &Report, plots: Plots) -> Value {
     let plot = || match plots {
         Plots::Drawn => Value::record([("valid?", Value::Bool(true))]),
-        Plots::Skipped => Value::record([("valid?", Value::Bool(true)), ("skipped?", Value::Bool(true))]),
+        Plots::Skipped => Value::record([
+            ("valid?", Value::Bool(true)),
+            ("skipped?", Value::Bool(true)),
+        ]),
     };
     Value::record([
         (
             "perf",
-            Value::record([("latency-graph", plot()), ("rate-graph", plot()), ("valid?", Value::Bool(true))]),
+            Value::record([
+                ("latency-graph", plot()),
+                ("rate-graph", plot()),
+                ("valid?", Value::Bool(true)),
+            ]),
         ),
         ("timeline", plot()),
         ("exceptions", exceptions(history, &report.exceptions)),
@@ -78,7 +86,10 @@ fn exceptions(history: &History, exceptions: &Exceptions) -> Value {
     let all = exceptions.example.map(|example| {
         let one = Value::record([
             ("count", Value::Int(exceptions.count as i64)),
-            ("class", Value::Symbol("clojure.lang.ExceptionInfo".to_owned())),
+            (
+                "class",
+                Value::Symbol("clojure.lang.ExceptionInfo".to_owned()),
+            ),
             ("example", history::file::operation(history, example)),
         ]);
         ("exceptions", Value::List(vec![one]))
@@ -87,12 +98,18 @@ fn exceptions(history: &History, exceptions: &Exceptions) -> Value {
 }
 
 fn stats(stats: &Stats) -> Value {
-    let by_function = stats
-        .by_function
-        .iter()
-        .map(|(function, outcomes)| (function.name(), Value::record(counts(outcomes, outcomes.validity()))));
+    let by_function = stats.by_function.iter().map(|(function, outcomes)| {
+        (
+            function.name(),
+            Value::record(counts(outcomes, outcomes.validity())),
+        )
+    });
     let by_function = ("by-f", Value::record(by_function));
-    Value::record(counts(&stats.all(), stats.validity()).into_iter().chain([by_function]))
+    Value::record(
+        counts(&stats.all(), stats.validity())
+            .into_iter()
+            .chain([by_function]),
+    )
 }
 
 fn counts(outcomes: &Outcomes, valid: Validity) -> [(&'static str, Value); 5] {
@@ -108,18 +125,29 @@ fn counts(outcomes: &Outcomes, valid: Validity) -> [(&'static str, Value); 5] {
 fn availability(report: &AvailabilityReport) -> Value {
     Value::record([
         ("valid?", validity(report.validity)),
-        ("ok-fraction", report.ok_fraction.map_or(Value::Int(1), float)),
+        (
+            "ok-fraction",
+            report.ok_fraction.map_or(Value::Int(1), float),
+        ),
     ])
 }
 
 fn net(counts: MessageCounts, operations: u64) -> Value {
-    let MessageCounts { clients, servers, .. } = counts;
-    let all = Count { sent: clients.sent + servers.sent, received: clients.received + servers.received };
+    let MessageCounts {
+        clients, servers, ..
+    } = counts;
+    let all = Count {
+        sent: clients.sent + servers.sent,
+        received: clients.received + servers.received,
+    };
     let per_operation = messages_per_operation(counts, operations);
     Value::record([
         ("all", count(all, per_operation.map(|(all, _)| all))),
         ("clients", count(clients, None)),
-        ("servers", count(servers, per_operation.map(|(_, servers)| servers))),
+        (
+            "servers",
+            count(servers, per_operation.map(|(_, servers)| servers)),
+        ),
         ("valid?", Value::Bool(true)),
     ])
 }
@@ -130,7 +158,11 @@ fn count(count: Count, per_operation: Option<f32>) -> Value {
         ("recv-count", Value::Int(count.received as i64)),
         ("msg-count", Value::Int(count.sent as i64)),
     ];
-    Value::record(counts.into_iter().chain(per_operation.map(|ratio| ("msgs-per-op", float(ratio)))))
+    Value::record(
+        counts
+            .into_iter()
+            .chain(per_operation.map(|ratio| ("msgs-per-op", float(ratio)))),
+    )
 }
 
 fn workload(history: &History, verdict: &WorkloadResult) -> Value {
@@ -143,9 +175,19 @@ fn workload(history: &History, verdict: &WorkloadResult) -> Value {
 }
 
 fn set_full(history: &History, set: &SetFull) -> Value {
-    let elements =
-        |elements: &[Element]| Value::List(elements.iter().map(|&element| history.edn(element)).collect());
-    let worst = set.worst_stale.iter().map(|stale| worst_stale(history, stale)).collect();
+    let elements = |elements: &[Element]| {
+        Value::List(
+            elements
+                .iter()
+                .map(|&element| history.edn(element))
+                .collect(),
+        )
+    };
+    let worst = set
+        .worst_stale
+        .iter()
+        .map(|stale| worst_stale(history, stale))
+        .collect();
     let size = |count: usize| Value::Int(count as i64);
     let entries = [
         ("worst-stale", Some(Value::List(worst))),
@@ -163,11 +205,21 @@ fn set_full(history: &History, set: &SetFull) -> Value {
         ("never-read", Some(elements(&set.never_read))),
         ("duplicated", Some(Value::Map(Vec::new()))),
     ];
-    Value::record(entries.into_iter().filter_map(|(key, value)| Some((key, value?))))
+    Value::record(
+        entries
+            .into_iter()
+            .filter_map(|(key, value)| Some((key, value?))),
+    )
 }
 
 fn quantiles(quantiles: Quantiles) -> Value {
-    let Quantiles { min, median, p95, p99, max } = quantiles;
+    let Quantiles {
+        min,
+        median,
+        p95,
+        p99,
+        max,
+    } = quantiles;
     let ms = |latency: u64| Value::Int(latency as i64);
     Value::Map(vec![
         (Value::Int(0), ms(min)),
@@ -185,7 +237,12 @@ fn worst_stale(history: &History, stale: &Stale) -> Value {
         ("stable-latency", Value::Int(stale.stable_latency as i64)),
         ("lost-latency", Value::Nil),
         ("known", set_event(history, stale.known)),
-        ("last-absent", stale.last_absent.map_or(Value::Nil, |index| set_event(history, index))),
+        (
+            "last-absent",
+            stale
+                .last_absent
+                .map_or(Value::Nil, |index| set_event(history, index)),
+        ),
     ])
 }
 
@@ -197,6 +254,13 @@ fn float(value: f32) -> Value {
 /// Converts an event as Jepsen's set checker prints it: `:f` is `:add` for everything but a read.
 fn set_event(history: &History, index: u32) -> Value {
     let function = history.event(index).function;
-    let function = if function == Function::Read { function } else { Function::Add };
-    Value::Tagged("jepsen.history.Op", Box::new(history::file::event(history, index, function.name())))
+    let function = if function == Function::Read {
+        function
+    } else {
+        Function::Add
+    };
+    Value::Tagged(
+        "jepsen.history.Op",
+        Box::new(history::file::event(history, index, function.name())),
+    )
 }

@@ -101,7 +101,10 @@ mod tests {
         for _ in 0..7_000 {
             seen[rng.index(7)] += 1;
         }
-        assert!(seen.iter().all(|&count| (850..1150).contains(&count)), "{seen:?}");
+        assert!(
+            seen.iter().all(|&count| (850..1150).contains(&count)),
+            "{seen:?}"
+        );
         assert_eq!(rng.below(0), 0);
     }
 

@@ -15,20 +15,30 @@ pub fn check(history: &History, settings: &Settings) -> Report {
     {
         workload.stories = vec![cause];
     }
-    if workload.stories.iter().all(|story| story.claim() != Claim::WrongValue)
+    if workload
+        .stories
+        .iter()
+        .all(|story| story.claim() != Claim::WrongValue)
         && let Some(overlooked) = history.workload().overlooked(history)
     {
         let witnesses = overlooked.moments.iter().map(|witness| witness.operation);
-        let overlooked = counterexample::number_as_text_among(history, witnesses).unwrap_or(overlooked);
+        let overlooked =
+            counterexample::number_as_text_among(history, witnesses).unwrap_or(overlooked);
         if workload.validity != Validity::Valid
-            && workload.stories.iter().all(|story| story.claim() == Claim::Nothing)
+            && workload
+                .stories
+                .iter()
+                .all(|story| story.claim() == Claim::Nothing)
         {
             // The checker does not pass the history, and has no better reason.
             workload.stories = vec![overlooked];
         } else {
-            let Counterexample { headline, advice, .. } = overlooked;
-            workload.overlooked =
-                Some(format!("WARN {headline} Maelstrom's checker lets that pass.\n{advice}"));
+            let Counterexample {
+                headline, advice, ..
+            } = overlooked;
+            workload.overlooked = Some(format!(
+                "WARN {headline} Maelstrom's checker lets that pass.\n{advice}"
+            ));
         }
     }
     Report {

@@ -9,7 +9,9 @@ use serde_json::ser::{Formatter, Serializer};
 pub(super) fn json_len(value: &impl Serialize) -> usize {
     let mut counter = ByteCounter(0);
     let mut serializer = Serializer::with_formatter(&mut counter, DigitCounter);
-    value.serialize(&mut serializer).expect("every message has a JSON form");
+    value
+        .serialize(&mut serializer)
+        .expect("every message has a JSON form");
     counter.0
 }
 
@@ -53,7 +55,17 @@ mod tests {
 
     #[test]
     fn the_size_is_that_of_the_text() {
-        let value = ([0, 9, 10, -1, -10, i64::MIN], u64::MAX, 7_u32, "a\"é", 0.5, Some(true));
-        assert_eq!(json_len(&value), serde_json::to_string(&value).unwrap().len());
+        let value = (
+            [0, 9, 10, -1, -10, i64::MIN],
+            u64::MAX,
+            7_u32,
+            "a\"é",
+            0.5,
+            Some(true),
+        );
+        assert_eq!(
+            json_len(&value),
+            serde_json::to_string(&value).unwrap().len()
+        );
     }
 }

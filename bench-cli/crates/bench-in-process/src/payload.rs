@@ -18,7 +18,10 @@ pub(super) enum TypedBody {
     /// From a client to a node.
     Request { request: node::Request, msg_id: u64 },
     /// A node's reply to a client. It holds either an error or, for a read, the values that were read.
-    Reply { reply: Result<Option<ReadValue>, Box<Answer>>, in_reply_to: u64 },
+    Reply {
+        reply: Result<Option<ReadValue>, Box<Answer>>,
+        in_reply_to: u64,
+    },
     /// From one node to another.
     Peer(PeerMessage),
 }
@@ -29,7 +32,10 @@ impl TypedBody {
     /// Converts a node's reply. For a read, `log` is the history's list of that node's values.
     pub(super) fn reply_to(in_reply_to: u64, reply: Reply, log: Option<LogId>) -> TypedBody {
         let reply = match reply {
-            Reply::ReadOk { len } => Ok(log.map(|log| ReadValue { log, len: len as u32 })),
+            Reply::ReadOk { len } => Ok(log.map(|log| ReadValue {
+                log,
+                len: len as u32,
+            })),
             Reply::Error { code, text } => {
                 let (code, text) = (Some(i64::from(code.number())), Edn::Str(text.into_owned()));
                 Err(Box::new(Answer::Error { code, text }))
@@ -46,11 +52,24 @@ impl TypedBody {
         (src, dest): (Address, NodeId),
         (sent, now): (Time, Time),
     ) {
-        let index =
-            |value: &Value| if let Value::Int(value) = value { usize::try_from(*value).ok() } else { None };
+        let index = |value: &Value| {
+            if let Value::Int(value) = value {
+                usize::try_from(*value).ok()
+            } else {
+                None
+            }
+        };
         match (self, src) {
-            (TypedBody::Request { request: node::Request::Broadcast(value), .. }, _) => {
-                index(value).into_iter().for_each(|value| tracer.inject(value, dest, now.as_nanos()));
+            (
+                TypedBody::Request {
+                    request: node::Request::Broadcast(value),
+                    ..
+                },
+                _,
+            ) => {
+                index(value)
+                    .into_iter()
+                    .for_each(|value| tracer.inject(value, dest, now.as_nanos()));
             }
             (TypedBody::Peer(message), Address::Node(src)) => {
                 let (kind, values): (&str, &[Value]) = match message {
@@ -72,21 +91,43 @@ impl TypedBody {
     /// Encodes the body as JSON for the journal, looking up the values of a read in `history`.
     pub(super) fn to_json(&self, history: &History) -> String {
         match self {
-            TypedBody::Request { request: node::Request::Init { .. }, .. } => r#"{"type":"init"}"#.to_owned(),
-            TypedBody::Request { request: node::Request::Topology, .. } => {
-                r#"{"type":"topology"}"#.to_owned()
-            }
-            TypedBody::Request { request: node::Request::Broadcast(value), .. } => {
+            TypedBody::Request {
+                request: node::Request::Init { .. },
+                ..
+            } => r#"{"type":"init"}"#.to_owned(),
+            TypedBody::Request {
+                request: node::Request::Topology,
+                ..
+            } => r#"{"type":"topology"}"#.to_owned(),
+            TypedBody::Request {
+                request: node::Request::Broadcast(value),
+                ..
+            } => {
                 format!(r#"{{"type":"broadcast","message":{}}}"#, json!(value))
             }
-            TypedBody::Request { request: node::Request::Read, .. } => r#"{"type":"read"}"#.to_owned(),
-            TypedBody::Reply { reply: Ok(None), .. } => r#"{"type":"ok"}"#.to_owned(),
-            TypedBody::Reply { reply: Ok(Some(read)), .. } => {
-                let values = history.values(*read).iter().map(|value| json::from_edn(&history.edn(*value)));
+            TypedBody::Request {
+                request: node::Request::Read,
+                ..
+            } => r#"{"type":"read"}"#.to_owned(),
+            TypedBody::Reply {
+                reply: Ok(None), ..
+            } => r#"{"type":"ok"}"#.to_owned(),
+            TypedBody::Reply {
+                reply: Ok(Some(read)),
+                ..
+            } => {
+                let values = history
+                    .values(*read)
+                    .iter()
+                    .map(|value| json::from_edn(&history.edn(*value)));
                 json!({"type": "read_ok", "messages": values.collect::<Json>()}).to_string()
             }
-            TypedBody::Reply { reply: Err(error), .. } => match **error {
-                Answer::Error { code: Some(code), .. } => format!(r#"{{"type":"error","code":{code}}}"#),
+            TypedBody::Reply {
+                reply: Err(error), ..
+            } => match **error {
+                Answer::Error {
+                    code: Some(code), ..
+                } => format!(r#"{{"type":"error","code":{code}}}"#),
                 _ => r#"{"type":"error"}"#.to_owned(),
             },
             TypedBody::Peer(message) => node::wire::peer_body(message),
@@ -96,7 +137,10 @@ impl TypedBody {
 
 impl Payload for TypedBody {
     fn init(node: NodeId, names: &[String], msg_id: u64) -> TypedBody {
-        let request = node::Request::Init { me: node, nodes: names.len() as u32 };
+        let request = node::Request::Init {
+            me: node,
+            nodes: names.len() as u32,
+        };
         TypedBody::Request { request, msg_id }
     }
 
@@ -118,9 +162,15 @@ impl Payload for TypedBody {
 
     fn reply(self) -> Answer {
         match self {
-            TypedBody::Reply { reply: Ok(read), .. } => Answer::Done(read.map(OpValue::Read)),
-            TypedBody::Reply { reply: Err(error), .. } => *error,
-            TypedBody::Request { .. } | TypedBody::Peer(_) => unreachable!("only replies are asked for"),
+            TypedBody::Reply {
+                reply: Ok(read), ..
+            } => Answer::Done(read.map(OpValue::Read)),
+            TypedBody::Reply {
+                reply: Err(error), ..
+            } => *error,
+            TypedBody::Request { .. } | TypedBody::Peer(_) => {
+                unreachable!("only replies are asked for")
+            }
         }
     }
 

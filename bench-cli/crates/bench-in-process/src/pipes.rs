@@ -39,7 +39,11 @@ pub(super) struct Outbound {
 
 impl Pipes {
     pub(super) fn new(nodes: usize, seed: u64) -> Pipes {
-        let pipe = || Pipe { messages: VecDeque::new(), busy_until: Time::ZERO, is_closed: false };
+        let pipe = || Pipe {
+            messages: VecDeque::new(),
+            busy_until: Time::ZERO,
+            is_closed: false,
+        };
         Pipes {
             pipes: (0..nodes).map(|_| pipe()).collect(),
             timers: TimerQueue::new(nodes),
@@ -61,7 +65,11 @@ impl Pipes {
         }
         let at = pipe.busy_until.max(stages.stdout.after(now, &mut self.rng));
         pipe.busy_until = at;
-        pipe.messages.extend(messages.drain(..).map(|(dest, body)| Outbound { at, dest, body }));
+        pipe.messages.extend(
+            messages
+                .drain(..)
+                .map(|(dest, body)| Outbound { at, dest, body }),
+        );
         self.update_timer(node);
     }
 
@@ -102,7 +110,10 @@ impl Pipes {
     }
 
     fn update_timer(&mut self, node: NodeId) {
-        let first = self.pipes[node.index()].messages.front().map(|outbound| outbound.at);
+        let first = self.pipes[node.index()]
+            .messages
+            .front()
+            .map(|outbound| outbound.at);
         self.timers.set(node.index(), first.unwrap_or(Time::NEVER));
     }
 }
@@ -127,8 +138,18 @@ mod tests {
     }
 
     fn write(pipes: &mut Pipes, now: Time, node: u32, clients: impl IntoIterator<Item = u32>) {
-        let read = |client| (Address::Client(ClientId(client)), TypedBody::request(&Call::plain("read"), 1));
-        pipes.write(now, NodeId(node), stages(), &mut clients.into_iter().map(read).collect());
+        let read = |client| {
+            (
+                Address::Client(ClientId(client)),
+                TypedBody::request(&Call::plain("read"), 1),
+            )
+        };
+        pipes.write(
+            now,
+            NodeId(node),
+            stages(),
+            &mut clients.into_iter().map(read).collect(),
+        );
     }
 
     /// Advances to the next message on any pipe and reads it.
@@ -145,22 +166,37 @@ mod tests {
     #[test]
     fn a_pipe_keeps_its_order_and_messages_written_together_are_read_together() {
         let mut pipes = pipes(3);
-        let times = (0..1_000_u32).map(|k| (Time::ZERO + Duration::from_micros(20 * u64::from(k)), k));
+        let times =
+            (0..1_000_u32).map(|k| (Time::ZERO + Duration::from_micros(20 * u64::from(k)), k));
         for (now, k) in times {
             write(&mut pipes, now, k % 3, [2 * k, 2 * k + 1]);
         }
         assert!(pipes.next_deadline() > Time::ZERO && pipes.next_deadline() < Time::NEVER);
         let mut read: Vec<(NodeId, Time, u32)> = Vec::new();
-        while let Some((node, Outbound { at, dest: Address::Client(client), .. })) = next(&mut pipes) {
+        while let Some((
+            node,
+            Outbound {
+                at,
+                dest: Address::Client(client),
+                ..
+            },
+        )) = next(&mut pipes)
+        {
             read.push((node, at, client.0));
         }
         assert_eq!(read.len(), 2_000);
         assert!(read.is_sorted_by_key(|&(_, at, _)| at));
         for node in (0..3).map(NodeId) {
-            let of_node: Vec<(Time, u32)> =
-                read.iter().filter(|(n, ..)| *n == node).map(|&(_, at, client)| (at, client)).collect();
+            let of_node: Vec<(Time, u32)> = read
+                .iter()
+                .filter(|(n, ..)| *n == node)
+                .map(|&(_, at, client)| (at, client))
+                .collect();
             assert!(of_node.is_sorted(), "{node:?}");
-            assert!(of_node.chunks(2).all(|pair| pair[0].0 == pair[1].0), "{node:?}");
+            assert!(
+                of_node.chunks(2).all(|pair| pair[0].0 == pair[1].0),
+                "{node:?}"
+            );
         }
     }
 
@@ -182,7 +218,9 @@ mod tests {
         write(&mut pipes, Time::ZERO, 0, []);
         assert_eq!(pipes.next_deadline(), Time::NEVER);
         write(&mut pipes, Time::ZERO, 0, [0]);
-        assert!(pipes.readable(Time::ZERO).is_none() && pipes.read(Time::ZERO, NodeId(0)).is_none());
+        assert!(
+            pipes.readable(Time::ZERO).is_none() && pipes.read(Time::ZERO, NodeId(0)).is_none()
+        );
         assert!(next(&mut pipes).is_some() && next(&mut pipes).is_none());
     }
 }

@@ -52,7 +52,9 @@ impl Stdin {
         if readable_at > now {
             return None;
         }
-        self.messages.pop_front().map(|inbound| (inbound, readable_at <= self.late_until))
+        self.messages
+            .pop_front()
+            .map(|inbound| (inbound, readable_at <= self.late_until))
     }
 }
 
@@ -77,7 +79,12 @@ impl Processes {
         for (at, node) in launches {
             timers.set(node.index(), at);
         }
-        let process = || BundledProcess { node: None, stdin: Stdin::default(), timer: None, paused_at: None };
+        let process = || BundledProcess {
+            node: None,
+            stdin: Stdin::default(),
+            timer: None,
+            paused_at: None,
+        };
         let processes = (0..nodes).map(|_| process()).collect();
         Processes {
             processes,
@@ -90,7 +97,9 @@ impl Processes {
 
     /// Returns the nodes that have been launched and not killed.
     pub(super) fn nodes(&self) -> impl Iterator<Item = &Node> {
-        self.processes.iter().filter_map(|process| process.node.as_ref())
+        self.processes
+            .iter()
+            .filter_map(|process| process.node.as_ref())
     }
 
     /// Returns a node and its stdin, or `None` before its launch and after a kill.
@@ -128,7 +137,9 @@ impl Processes {
     /// Resumes a paused process, like `SIGCONT`. Expired timers fire immediately.
     pub(super) fn resume(&mut self, now: Time, id: NodeId) {
         let process = &mut self.processes[id.index()];
-        let Some(paused_at) = process.paused_at.take() else { return };
+        let Some(paused_at) = process.paused_at.take() else {
+            return;
+        };
         if now.saturating_since(paused_at) >= STALL
             && let Some(node) = &mut process.node
         {
@@ -154,17 +165,25 @@ impl Processes {
         self.recent.on_delivery(now, id);
         let stages = self.stages(now);
         let process = &mut self.processes[id.index()];
-        assert!(process.node.is_some(), "the network keeps a node's messages until its launch");
+        assert!(
+            process.node.is_some(),
+            "the network keeps a node's messages until its launch"
+        );
         // If the node is about to wake up for an earlier message, it reads this one at the same time.
         let waiting = &mut process.stdin.messages;
         let readable_at = match waiting.back() {
             Some(before) if before.readable_at > now => before.readable_at,
             _ => stages.stdin.after(now, &mut self.rng),
         };
-        waiting.push_back(Inbound { readable_at, src, body });
+        waiting.push_back(Inbound {
+            readable_at,
+            src,
+            body,
+        });
         if waiting.len() == 1 && process.paused_at.is_none() {
             let wake = stages.wakeup.after(readable_at, &mut self.rng);
-            self.timers.set(id.index(), wake.min(self.timers.get(id.index())));
+            self.timers
+                .set(id.index(), wake.min(self.timers.get(id.index())));
         }
     }
 
@@ -214,7 +233,10 @@ mod tests {
     fn one(seed: u64) -> Processes {
         let mut processes = Processes::new(1, [(ms(1), ID)], HostDelays::of(Noise::Idle), seed);
         assert_eq!(processes.waking(ms(1)), Some(ID));
-        let config = node::Config { strategy: node::StrategyKind::Tree, batch_timeout: Duration::ZERO };
+        let config = node::Config {
+            strategy: node::StrategyKind::Tree,
+            batch_timeout: Duration::ZERO,
+        };
         processes.start(ID, Node::new(config, ms(1), 1));
         processes.sleep(ms(1), ID, None);
         assert_eq!(processes.next_deadline(), Time::NEVER);
@@ -222,7 +244,12 @@ mod tests {
     }
 
     fn deliver_read(processes: &mut Processes, now: Time) {
-        processes.deliver(now, ID, Address::Client(ClientId(0)), TypedBody::request(&Call::plain("read"), 1));
+        processes.deliver(
+            now,
+            ID,
+            Address::Client(ClientId(0)),
+            TypedBody::request(&Call::plain("read"), 1),
+        );
     }
 
     fn read(processes: &mut Processes, now: Time) -> Option<(Inbound, bool)> {

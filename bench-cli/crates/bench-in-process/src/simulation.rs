@@ -56,7 +56,9 @@ impl Simulation {
         let names = node_names(settings.node_count);
         let nodes = names.len();
         let launches = launch::schedule(nodes, seed);
-        let launches = launches.into_iter().map(|(after, node)| (Time::ZERO + after, node));
+        let launches = launches
+            .into_iter()
+            .map(|(after, node)| (Time::ZERO + after, node));
         let delays = HostDelays::of(settings.noise);
         Simulation {
             run: Run::new(settings.clone(), names, seed),
@@ -69,7 +71,11 @@ impl Simulation {
             written: Vec::new(),
             client_name: Arc::from("c"),
             values: vec![None; nodes],
-            logs: settings.nemesis.faults.contains(Fault::Kill).then(|| vec![Values::default(); nodes]),
+            logs: settings
+                .nemesis
+                .faults
+                .contains(Fault::Kill)
+                .then(|| vec![Values::default(); nodes]),
             journal: None,
             tracer: None,
         }
@@ -78,17 +84,25 @@ impl Simulation {
     /// Records every message in a journal.
     #[must_use]
     pub fn with_journal(self) -> Simulation {
-        Simulation { journal: Some(Journal::default()), ..self }
+        Simulation {
+            journal: Some(Journal::default()),
+            ..self
+        }
     }
 
     /// Follows the routes of values, if there are several nodes.
     pub fn with_routes(self) -> Simulation {
         let nodes = self.values.len();
-        Simulation { tracer: (nodes > 1).then(|| Tracer::new(nodes)), ..self }
+        Simulation {
+            tracer: (nodes > 1).then(|| Tracer::new(nodes)),
+            ..self
+        }
     }
 
     pub fn take_routes(&mut self) -> Option<Routes> {
-        self.tracer.take()?.finish(&node_names(self.values.len()), |value| value as i64)
+        self.tracer
+            .take()?
+            .finish(&node_names(self.values.len()), |value| value as i64)
     }
 
     /// Makes a killed node forget its values.
@@ -137,7 +151,9 @@ impl Simulation {
         if let Some(journal) = &mut self.journal {
             // The encoder can be given an empty history: only replies to clients need the real one, and those
             // are never still in flight.
-            journal.complete(&mut self.run, self.now, |body| body.to_json(&History::default()).into());
+            journal.complete(&mut self.run, self.now, |body| {
+                body.to_json(&History::default()).into()
+            });
         }
         (self.run.into_history(), self.journal)
     }
@@ -154,14 +170,24 @@ impl Simulation {
     /// Advances to the next deadline and handles all events that are due. Returns `false` if there is no
     /// deadline up to `limit`.
     fn step(&mut self, limit: Option<Time>) -> bool {
-        let next =
-            self.run.next_deadline().min(self.processes.next_deadline()).min(self.pipes.next_deadline());
+        let next = self
+            .run
+            .next_deadline()
+            .min(self.processes.next_deadline())
+            .min(self.pipes.next_deadline());
         if next == Time::NEVER || limit.is_some_and(|limit| next > limit) {
             return false;
         }
         self.now = self.now.max(next);
         self.run.handle_timeout(self.now);
-        while let Some(Delivery { src, dest, payload, sent, .. }) = self.run.poll_delivery(self.now) {
+        while let Some(Delivery {
+            src,
+            dest,
+            payload,
+            sent,
+            ..
+        }) = self.run.poll_delivery(self.now)
+        {
             self.record_delivery((src, Address::Node(dest)), sent, &payload);
             if let Some(tracer) = &mut self.tracer {
                 payload.trace(tracer, (src, dest), (sent, self.now));
@@ -179,7 +205,11 @@ impl Simulation {
                 }
                 // A reply can arrive after its client has timed out and closed. Like Maelstrom, stop reading
                 // from the node in that case.
-                if self.run.handle_message(self.now, Address::Node(node), dest, body).is_err() {
+                if self
+                    .run
+                    .handle_message(self.now, Address::Node(node), dest, body)
+                    .is_err()
+                {
                     self.pipes.close(node);
                 }
             }
@@ -215,7 +245,9 @@ impl Simulation {
     fn wake(&mut self, id: NodeId) {
         let now = self.now;
         let stages = self.processes.stages(now);
-        let Some((node, stdin)) = self.processes.awake(id) else { return self.launch(id) };
+        let Some((node, stdin)) = self.processes.awake(id) else {
+            return self.launch(id);
+        };
         let values = &mut self.values[id.index()];
         while let Some((Inbound { src, body, .. }, is_late)) = stdin.poll(now) {
             match (body, src) {
@@ -226,7 +258,14 @@ impl Simulation {
                 }
                 (TypedBody::Request { request, msg_id }, Address::Client(client)) => {
                     self.unanswered.push_back(client);
-                    node.on_request(now, ReplyTo { client: self.client_name.clone(), msg_id }, request);
+                    node.on_request(
+                        now,
+                        ReplyTo {
+                            client: self.client_name.clone(),
+                            msg_id,
+                        },
+                        request,
+                    );
                 }
                 (TypedBody::Peer(message), Address::Node(from)) => {
                     node.on_message(now, from, message);
@@ -245,7 +284,9 @@ impl Simulation {
         }
         while let Some(transmit) = node.poll_transmit() {
             self.written.extend(match transmit {
-                Transmit::ToPeer { to, message } => Some((Address::Node(to), TypedBody::Peer(message))),
+                Transmit::ToPeer { to, message } => {
+                    Some((Address::Node(to), TypedBody::Peer(message)))
+                }
                 Transmit::ToClient { to, reply } => {
                     if let Reply::ReadOk { len } = reply {
                         let history = self.run.history_mut();
@@ -267,13 +308,22 @@ impl Simulation {
     fn launch(&mut self, id: NodeId) {
         // Start a new list of values in the history, since a restarted node may report them in another order.
         self.values[id.index()] = None;
-        let seed = self.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(u64::from(id.0));
+        let seed = self
+            .seed
+            .wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            .wrapping_add(u64::from(id.0));
         let mut node = Node::new(self.config, self.now, seed);
         let is_first = matches!(self.run.phase(), RunPhase::Init(_));
         let log = self.logs.as_ref().map(|logs| logs[id.index()].clone());
         node.recover(Recovery {
-            incarnation: Incarnation(EPOCH_MS + u64::from(!is_first) + self.now.as_nanos() / 1_000_000),
-            start: if is_first { Start::First } else { Start::Restarted },
+            incarnation: Incarnation(
+                EPOCH_MS + u64::from(!is_first) + self.now.as_nanos() / 1_000_000,
+            ),
+            start: if is_first {
+                Start::First
+            } else {
+                Start::Restarted
+            },
             log,
         });
         self.processes.start(id, node);

@@ -62,7 +62,11 @@ impl<'a> Sweep<'a> {
     /// Returns what is asked of the runs, with lines through those within `fit_range`.
     #[doc(hidden)]
     pub fn view(self, fit_range: FitRange) -> View<'a> {
-        View { axis: self.axis, fit_range, limits: self.limits }
+        View {
+            axis: self.axis,
+            fit_range,
+            limits: self.limits,
+        }
     }
 }
 

@@ -13,7 +13,13 @@ impl RunError {
     #[doc(hidden)]
     #[deprecated(note = "use `is_slow_start`, which also counts a node that wrote something")]
     pub fn is_silence(&self) -> bool {
-        let RunError::SetUp { error: SetupError::Silent { .. }, tail } = self else { return false };
+        let RunError::SetUp {
+            error: SetupError::Silent { .. },
+            tail,
+        } = self
+        else {
+            return false;
+        };
         tail.stdout.is_empty() && tail.unfinished.is_empty()
     }
 }
@@ -22,7 +28,10 @@ impl ArgsTemplate {
     #[doc(hidden)]
     #[deprecated(note = "parse the quoted arguments, with their braces doubled")]
     pub fn literal(args: &[String]) -> ArgsTemplate {
-        let escaped: Vec<String> = args.iter().map(|arg| arg.replace('{', "{{").replace('}', "}}")).collect();
+        let escaped: Vec<String> = args
+            .iter()
+            .map(|arg| arg.replace('{', "{{").replace('}', "}}"))
+            .collect();
         shell::join(&escaped).parse().unwrap_or_default()
     }
 }

@@ -8,11 +8,16 @@ pub const COPY: &str = ".tree";
 /// Replaces each path into a copy with the user's own.
 pub fn with_own_paths(text: &str) -> String {
     let (mut own, marker) = (text.to_owned(), format!("/{COPY}/"));
-    let Some(cache) = text.contains(&marker).then(|| location()?.canonicalize().ok()).flatten() else {
+    let Some(cache) = text
+        .contains(&marker)
+        .then(|| location()?.canonicalize().ok())
+        .flatten()
+    else {
         return own;
     };
-    while let Some((start, end)) =
-        own.find(&marker).and_then(|end| Some((own[..end].rfind(cache.to_str()?)?, end)))
+    while let Some((start, end)) = own
+        .find(&marker)
+        .and_then(|end| Some((own[..end].rfind(cache.to_str()?)?, end)))
     {
         own.replace_range(start..end + marker.len(), "/");
     }
@@ -21,6 +26,12 @@ pub fn with_own_paths(text: &str) -> String {
 
 /// Returns the folder of the cache.
 pub fn location() -> Option<PathBuf> {
-    let named = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
-    Some(named.or_else(|| Some(std::env::home_dir()?.join(".cache")))?.join("bench-cli"))
+    let named = std::env::var_os("XDG_CACHE_HOME")
+        .map(PathBuf::from)
+        .filter(|path| path.is_absolute());
+    Some(
+        named
+            .or_else(|| Some(std::env::home_dir()?.join(".cache")))?
+            .join("bench-cli"),
+    )
 }

@@ -57,12 +57,20 @@ fn crash_headline(node: &str, what: &str, tail: &OutputTail) -> String {
     if let Some(error) = tail.error_line() {
         return format!("Node {node} {what}; it wrote to STDERR: {error}");
     }
-    let last_line = tail.last_line().map(|line| format!("; its last line on STDERR: {line}"));
-    format!("Node {node} {what}{}{}", last_error(tail), last_line.unwrap_or_default())
+    let last_line = tail
+        .last_line()
+        .map(|line| format!("; its last line on STDERR: {line}"));
+    format!(
+        "Node {node} {what}{}{}",
+        last_error(tail),
+        last_line.unwrap_or_default()
+    )
 }
 
 fn last_error(tail: &OutputTail) -> String {
-    tail.last_error().map(|error| format!(": {error}")).unwrap_or_default()
+    tail.last_error()
+        .map(|error| format!(": {error}"))
+        .unwrap_or_default()
 }
 
 fn full_log(tail: &OutputTail, log: &Path) -> String {
@@ -73,15 +81,23 @@ fn full_log(tail: &OutputTail, log: &Path) -> String {
 }
 
 fn remedy(tail: &OutputTail) -> String {
-    tail.remedy().map(|remedy| format!(" {remedy}")).unwrap_or_default()
+    tail.remedy()
+        .map(|remedy| format!(" {remedy}"))
+        .unwrap_or_default()
 }
 
 fn hint(tail: &OutputTail) -> String {
-    missing_file_hint(&tail.stderr, &working_directory()).map(|hint| format!(" {hint}")).unwrap_or_default()
+    missing_file_hint(&tail.stderr, &working_directory())
+        .map(|hint| format!(" {hint}"))
+        .unwrap_or_default()
 }
 
 fn set_up_headline(error: &SetupError, tail: &OutputTail) -> String {
-    format!("{error}{}", tail.silence().map_or(String::new(), |silence| format!("; it {silence}")))
+    format!(
+        "{error}{}",
+        tail.silence()
+            .map_or(String::new(), |silence| format!("; it {silence}"))
+    )
 }
 
 /// Returns advice on a launch error, preceded by a newline, or an empty string if there is none.
@@ -91,14 +107,22 @@ fn advice(bin: &Path, error: &io::Error) -> String {
             .to_owned();
     }
     Unrunnable::explain(bin, Some(error))
-        .map(|problem| format!("\n{} {problem}. To fix it: {}", bin.display(), problem.remedy))
+        .map(|problem| {
+            format!(
+                "\n{} {problem}. To fix it: {}",
+                bin.display(),
+                problem.remedy
+            )
+        })
         .unwrap_or_default()
 }
 
 /// Returns whether the system ran out of file descriptors, memory or processes.
 fn is_exhausted(error: &io::Error) -> bool {
     let exhausted = [Errno::MFILE, Errno::NFILE, Errno::NOMEM, Errno::AGAIN];
-    exhausted.iter().any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
+    exhausted
+        .iter()
+        .any(|errno| error.raw_os_error() == Some(errno.raw_os_error()))
 }
 
 impl RunError {
@@ -110,9 +134,9 @@ impl RunError {
             simtime::Error::NotSimulated(reason) if simtime::check().is_err() => {
                 RunError::NotSimulated(reason)
             }
-            simtime::Error::NotSimulated(reason) => {
-                RunError::NotSimulated(format!("node {name} cannot run in simulated time: {reason}"))
-            }
+            simtime::Error::NotSimulated(reason) => RunError::NotSimulated(format!(
+                "node {name} cannot run in simulated time: {reason}"
+            )),
         }
     }
 
@@ -120,10 +144,17 @@ impl RunError {
     #[doc(hidden)]
     pub fn headline(&self) -> String {
         match self {
-            RunError::Node { node, what, tail, .. } => crash_headline(node, what, tail),
+            RunError::Node {
+                node, what, tail, ..
+            } => crash_headline(node, what, tail),
             RunError::SetUp { error, tail } => set_up_headline(error, tail),
             RunError::Limit { what } => what.clone(),
-            _ => self.to_string().lines().next().unwrap_or_default().to_owned(),
+            _ => self
+                .to_string()
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
         }
     }
 
@@ -131,8 +162,13 @@ impl RunError {
     pub fn brief(&self) -> String {
         match self {
             RunError::Node { tail, .. } if tail.last_error().is_some() => self.headline(),
-            RunError::Node { node, what, tail, .. } => {
-                format!("Node {node} {what}. It wrote to stderr: {}", tail.last_words())
+            RunError::Node {
+                node, what, tail, ..
+            } => {
+                format!(
+                    "Node {node} {what}. It wrote to stderr: {}",
+                    tail.last_words()
+                )
             }
             RunError::SetUp { tail, .. } => {
                 let stderr = tail.last_error().unwrap_or_else(|| tail.last_words());
@@ -145,13 +181,21 @@ impl RunError {
     /// Returns advice if the node missed a file that is in the temporary directory.
     #[doc(hidden)]
     pub fn missing_file_hint(&self) -> Option<String> {
-        let (RunError::Node { tail, .. } | RunError::SetUp { tail, .. }) = self else { return None };
+        let (RunError::Node { tail, .. } | RunError::SetUp { tail, .. }) = self else {
+            return None;
+        };
         missing_file_hint(&tail.stderr, &working_directory())
     }
 
     /// Returns whether a node timed out during set-up.
     pub fn is_slow_start(&self) -> bool {
-        matches!(self, RunError::SetUp { error: SetupError::Silent { .. }, .. })
+        matches!(
+            self,
+            RunError::SetUp {
+                error: SetupError::Silent { .. },
+                ..
+            }
+        )
     }
 
     /// Returns whether the error was caused by the runner rather than by a node. Maelstrom might have
@@ -173,5 +217,8 @@ impl From<io::Error> for RunError {
 
 /// Adds context to an I/O error: "could not `action` `path`: `error`".
 pub(crate) fn with_path(action: &str, path: &Path, error: &io::Error) -> io::Error {
-    io::Error::new(error.kind(), format!("could not {action} {}: {error}", path.display()))
+    io::Error::new(
+        error.kind(),
+        format!("could not {action} {}: {error}", path.display()),
+    )
 }

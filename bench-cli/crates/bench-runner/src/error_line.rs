@@ -22,17 +22,29 @@ impl LineKind {
     pub(crate) fn of(line: &str) -> LineKind {
         if line.is_empty() || line.starts_with([' ', '\t']) {
             // Frames and source code mention errors too, but not as `KeyError: …`.
-            let first = line.split_whitespace().find(|word| word.contains(char::is_alphabetic));
+            let first = line
+                .split_whitespace()
+                .find(|word| word.contains(char::is_alphabetic));
             let is_error = first.is_some_and(|word| word.ends_with(':') && is_error_type(word));
-            return if is_error { LineKind::Error } else { LineKind::Frame };
+            return if is_error {
+                LineKind::Error
+            } else {
+                LineKind::Frame
+            };
         }
-        let is_numbered = line.trim_start_matches('#').split([' ', ':']).next().is_some_and(is_number);
+        let is_numbered = line
+            .trim_start_matches('#')
+            .split([' ', ':'])
+            .next()
+            .is_some_and(is_number);
         match () {
             // A logged message may carry an error of the protocol.
             () if line.contains("{\"") && line.contains("\"body\"") => LineKind::Other,
             () if names_error(line) => LineKind::Error,
             () if is_dated(line) => LineKind::Other,
-            () if has_location(line) || line.ends_with(':') || line.starts_with("???") => LineKind::Frame,
+            () if has_location(line) || line.ends_with(':') || line.starts_with("???") => {
+                LineKind::Frame
+            }
             () if is_numbered && line.contains(['#', ':']) => LineKind::Frame,
             () => LineKind::Other,
         }
@@ -42,16 +54,22 @@ impl LineKind {
 /// Quotes the first line of the last report in `stderr` that names an error, or else the line above its frames. Adds the
 /// last line if that is no frame. Returns `None` if there is no more to quote than the last line.
 pub(crate) fn find(stderr: &str) -> Option<String> {
-    let lines: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
+    let lines: Vec<&str> = stderr
+        .lines()
+        .filter(|line| !line.trim().is_empty())
+        .collect();
     let (mut error, mut heading) = (None, None);
     // The end of the frames that follow the current line.
     let mut end = lines.len();
-    let others = (0..lines.len()).rev().filter(|&index| LineKind::of(lines[index]) != LineKind::Frame);
+    let others = (0..lines.len())
+        .rev()
+        .filter(|&index| LineKind::of(lines[index]) != LineKind::Frame);
     for (below, index) in others.take(MAX_OTHER_LINES + 1).enumerate() {
         let frames = &lines[index + 1..end];
         end = index;
         // A node that went on logging has survived the error that it logged.
-        if LineKind::of(lines[index]) == LineKind::Error && (below == 0 || !is_dated(lines[index])) {
+        if LineKind::of(lines[index]) == LineKind::Error && (below == 0 || !is_dated(lines[index]))
+        {
             error = Some(index);
             if !frames.is_empty() {
                 break;
@@ -64,19 +82,37 @@ pub(crate) fn find(stderr: &str) -> Option<String> {
     let (next, last) = (rest.first()?.trim(), *rest.last()?);
     // C++ gives the type of an exception and its message a line each.
     let continues = first.ends_with(':') || next.starts_with("what():");
-    let error = if continues { format!("{} {next}", first.trim()) } else { first.trim().to_owned() };
+    let error = if continues {
+        format!("{} {next}", first.trim())
+    } else {
+        first.trim().to_owned()
+    };
     let is_told = LineKind::of(last) == LineKind::Frame || continues && rest.len() == 1;
-    Some(if is_told { quote(&error) } else { format!("{} … {}", quote(&error), quote(last)) })
+    Some(if is_told {
+        quote(&error)
+    } else {
+        format!("{} … {}", quote(&error), quote(last))
+    })
 }
 
 /// Returns whether a line announces an error, as `error: …`, `Fatal …` and `(KeyError)` do, and `0 errors` does not.
 fn names_error(line: &str) -> bool {
     const LABELS: [&str; 5] = ["error:", "error]", "exception:", "panic:", "fault:"];
-    const WORDS: [&str; 7] =
-        ["fatal", "uncaught", "unhandled", "assertion", "segmentation", "terminate", "terminating"];
+    const WORDS: [&str; 7] = [
+        "fatal",
+        "uncaught",
+        "unhandled",
+        "assertion",
+        "segmentation",
+        "terminate",
+        "terminating",
+    ];
     line.starts_with("** (")
         || line.split_whitespace().any(|word| {
-            let (label, bare) = (word.trim_start_matches(|c: char| !c.is_alphabetic()), letters(word));
+            let (label, bare) = (
+                word.trim_start_matches(|c: char| !c.is_alphabetic()),
+                letters(word),
+            );
             LABELS.iter().any(|known| label.eq_ignore_ascii_case(known))
                 || WORDS.iter().any(|known| bare.eq_ignore_ascii_case(known))
                 || bare == "ERROR"
@@ -86,9 +122,11 @@ fn names_error(line: &str) -> bool {
 
 /// Returns whether a word is like `KeyError` or `System.Exception`.
 fn is_error_type(word: &str) -> bool {
-    ["Error", "Exception"]
-        .iter()
-        .any(|end| letters(word).strip_suffix(end).is_some_and(|start| !start.is_empty()))
+    ["Error", "Exception"].iter().any(|end| {
+        letters(word)
+            .strip_suffix(end)
+            .is_some_and(|start| !start.is_empty())
+    })
 }
 
 /// Removes the punctuation around a word.
@@ -99,18 +137,28 @@ fn letters(word: &str) -> &str {
 /// Returns whether a line has a time of day near its start, as a logger writes it.
 fn is_dated(line: &str) -> bool {
     let is_time = |text: &[u8]| {
-        text.iter()
-            .enumerate()
-            .all(|(at, byte)| if at % 3 == 2 { *byte == b':' } else { byte.is_ascii_digit() })
+        text.iter().enumerate().all(|(at, byte)| {
+            if at % 3 == 2 {
+                *byte == b':'
+            } else {
+                byte.is_ascii_digit()
+            }
+        })
     };
-    line.as_bytes().windows("00:00:00".len()).take(24).any(is_time)
+    line.as_bytes()
+        .windows("00:00:00".len())
+        .take(24)
+        .any(is_time)
 }
 
 /// Returns whether a line has a place in the source, such as `main.zig:7` or `"main.ml", line 7`.
 fn has_location(line: &str) -> bool {
     let is_place = |word: &str| {
-        let Some((file, rest)) = word.split_once(':') else { return false };
-        file.rsplit_once('.').is_some_and(|(_, extension)| extension.starts_with(char::is_alphabetic))
+        let Some((file, rest)) = word.split_once(':') else {
+            return false;
+        };
+        file.rsplit_once('.')
+            .is_some_and(|(_, extension)| extension.starts_with(char::is_alphabetic))
             && rest.starts_with(|c: char| c.is_ascii_digit())
     };
     line.contains("\", line") || line.split_whitespace().any(is_place)
@@ -131,7 +179,10 @@ mod tests {
              Called from Error.raise in file \"bin/main.ml\", line 3, characters 2-20",
             None,
         ),
-        ("** (exit) no process\n    (elixir 1.15.7) lib/gen_server.ex:1074: GenServer.call/3", None),
+        (
+            "** (exit) no process\n    (elixir 1.15.7) lib/gen_server.ex:1074: GenServer.call/3",
+            None,
+        ),
         (
             "12:00:00.000 [error] GenServer Node terminating\n** (KeyError) key :id not found\n    \
              lib/node.ex:12: Node.handle/2\nLast message: :tick\nState: %{}",
@@ -148,7 +199,9 @@ mod tests {
         ),
         (
             "terminate called after throwing an instance of 'std::out_of_range'\n  what():  map::at",
-            Some("terminate called after throwing an instance of 'std::out_of_range' what():  map::at"),
+            Some(
+                "terminate called after throwing an instance of 'std::out_of_range' what():  map::at",
+            ),
         ),
         (
             "node: a.c:7: main: Assertion `peers' failed.\nAborted",
@@ -177,10 +230,19 @@ mod tests {
     #[test]
     fn the_error_is_quoted_whatever_was_logged_before_it() {
         let old = format!("error: no reply from n2\n{}", "got a read\n".repeat(4));
-        for log in ["", &old, "12:00:00 ERROR no reply from n2\n", "0 errors, last error was nil\n"] {
+        for log in [
+            "",
+            &old,
+            "12:00:00 ERROR no reply from n2\n",
+            "0 errors, last error was nil\n",
+        ] {
             for (report, expected) in REPORTS {
                 let stderr = format!("{log}{report}\n");
-                assert_eq!(find(&stderr).as_deref(), expected.or(report.lines().next()), "{stderr}");
+                assert_eq!(
+                    find(&stderr).as_deref(),
+                    expected.or(report.lines().next()),
+                    "{stderr}"
+                );
             }
         }
     }
@@ -189,7 +251,10 @@ mod tests {
     fn an_error_that_the_node_survived_is_not_quoted() {
         for stderr in [
             format!("error: no reply\n{}", "got a read\n".repeat(4)),
-            format!("error: no reply\n{}", "2024/01/01 12:00:00 main.go:7: got a read\n".repeat(4)),
+            format!(
+                "error: no reply\n{}",
+                "2024/01/01 12:00:00 main.go:7: got a read\n".repeat(4)
+            ),
             "12:00:00 ERROR no reply\n12:00:01 the queue is full".to_owned(),
             "got {\"body\": {\"text\": \"fatal error: no\"}}\nthe queue is full".to_owned(),
             "state\n  peers 3".to_owned(),

@@ -7,15 +7,26 @@ use std::path::{Path, PathBuf};
 /// Returns whether Finder, Explorer or Dolphin writes a file of this name unasked. They also hide it, so the user
 /// can neither have meant it nor easily remove it.
 pub fn is_file_manager_metadata(name: &OsStr) -> bool {
-    const NAMES: [&str; 6] = [".DS_Store", ".localized", "Icon\r", "Thumbs.db", "desktop.ini", ".directory"];
+    const NAMES: [&str; 6] = [
+        ".DS_Store",
+        ".localized",
+        "Icon\r",
+        "Thumbs.db",
+        "desktop.ini",
+        ".directory",
+    ];
     // macOS keeps the extended attributes of NAME in ._NAME, in archives and on foreign file systems.
-    name.as_encoded_bytes().starts_with(b"._") || NAMES.iter().any(|own| name.eq_ignore_ascii_case(own))
+    name.as_encoded_bytes().starts_with(b"._")
+        || NAMES.iter().any(|own| name.eq_ignore_ascii_case(own))
 }
 
 /// Lists the entries of a folder, in no particular order. Empty if the folder is missing or unreadable.
 pub fn paths(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter(|entry| !is_file_manager_metadata(&entry.file_name())).map(|entry| entry.path()).collect()
+    entries
+        .filter(|entry| !is_file_manager_metadata(&entry.file_name()))
+        .map(|entry| entry.path())
+        .collect()
 }
 
 #[cfg(test)]
@@ -25,7 +36,13 @@ mod tests {
     #[test]
     fn only_the_files_of_file_managers_are_left_out() {
         let folder = tempfile::tempdir().unwrap();
-        for name in [".DS_Store", "._n0.log", "Thumbs.db", "Desktop.ini", ".notes"] {
+        for name in [
+            ".DS_Store",
+            "._n0.log",
+            "Thumbs.db",
+            "Desktop.ini",
+            ".notes",
+        ] {
             fs::write(folder.path().join(name), "").unwrap();
         }
         assert_eq!(paths(folder.path()), [folder.path().join(".notes")]);

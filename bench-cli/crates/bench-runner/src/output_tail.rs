@@ -36,8 +36,13 @@ impl OutputTail {
     /// Returns the tail of a stored stderr log, cut as the runner cuts it.
     pub(crate) fn from_stderr(log: &[u8]) -> OutputTail {
         let mut last = LastLines::default();
-        String::from_utf8_lossy(log).lines().for_each(|line| last.push(line));
-        OutputTail { stderr: last.join(), ..OutputTail::default() }
+        String::from_utf8_lossy(log)
+            .lines()
+            .for_each(|line| last.push(line));
+        OutputTail {
+            stderr: last.join(),
+            ..OutputTail::default()
+        }
     }
 
     /// Quotes the streams that are not empty. `intro` is a phrase such as "Before that".
@@ -63,7 +68,9 @@ impl OutputTail {
         }
         if !self.unfinished.is_empty() {
             let line: String = self.unfinished.chars().take(MAX_QUOTED_CHARS).collect();
-            return Some(format!("wrote a message without a newline at its end: {line}"));
+            return Some(format!(
+                "wrote a message without a newline at its end: {line}"
+            ));
         }
         let is_silent = self.stdout.is_empty();
         is_silent.then(|| match self.stderr.is_empty() {
@@ -74,7 +81,8 @@ impl OutputTail {
 
     /// Returns advice on the node's protocol error or unfinished line, if there was one.
     pub fn remedy(&self) -> Option<&'static str> {
-        let unfinished = (!self.unfinished.is_empty()).then_some("End each message with a newline.");
+        let unfinished =
+            (!self.unfinished.is_empty()).then_some("End each message with a newline.");
         self.refused
             .as_ref()
             .map(ProtocolError::advice)
@@ -96,7 +104,9 @@ impl OutputTail {
 
     /// Quotes the error of a crash in a format that [`ErrorReport`] does not know, unless it is the last line.
     pub(crate) fn error_line(&self) -> Option<String> {
-        ErrorReport::last(&self.stderr).is_none().then(|| error_line::find(&self.stderr))?
+        ErrorReport::last(&self.stderr)
+            .is_none()
+            .then(|| error_line::find(&self.stderr))?
     }
 
     /// Returns the end of stderr on one line: its error, or else as many last lines as a table has room for.
@@ -105,7 +115,12 @@ impl OutputTail {
         if let Some(error) = self.error_line() {
             return error;
         }
-        let mut lines = self.stderr.lines().map(str::trim).filter(|line| !line.is_empty()).rev();
+        let mut lines = self
+            .stderr
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.is_empty())
+            .rev();
         let mut words = lines.next().map_or("nothing".to_owned(), quote);
         for line in lines {
             if line.chars().count() + words.chars().count() >= MAX_CHARS {
@@ -141,15 +156,24 @@ impl LastLines {
             shown.push_str(&line);
         } else {
             let end = line.floor_char_boundary(line.len() - KEPT_BYTES / 2);
-            shown.extend([&line[..line.floor_char_boundary(KEPT_BYTES / 2)], " … ", &line[end..]]);
+            shown.extend([
+                &line[..line.floor_char_boundary(KEPT_BYTES / 2)],
+                " … ",
+                &line[end..],
+            ]);
         }
         let before = self.lines.back().map_or("", String::as_str);
         // Keep the first error, which may have caused the later ones, unless a fatal Go error follows. A JSON
         // message never starts a report.
-        let may_start = (self.report.is_empty() || is_fatal_in_go(&shown)) && !shown.starts_with('{');
+        let may_start =
+            (self.report.is_empty() || is_fatal_in_go(&shown)) && !shown.starts_with('{');
         let start = may_start.then(|| ReportStart::of(before, &shown)).flatten();
         if let Some(start) = start {
-            self.report = if start == ReportStart::Before { vec![before.to_owned()] } else { Vec::new() };
+            self.report = if start == ReportStart::Before {
+                vec![before.to_owned()]
+            } else {
+                Vec::new()
+            };
             self.since = self.report.len();
         }
         if start.is_some() || !self.report.is_empty() {
@@ -172,14 +196,21 @@ impl LastLines {
     pub(crate) fn join(&self) -> String {
         let lost = self.since.saturating_sub(self.lines.len());
         let is_in_trace = self.report.is_empty()
-            && self.lines.front().is_some_and(|line| LineKind::of(line) == LineKind::Frame)
+            && self
+                .lines
+                .front()
+                .is_some_and(|line| LineKind::of(line) == LineKind::Frame)
             && LineKind::of(&self.heading) == LineKind::Error;
         let report = match is_in_trace {
             true => std::slice::from_ref(&self.heading),
             false => &self.report[..lost.min(self.report.len())],
         };
         let gap = (is_in_trace || lost > report.len()).then_some("  …");
-        let lines = report.iter().map(String::as_str).chain(gap).chain(self.lines.iter().map(String::as_str));
+        let lines = report
+            .iter()
+            .map(String::as_str)
+            .chain(gap)
+            .chain(self.lines.iter().map(String::as_str));
         crate::copies::with_own_paths(&lines.collect::<Vec<_>>().join("\n"))
     }
 }
@@ -196,33 +227,55 @@ mod tests {
         }
         lines.push(&"é".repeat(KEPT_BYTES));
         let text = lines.join();
-        assert!(text.starts_with("3\n4\n") && text.contains("é … é"), "{text}");
+        assert!(
+            text.starts_with("3\n4\n") && text.contains("é … é"),
+            "{text}"
+        );
         assert_eq!(text.lines().count(), KEPT_LINES);
     }
 
     #[test]
     fn only_colour_codes_are_removed() {
         let line = "\x1b[2m12:00\x1b[0m \x1b[1;38:5:9m\x1b[Kfull\x1b(B\x1b[m \x1b[2J\x1b";
-        assert_eq!(OutputTail::from_stderr(line.as_bytes()).stderr, "12:00 full \x1b[2J\x1b");
+        assert_eq!(
+            OutputTail::from_stderr(line.as_bytes()).stderr,
+            "12:00 full \x1b[2J\x1b"
+        );
     }
 
     #[test]
     fn the_last_line_is_quoted_unless_a_stack_trace_ends_there() {
         let tail = |text: &str| OutputTail::from_stderr(text.as_bytes());
-        let long = tail(&format!("{}got {}: no handler\n\n", "log\n".repeat(50), "x".repeat(5_000)));
+        let long = tail(&format!(
+            "{}got {}: no handler\n\n",
+            "log\n".repeat(50),
+            "x".repeat(5_000)
+        ));
         let line = long.last_line().unwrap();
-        assert!(line.starts_with("got x") && line.ends_with("x: no handler") && line.len() < 210, "{line}");
+        assert!(
+            line.starts_with("got x") && line.ends_with("x: no handler") && line.len() < 210,
+            "{line}"
+        );
         assert_eq!(long.last_words(), format!("… {line}"));
         let trace = "Traceback (most recent call last):\n  File \"/n.py\", line 3\nKeyError: 6";
         assert_eq!(tail(trace).last_line(), None);
-        assert_eq!(tail(&format!("{trace}\nthe queue is full")).last_line().unwrap(), "the queue is full");
+        assert_eq!(
+            tail(&format!("{trace}\nthe queue is full"))
+                .last_line()
+                .unwrap(),
+            "the queue is full"
+        );
     }
 
     #[test]
     fn an_error_is_kept_before_a_long_trace_in_an_unknown_format() {
-        let frames = "Called from Main.step in file \"main.ml\", line 3, characters 2-20\n".repeat(100);
+        let frames =
+            "Called from Main.step in file \"main.ml\", line 3, characters 2-20\n".repeat(100);
         let log = format!("error: no reply\nFatal error: exception Not_found\n{frames}");
-        assert_eq!(OutputTail::from_stderr(log.as_bytes()).last_words(), "Fatal error: exception Not_found");
+        assert_eq!(
+            OutputTail::from_stderr(log.as_bytes()).last_words(),
+            "Fatal error: exception Not_found"
+        );
     }
 
     /// Go prints such output with `GOTRACEBACK=all`.
@@ -235,13 +288,25 @@ mod tests {
             "panic: assignment to entry in nil map\n\ngoroutine 7 [running]:\nmain.work()\n\t/node/main.go:156",
         );
         (0..500).for_each(|number| {
-            write(&format!("\ngoroutine {number} [select]:\nmain.rpc()\n\t/node/main.go:9"))
+            write(&format!(
+                "\ngoroutine {number} [select]:\nmain.rpc()\n\t/node/main.go:9"
+            ))
         });
         let stderr = lines.join();
-        assert!(stderr.starts_with("panic: ") && stderr.contains("\n  …\n"), "{stderr}");
+        assert!(
+            stderr.starts_with("panic: ") && stderr.contains("\n  …\n"),
+            "{stderr}"
+        );
         assert!(stderr.lines().count() <= 2 * KEPT_LINES + 1, "{stderr}");
-        let error = OutputTail { stderr, ..OutputTail::default() }.last_error();
-        assert_eq!(error.as_deref(), Some("panic: assignment to entry in nil map (/node/main.go:156)"));
+        let error = OutputTail {
+            stderr,
+            ..OutputTail::default()
+        }
+        .last_error();
+        assert_eq!(
+            error.as_deref(),
+            Some("panic: assignment to entry in nil map (/node/main.go:156)")
+        );
     }
 
     #[test]
@@ -252,7 +317,9 @@ mod tests {
         assert_eq!(lines.join(), text);
         (0..KEPT_LINES - 1).for_each(|_| lines.push("{}"));
         assert!(
-            lines.join().starts_with("Error: no peers\n    at handle (/node.js:2:36)\nlog\n{}"),
+            lines
+                .join()
+                .starts_with("Error: no peers\n    at handle (/node.js:2:36)\nlog\n{}"),
             "{lines:?}"
         );
     }

@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, mpsc};
 /// let a task see the whole machine although other tasks share it.
 pub fn cores() -> NonZeroUsize {
     let cores = std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN);
-    let task = std::env::var("SLURM_CPUS_ON_NODE").ok().and_then(|text| text.parse().ok());
+    let task = std::env::var("SLURM_CPUS_ON_NODE")
+        .ok()
+        .and_then(|text| text.parse().ok());
     task.map_or(cores, |task| cores.min(task))
 }
 
@@ -52,6 +54,9 @@ pub fn in_parallel<I: Send, R: Send>(
                 }
             });
         }
-        results.into_iter().map_while(|result| result.recv().ok()).all(take);
+        results
+            .into_iter()
+            .map_while(|result| result.recv().ok())
+            .all(take);
     });
 }

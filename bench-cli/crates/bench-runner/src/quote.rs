@@ -14,7 +14,11 @@ pub fn quote(line: &str) -> String {
         return String::from_iter(line);
     }
     let half = MAX_QUOTED_CHARS / 2;
-    format!("{} … {}", String::from_iter(&line[..half]), String::from_iter(&line[line.len() - half..]))
+    format!(
+        "{} … {}",
+        String::from_iter(&line[..half]),
+        String::from_iter(&line[line.len() - half..])
+    )
 }
 
 /// Removes the escape sequences that set colours and styles. Others stay, and are made visible when they are printed.
@@ -27,9 +31,10 @@ pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {
     for part in parts {
         let is_parameter = |c: char| c.is_ascii_digit() || c == ';' || c == ':';
         // Compilers follow a colour with `ESC [K`, and `tput sgr0` begins with `ESC (B`.
-        let rest = part
-            .strip_prefix('[')
-            .and_then(|rest| rest.trim_start_matches(is_parameter).strip_prefix(['m', 'K']));
+        let rest = part.strip_prefix('[').and_then(|rest| {
+            rest.trim_start_matches(is_parameter)
+                .strip_prefix(['m', 'K'])
+        });
         match rest.or_else(|| part.strip_prefix("(B")) {
             Some(rest) => plain.push_str(rest),
             None => plain.extend(["\x1b", part]),

@@ -15,8 +15,9 @@ pub fn reduce<C, F>(
         let mut candidates = simpler(&smallest);
         let start = index % candidates.len().max(1);
         candidates.rotate_left(start);
-        let found =
-            (start..).zip(candidates).find_map(|(index, next)| Some((index, fails(next, &smallest)?)));
+        let found = (start..)
+            .zip(candidates)
+            .find_map(|(index, next)| Some((index, fails(next, &smallest)?)));
         match found {
             Some(found) => (index, smallest) = found,
             None => return smallest,
@@ -33,7 +34,10 @@ mod tests {
         // Pairs of numbers, of which the sum must stay at least 10.
         let simpler = |&(a, b): &(i32, i32)| {
             let steps = [(a / 2, b), (a - 1, b), (a, b / 2), (a, b - 1)];
-            steps.into_iter().filter(|next| *next != (a, b)).collect::<Vec<_>>()
+            steps
+                .into_iter()
+                .filter(|next| *next != (a, b))
+                .collect::<Vec<_>>()
         };
         let mut tried = 0;
         let smallest = reduce((1_000, 1_000), simpler, |next, _| {

@@ -67,7 +67,9 @@ pub struct CaughtSignals(&'static Flags);
 impl CaughtSignals {
     /// Starts catching the signals. Fails if the handlers cannot be installed.
     pub fn catch() -> io::Result<CaughtSignals> {
-        let flags = FLAGS.as_ref().map_err(|error| io::Error::from(error.kind()))?;
+        let flags = FLAGS
+            .as_ref()
+            .map_err(|error| io::Error::from(error.kind()))?;
         if flags.holders.fetch_add(1, Ordering::SeqCst) == 0 {
             flags.arrived.store(0, Ordering::SeqCst);
             flags.default_applies.store(false, Ordering::SeqCst);
@@ -109,7 +111,9 @@ pub fn interruptible<T>(work: impl FnOnce() -> anyhow::Result<T>) -> anyhow::Res
     let caught = CaughtSignals::catch()?;
     let result = work();
     // Ctrl-C also ends the tools, whose errors then say nothing about the source.
-    caught.arrived().map_or(result, |signal| Err(RunError::Interrupted(signal).into()))
+    caught
+        .arrived()
+        .map_or(result, |signal| Err(RunError::Interrupted(signal).into()))
 }
 
 /// Makes a signal that nothing catches or handles call `clean_up`, and then exit with status 128 plus its number.
@@ -119,9 +123,13 @@ pub fn clean_up_before_exit<T: 'static>(clean_up: fn() -> T) -> io::Result<()> {
     if CLEANS_UP.swap(true, Ordering::SeqCst) {
         return Ok(());
     }
-    let ending = SIGNALS.into_iter().filter(|signal| *signal != Signal::HUP || !is_hup_ignored());
+    let ending = SIGNALS
+        .into_iter()
+        .filter(|signal| *signal != Signal::HUP || !is_hup_ignored());
     let mut signals = Signals::new(ending.map(Signal::as_raw))?;
-    let flags = FLAGS.as_ref().map_err(|error| io::Error::from(error.kind()))?;
+    let flags = FLAGS
+        .as_ref()
+        .map_err(|error| io::Error::from(error.kind()))?;
     flags.default_applies.store(false, Ordering::SeqCst);
     std::thread::spawn(move || {
         for signal in signals.forever() {
@@ -156,14 +164,18 @@ fn is_seen_by_holder(flags: &Flags) -> bool {
 pub fn is_hup_ignored() -> bool {
     // A shell inherits the disposition.
     *IS_HUP_IGNORED.get_or_init(|| {
-        Command::new("/bin/sh").args(["-c", "kill -HUP $$"]).status().is_ok_and(|status| status.success())
+        Command::new("/bin/sh")
+            .args(["-c", "kill -HUP $$"])
+            .status()
+            .is_ok_and(|status| status.success())
     })
 }
 
 impl Drop for CaughtSignals {
     fn drop(&mut self) {
         if self.0.holders.fetch_sub(1, Ordering::SeqCst) == 1 {
-            let is_handled = HAS_OWN_HANDLER.load(Ordering::SeqCst) || CLEANS_UP.load(Ordering::SeqCst);
+            let is_handled =
+                HAS_OWN_HANDLER.load(Ordering::SeqCst) || CLEANS_UP.load(Ordering::SeqCst);
             self.0.default_applies.store(!is_handled, Ordering::SeqCst);
         }
     }
@@ -188,12 +200,23 @@ mod tests {
             return raise_signals();
         }
         let this = std::env::current_exe().expect("the tests' path");
-        let (_, module) = module_path!().split_once("::").expect("a module in the crate");
-        let name = format!("{module}::signals_are_reported_during_a_run_and_end_the_process_after_it");
-        let output =
-            Command::new(this).args([&name, "--exact"]).env(IS_CHILD, "1").output().expect("a child");
+        let (_, module) = module_path!()
+            .split_once("::")
+            .expect("a module in the crate");
+        let name =
+            format!("{module}::signals_are_reported_during_a_run_and_end_the_process_after_it");
+        let output = Command::new(this)
+            .args([&name, "--exact"])
+            .env(IS_CHILD, "1")
+            .output()
+            .expect("a child");
         let stdout = String::from_utf8_lossy(&output.stdout);
-        assert_eq!(output.status.signal(), Some(Signal::TERM.as_raw()), "{:?}: {stdout}", output.status);
+        assert_eq!(
+            output.status.signal(),
+            Some(Signal::TERM.as_raw()),
+            "{:?}: {stdout}",
+            output.status
+        );
     }
 
     fn raise_signals() {

@@ -3,7 +3,11 @@
 /// Returns the largest of …, 0.5, 1, 2, 5, 10, 20, … that is at most `step`.
 pub fn round_down(step: f64) -> f64 {
     let power = 10_f64.powf(step.log10().floor());
-    [5.0, 2.0].into_iter().find(|digit| digit * power <= step).unwrap_or(1.0) * power
+    [5.0, 2.0]
+        .into_iter()
+        .find(|digit| digit * power <= step)
+        .unwrap_or(1.0)
+        * power
 }
 
 /// Returns up to `max` evenly spaced indices in `0..count`, including both ends. `max` must be at least 2.
@@ -12,7 +16,9 @@ pub fn evenly_spaced(count: usize, max: usize) -> Vec<usize> {
         return (0..count).collect();
     }
     let gaps = max - 1;
-    (0..max).map(|index| (index * (count - 1) + gaps / 2) / gaps).collect()
+    (0..max)
+        .map(|index| (index * (count - 1) + gaps / 2) / gaps)
+        .collect()
 }
 
 #[cfg(test)]

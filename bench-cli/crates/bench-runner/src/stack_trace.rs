@@ -61,7 +61,11 @@ pub struct ErrorReport {
 impl fmt::Display for ErrorReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.what)?;
-        if self.locations.is_empty() { Ok(()) } else { write!(f, " ({})", self.locations.join(" and ")) }
+        if self.locations.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " ({})", self.locations.join(" and "))
+        }
     }
 }
 
@@ -74,17 +78,22 @@ impl ErrorReport {
     /// Returns the last error report in `stderr`, which is likely the one that ended the node.
     pub fn last(stderr: &str) -> Option<ErrorReport> {
         // In Rust, a panic poisons the locks that its thread held. Other threads then panic because of that.
-        reports(stderr).into_iter().rfind(|report| !report.what.contains("PoisonError"))
+        reports(stderr)
+            .into_iter()
+            .rfind(|report| !report.what.contains("PoisonError"))
     }
 
     /// Returns the first report of a race detector in a whole log.
     pub fn first_race(log: &[u8]) -> Option<ErrorReport> {
         /// Enough for the stacks of both accesses.
         const MAX_BYTES: usize = 64 << 10;
-        let starts =
-            memchr::memmem::find_iter(log, "WARNING: ").filter(|&at| at == 0 || log[at - 1] == b'\n');
-        let start =
-            starts.into_iter().find(|&at| RACES.iter().any(|race| log[at..].starts_with(race.as_bytes())))?;
+        let starts = memchr::memmem::find_iter(log, "WARNING: ")
+            .filter(|&at| at == 0 || log[at - 1] == b'\n');
+        let start = starts.into_iter().find(|&at| {
+            RACES
+                .iter()
+                .any(|race| log[at..].starts_with(race.as_bytes()))
+        })?;
         let text = String::from_utf8_lossy(&log[start..log.len().min(start + MAX_BYTES)]);
         Some(ErrorReport::parse(&text.lines().collect::<Vec<_>>()))
     }
@@ -92,8 +101,16 @@ impl ErrorReport {
     /// Returns whether a line can be the last of this report.
     pub(crate) fn may_end_with(&self, line: &str) -> bool {
         /// What runtimes print after a stack trace. Go ends some with the registers.
-        const TRAILERS: [&str; 8] =
-            ["exit status ", "note: ", "Node.js v", "}", "Caused by: ", "gs ", "fault ", "=="];
+        const TRAILERS: [&str; 8] = [
+            "exit status ",
+            "note: ",
+            "Node.js v",
+            "}",
+            "Caused by: ",
+            "gs ",
+            "fault ",
+            "==",
+        ];
         line.starts_with([' ', '\t'])
             || quote(line).contains(&self.what)
             || line.contains("PoisonError")
@@ -111,21 +128,42 @@ impl ErrorReport {
             // A race report begins with the stacks of the two conflicting accesses. Take a location from
             // each.
             let stacks = lines.split(|line| line.is_empty()).take(2);
-            let mut locations: Vec<String> = stacks.filter_map(|stack| top_location(frames(stack))).collect();
+            let mut locations: Vec<String> = stacks
+                .filter_map(|stack| top_location(frames(stack)))
+                .collect();
             locations.dedup();
             // ThreadSanitizer appends the process ID.
             (first.split(" (pid=").next().unwrap_or(first), locations)
         } else if first.starts_with(TRACEBACK) || is_python_frame(first) {
             // A Python traceback lists the innermost call last, followed by the error message.
-            let stack = 1 + lines[1..].iter().take_while(|line| line.starts_with(' ')).count();
+            let stack = 1 + lines[1..]
+                .iter()
+                .take_while(|line| line.starts_with(' '))
+                .count();
             let what = lines.get(stack).copied().unwrap_or(first);
-            (what, top_location(frames(&lines[..stack]).rev()).into_iter().collect())
+            (
+                what,
+                top_location(frames(&lines[..stack]).rev())
+                    .into_iter()
+                    .collect(),
+            )
         } else {
-            let message = lines.get(1).filter(|_| is_rust_panic(first) && first.ends_with(':'));
-            let cause = lines.iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
-            (message.copied().or(cause).unwrap_or(first), top_location(frames(lines)).into_iter().collect())
+            let message = lines
+                .get(1)
+                .filter(|_| is_rust_panic(first) && first.ends_with(':'));
+            let cause = lines
+                .iter()
+                .rev()
+                .find_map(|line| line.strip_prefix("Caused by: "));
+            (
+                message.copied().or(cause).unwrap_or(first),
+                top_location(frames(lines)).into_iter().collect(),
+            )
         };
-        ErrorReport { what: quote(what), locations }
+        ErrorReport {
+            what: quote(what),
+            locations,
+        }
     }
 }
 
@@ -134,18 +172,24 @@ fn reports(stderr: &str) -> Vec<ErrorReport> {
     let lines: Vec<&str> = stderr.lines().map(without_margin).collect();
     let start = |number: usize| {
         let before = if number == 0 { "" } else { lines[number - 1] };
-        ReportStart::of(before, lines[number]).map(|start| number - usize::from(start == ReportStart::Before))
+        ReportStart::of(before, lines[number])
+            .map(|start| number - usize::from(start == ReportStart::Before))
     };
     let mut starts: Vec<usize> = (0..lines.len()).filter_map(start).collect();
     // A Go error that a stack frame follows is found by both of its lines.
     starts.dedup();
     starts.push(lines.len());
-    starts.windows(2).map(|pair| ErrorReport::parse(&lines[pair[0]..pair[1]])).collect()
+    starts
+        .windows(2)
+        .map(|pair| ErrorReport::parse(&lines[pair[0]..pair[1]]))
+        .collect()
 }
 
 /// Removes the margin that Python draws beside the tracebacks of an exception group.
 fn without_margin(line: &str) -> &str {
-    line.strip_prefix("  ").and_then(|rest| rest.trim_start().strip_prefix("| ")).unwrap_or(line)
+    line.strip_prefix("  ")
+        .and_then(|rest| rest.trim_start().strip_prefix("| "))
+        .unwrap_or(line)
 }
 
 /// Where an error report begins, relative to the line being examined.
@@ -197,17 +241,23 @@ fn is_python_frame(line: &str) -> bool {
 /// Returns whether `line` is an indented Java or Node.js stack frame, such as `at handle (/node.js:2:36)`.
 fn is_frame(line: &str) -> bool {
     let is_indented = line.starts_with([' ', '\t']);
-    is_indented && line.trim_start().starts_with("at ") && (line.ends_with(')') || location(line).is_some())
+    is_indented
+        && line.trim_start().starts_with("at ")
+        && (line.ends_with(')') || location(line).is_some())
 }
 
 /// Returns the first source location in the node's own code. If all frames are in libraries, returns the
 /// location of the first frame.
 fn top_location(frames: impl Iterator<Item = (String, bool)>) -> Option<String> {
-    frames.min_by_key(|(_, is_own)| !is_own).map(|(location, _)| location)
+    frames
+        .min_by_key(|(_, is_own)| !is_own)
+        .map(|(location, _)| location)
 }
 
 /// Iterates over the `file:line` of each frame in a stack trace, and whether it is in the node's own code.
-pub(crate) fn frames<'a>(lines: &'a [&'a str]) -> impl DoubleEndedIterator<Item = (String, bool)> + 'a {
+pub(crate) fn frames<'a>(
+    lines: &'a [&'a str],
+) -> impl DoubleEndedIterator<Item = (String, bool)> + 'a {
     lines.iter().enumerate().filter_map(|(index, line)| {
         let location = location(line)?;
         let is_library = LIBRARIES.iter().any(|part| line.contains(part))
@@ -219,9 +269,15 @@ pub(crate) fn frames<'a>(lines: &'a [&'a str]) -> impl DoubleEndedIterator<Item 
 /// Returns whether a frame is in Go's standard library. The path alone does not tell: a user's folder may be `src/log`,
 /// and with `-trimpath` the library's paths have no root.
 fn is_in_go_library(function: &str, path: &str) -> bool {
-    let package = function.trim_start().trim_start_matches("created by ").split(['.', '/', '(']).next();
+    let package = function
+        .trim_start()
+        .trim_start_matches("created by ")
+        .split(['.', '/', '('])
+        .next();
     let is_standard = |name: &str| GO_PACKAGES.split(' ').any(|package| package == name);
-    let mut folders = path.split("/src/").filter_map(|rest| rest.split('/').next());
+    let mut folders = path
+        .split("/src/")
+        .filter_map(|rest| rest.split('/').next());
     package.is_some_and(|name| name == "panic" || is_standard(name)) && folders.any(is_standard)
 }
 
@@ -328,7 +384,8 @@ Node.js v20.20.2";
     at JSON.parse (<anonymous>)
     at /home/me/node.js:8:23";
 
-    const C_SHARP: &str = "Unhandled exception. System.NullReferenceException: Object reference not set
+    const C_SHARP: &str =
+        "Unhandled exception. System.NullReferenceException: Object reference not set
    at Program.Main() in /home/me/Program.cs:line 12";
 
     const ASYNC_C_SHARP: &str = "Unhandled exception. System.InvalidOperationException: no peers
@@ -366,17 +423,32 @@ stack backtrace:
                 GO,
                 "panic: runtime error: invalid memory address or nil pointer dereference (/home/me/node/main.go:18)",
             ),
-            (DEADLOCK, "fatal error: all goroutines are asleep - deadlock! (/home/me/node/main.go:21)"),
-            (RACING, "WARNING: DATA RACE (/home/me/node/main.go:6 and /home/me/node/main.go:11)"),
+            (
+                DEADLOCK,
+                "fatal error: all goroutines are asleep - deadlock! (/home/me/node/main.go:21)",
+            ),
+            (
+                RACING,
+                "WARNING: DATA RACE (/home/me/node/main.go:6 and /home/me/node/main.go:11)",
+            ),
             (
                 PYTHON,
                 "json.decoder.JSONDecodeError: Expecting value: line 1 column 1 (char 0) (/home/me/node.py:8)",
             ),
             (SYNTAX, "SyntaxError: invalid syntax (/home/me/node.py:1)"),
             (JAVA, "java.util.NoSuchElementException (Node.java:7)"),
-            (PRINTED, "java.lang.NumberFormatException: For input string: \"x\" (Node.java:8)"),
-            (NODE_JS, "TypeError: Cannot read properties of undefined (reading 'type') (/home/me/node.js:2)"),
-            (JSON_JS, "handler failed: SyntaxError: Unexpected token 'x' (/home/me/node.js:8)"),
+            (
+                PRINTED,
+                "java.lang.NumberFormatException: For input string: \"x\" (Node.java:8)",
+            ),
+            (
+                NODE_JS,
+                "TypeError: Cannot read properties of undefined (reading 'type') (/home/me/node.js:2)",
+            ),
+            (
+                JSON_JS,
+                "handler failed: SyntaxError: Unexpected token 'x' (/home/me/node.js:8)",
+            ),
             (
                 C_SHARP,
                 "Unhandled exception. System.NullReferenceException: Object reference not set (/home/me/Program.cs:12)",
@@ -386,13 +458,27 @@ stack backtrace:
                 "Unhandled exception. System.InvalidOperationException: no peers (/home/me/Node.cs:7)",
             ),
             (TASK_GROUP, "ValueError: too few peers (/home/me/node.py:7)"),
-            (RUST, "index out of bounds: the len is 1 but the index is 3 (src/main.rs:4)"),
-            (OLD_RUST, "thread 'main' panicked at 'no peers', src/main.rs:5:10 (src/main.rs:5)"),
+            (
+                RUST,
+                "index out of bounds: the len is 1 but the index is 3 (src/main.rs:4)",
+            ),
+            (
+                OLD_RUST,
+                "thread 'main' panicked at 'no peers', src/main.rs:5:10 (src/main.rs:5)",
+            ),
         ] {
             let last = stderr.lines().next_back().unwrap();
-            assert_eq!(ErrorReport::last(stderr).unwrap().may_end_with(last), stderr != PYTHON, "{stderr}");
+            assert_eq!(
+                ErrorReport::last(stderr).unwrap().may_end_with(last),
+                stderr != PYTHON,
+                "{stderr}"
+            );
             for report in [ErrorReport::first(stderr), ErrorReport::last(stderr)] {
-                assert_eq!(report.map(|report| report.to_string()).as_deref(), Some(expected), "{stderr}");
+                assert_eq!(
+                    report.map(|report| report.to_string()).as_deref(),
+                    Some(expected),
+                    "{stderr}"
+                );
             }
         }
     }
@@ -400,16 +486,33 @@ stack backtrace:
     #[test]
     fn frames_in_the_standard_library_of_go_are_skipped_wherever_it_is() {
         for (function, file, is_own) in [
-            ("math/rand.(*rngSource).Uint64", "/usr/lib/go-1.19/src/math/rand/rng.go", false),
-            ("container/list.(*List).insert", "container/list/list.go", false),
-            ("slices.SortFunc[...]", "/home/me/src/go/src/slices/sort.go", false),
+            (
+                "math/rand.(*rngSource).Uint64",
+                "/usr/lib/go-1.19/src/math/rand/rng.go",
+                false,
+            ),
+            (
+                "container/list.(*List).insert",
+                "container/list/list.go",
+                false,
+            ),
+            (
+                "slices.SortFunc[...]",
+                "/home/me/src/go/src/slices/sort.go",
+                false,
+            ),
             ("github.com/a/b.Run", "github.com/a/b@v1.0.0/b.go", false),
             ("main.next", "/home/me/src/log/main.go", true),
             ("example.com/hash.Owner", "/home/me/src/hash/ring.go", true),
         ] {
-            let stderr =
-                format!("panic: no\n\n{function}()\n\t{file}:7 +0x1\nmain.main()\n\t/a/main.go:31 +0x2");
-            let expected = if is_own { format!("{file}:7") } else { "/a/main.go:31".to_owned() };
+            let stderr = format!(
+                "panic: no\n\n{function}()\n\t{file}:7 +0x1\nmain.main()\n\t/a/main.go:31 +0x2"
+            );
+            let expected = if is_own {
+                format!("{file}:7")
+            } else {
+                "/a/main.go:31".to_owned()
+            };
             assert_eq!(ErrorReport::last(&stderr).unwrap().locations, [expected]);
         }
     }
@@ -435,9 +538,19 @@ stack backtrace:
     #[test]
     fn a_race_is_found_anywhere_in_a_log_but_not_inside_a_line() {
         let report = "WARNING: ThreadSanitizer: data race (pid=7)\n  Write of size 4 by thread T1:\n    #0 add /src/a.c:9 (a+0x1)\n\n  Previous write:\n    #0 get /src/a.c:14:3 (a+0x2)\n";
-        let log = format!("panic: survived\n{}{report}{}", "line\n".repeat(100), "line\n".repeat(100));
+        let log = format!(
+            "panic: survived\n{}{report}{}",
+            "line\n".repeat(100),
+            "line\n".repeat(100)
+        );
         let found = ErrorReport::first_race(log.as_bytes()).unwrap().to_string();
-        assert_eq!(found, "WARNING: ThreadSanitizer: data race (/src/a.c:9 and /src/a.c:14)");
-        assert_eq!(ErrorReport::first_race(b"received WARNING: DATA RACE\n"), None);
+        assert_eq!(
+            found,
+            "WARNING: ThreadSanitizer: data race (/src/a.c:9 and /src/a.c:14)"
+        );
+        assert_eq!(
+            ErrorReport::first_race(b"received WARNING: DATA RACE\n"),
+            None
+        );
     }
 }

@@ -19,7 +19,9 @@ pub fn read(path: &Path) -> io::Result<String> {
 /// If the bytes look binary: they are not Unicode and contain a NUL. The message names the line and the fix.
 pub fn saved(bytes: Vec<u8>) -> io::Result<String> {
     decode(bytes).or_else(|error| match error.as_bytes() {
-        bytes if bytes.contains(&0) => Err(io::Error::new(io::ErrorKind::InvalidData, explain(&error))),
+        bytes if bytes.contains(&0) => {
+            Err(io::Error::new(io::ErrorKind::InvalidData, explain(&error)))
+        }
         bytes => Ok(bytes.iter().copied().map(from_windows_1252).collect()),
     })
 }
@@ -27,14 +29,20 @@ pub fn saved(bytes: Vec<u8>) -> io::Result<String> {
 /// Decodes a byte of Windows-1252, which Excel uses in Western Europe and America.
 fn from_windows_1252(byte: u8) -> char {
     const FROM_80: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-    FROM_80.chars().nth(usize::from(byte).wrapping_sub(0x80)).unwrap_or(char::from(byte))
+    FROM_80
+        .chars()
+        .nth(usize::from(byte).wrapping_sub(0x80))
+        .unwrap_or(char::from(byte))
 }
 
 /// Decodes UTF-8 or UTF-16, and removes a byte order mark. Converts line endings to `\n` if all are a bare
 /// `\r`. Fails for any other encoding.
 pub fn decode(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {
     let utf16 = |of: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| of([pair[0], pair[1]])).collect();
+        let units: Vec<u16> = bytes
+            .chunks_exact(2)
+            .map(|pair| of([pair[0], pair[1]]))
+            .collect();
         String::from_utf16_lossy(&units)
     };
     // Without a byte order mark, a zero byte reveals UTF-16: all our formats begin with an ASCII character.
@@ -50,13 +58,21 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, FromUtf8Error> {
         text.remove(0);
     }
     // Old spreadsheets on macOS end lines with a bare carriage return.
-    Ok(if text.contains('\r') && !text.contains('\n') { text.replace('\r', "\n") } else { text })
+    Ok(if text.contains('\r') && !text.contains('\n') {
+        text.replace('\r', "\n")
+    } else {
+        text
+    })
 }
 
 /// Describes a decoding error, with its position and the fix.
 pub fn explain(error: &FromUtf8Error) -> String {
     let at = error.utf8_error().valid_up_to();
-    let line = error.as_bytes()[..at].iter().filter(|byte| **byte == b'\n').count() + 1;
+    let line = error.as_bytes()[..at]
+        .iter()
+        .filter(|byte| **byte == b'\n')
+        .count()
+        + 1;
     format!("it is not text (byte {at}, in line {line}, is not UTF-8); save it again as UTF-8")
 }
 
@@ -68,7 +84,10 @@ mod tests {
     fn every_encoding_gives_the_same_text() {
         let text = "a,é\n1,€\n";
         let utf16 = |mark: &str, to: fn(u16) -> [u8; 2]| -> Vec<u8> {
-            (mark.to_owned() + text).encode_utf16().flat_map(to).collect()
+            (mark.to_owned() + text)
+                .encode_utf16()
+                .flat_map(to)
+                .collect()
         };
         for bytes in [
             text.as_bytes().to_vec(),
@@ -89,7 +108,12 @@ mod tests {
         fs::write(&file, b"M\xfcller \x80\r\n").unwrap();
         assert_eq!(read(file.path()).unwrap(), "Müller €\r\n");
         fs::write(&file, b"PK\x03\x04\xfc\0").unwrap();
-        assert!(read(file.path()).unwrap_err().to_string().contains("it is not text"));
+        assert!(
+            read(file.path())
+                .unwrap_err()
+                .to_string()
+                .contains("it is not text")
+        );
     }
 
     #[test]

@@ -36,11 +36,15 @@ impl Source {
 
     /// Stack traces and stalls then name the user's own files.
     fn is_tested_in_place(&self, edits: &[Edit]) -> bool {
-        self.profile == Profile::Debug && edits.is_empty() && self.project.toolchain.works_in_place()
+        self.profile == Profile::Debug
+            && edits.is_empty()
+            && self.project.toolchain.works_in_place()
     }
 
     fn path(&self, edits: &[Edit], in_place: bool) -> PathBuf {
-        self.folder.join(cache::digest([format!("{edits:?} {in_place}")])).join(&self.project.name)
+        self.folder
+            .join(cache::digest([format!("{edits:?} {in_place}")]))
+            .join(&self.project.name)
     }
 
     fn builds(&self) -> MutexGuard<'_, Builds> {
@@ -53,8 +57,10 @@ impl Source {
     }
 
     fn build_all(&self, configurations: &[Vec<(String, Value)>]) -> anyhow::Result<()> {
-        let mut all =
-            configurations.iter().map(|values| self.edits(values)).collect::<anyhow::Result<Vec<_>>>()?;
+        let mut all = configurations
+            .iter()
+            .map(|values| self.edits(values))
+            .collect::<anyhow::Result<Vec<_>>>()?;
         // The source as it is written shows whether the edits arrive.
         all.extend(self.project.toolchain.activity().map(|_| Vec::new()));
         let mut seen = HashSet::new();
@@ -75,11 +81,25 @@ impl Source {
 
     /// Fails if another configuration has the same program, since one of their rows would be wrong.
     fn ensure_distinct(&self, program: PathBuf) -> anyhow::Result<()> {
-        let Some(checksum) = self.checksum(&program) else { return Ok(()) };
-        let is_distinct = *self.builds().measured.entry(checksum).or_insert(program.clone()) == program;
+        let Some(checksum) = self.checksum(&program) else {
+            return Ok(());
+        };
+        let is_distinct = *self
+            .builds()
+            .measured
+            .entry(checksum)
+            .or_insert(program.clone())
+            == program;
         ensure!(
             is_distinct,
-            unreached(&self.varied().iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+            unreached(
+                &self
+                    .varied()
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            )
         );
         Ok(())
     }
@@ -127,8 +147,8 @@ impl Source {
         if self.is_quiet {
             return ProgressBar::hidden();
         }
-        let style =
-            ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is well-formed");
+        let style = ProgressStyle::with_template("{spinner} {msg} ({elapsed})")
+            .expect("the template is well-formed");
         let bar = terminal::bars().add(
             ProgressBar::new_spinner()
                 .with_style(style)

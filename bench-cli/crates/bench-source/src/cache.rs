@@ -24,7 +24,11 @@ static CLAIMED: Mutex<Vec<(PathBuf, fs::File)>> = Mutex::new(Vec::new());
 pub(crate) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> String {
     let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
     let hash = parts.into_iter().fold(0xcbf2_9ce4_8422_2325, |hash, part| {
-        (part.as_ref().len() as u64).to_le_bytes().iter().chain(part.as_ref()).fold(hash, step)
+        (part.as_ref().len() as u64)
+            .to_le_bytes()
+            .iter()
+            .chain(part.as_ref())
+            .fold(hash, step)
     });
     format!("{hash:016x}")
 }
@@ -32,30 +36,47 @@ pub(crate) fn digest<T: AsRef<[u8]>>(parts: impl IntoIterator<Item = T>) -> Stri
 /// Returns a folder that this process alone builds in, until [`clean_up`]. Without other commands, it is always the
 /// same, since a path in a node's environment can change a simulated run.
 pub(crate) fn claim() -> anyhow::Result<PathBuf> {
-    let cache = location()
-        .context("--source builds in ~/.cache, but there is no home; name a folder in XDG_CACHE_HOME")?;
+    let cache = location().context(
+        "--source builds in ~/.cache, but there is no home; name a folder in XDG_CACHE_HOME",
+    )?;
     claim_in(&cache).with_context(|| {
-        format!("--source cannot build in {}; name another folder in XDG_CACHE_HOME", cache.display())
+        format!(
+            "--source cannot build in {}; name another folder in XDG_CACHE_HOME",
+            cache.display()
+        )
     })
 }
 
 fn claim_in(cache: &Path) -> anyhow::Result<PathBuf> {
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(cache)?;
+    fs::DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(cache)?;
     #[cfg(target_os = "linux")]
     anyhow::ensure!(
-        !rustix::fs::statvfs(cache)?.f_flag.contains(rustix::fs::StatVfsMountFlags::NOEXEC),
+        !rustix::fs::statvfs(cache)?
+            .f_flag
+            .contains(rustix::fs::StatVfsMountFlags::NOEXEC),
         "it is mounted with noexec"
     );
     // It keeps the cache out of backups, and out of a snapshot of a project that contains it.
-    fs::write(cache.join("CACHEDIR.TAG"), "Signature: 8a477f597d28d172789f06886806bc55\n")?;
+    fs::write(
+        cache.join("CACHEDIR.TAG"),
+        "Signature: 8a477f597d28d172789f06886806bc55\n",
+    )?;
     let turn = lock(cache)?;
     for number in 0.. {
-        let folder = cache.canonicalize()?.join(format!("{}{number:03}", prefix_of_builds()));
+        let folder = cache
+            .canonicalize()?
+            .join(format!("{}{number:03}", prefix_of_builds()));
         if remove_if_free(&folder) {
             let lock = lock(&folder)?;
             // Cleaning up takes these two locks in the other order.
             drop(turn);
-            CLAIMED.lock().unwrap_or_else(PoisonError::into_inner).push((folder.clone(), lock));
+            CLAIMED
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push((folder.clone(), lock));
             return Ok(folder);
         }
     }
@@ -64,7 +85,10 @@ fn claim_in(cache: &Path) -> anyhow::Result<PathBuf> {
 
 /// Machines may share a cache, but not its locks.
 fn prefix_of_builds() -> String {
-    format!("builds-{}-", digest([rustix::system::uname().nodename().to_bytes()]))
+    format!(
+        "builds-{}-",
+        digest([rustix::system::uname().nodename().to_bytes()])
+    )
 }
 
 /// Removes `folder` unless a command is using it. Returns whether it is gone.
@@ -86,20 +110,27 @@ pub(crate) fn clean_up_for_exit() -> MutexGuard<'static, Vec<(PathBuf, fs::File)
 }
 
 fn remove(claimed: Vec<(PathBuf, fs::File)>) {
-    let Some(cache) = location().filter(|_| !claimed.is_empty()) else { return };
+    let Some(cache) = location().filter(|_| !claimed.is_empty()) else {
+        return;
+    };
     let _turn = lock(&cache);
     for (folder, _lock) in claimed {
         let _ = fs::remove_dir_all(folder);
     }
     let age = |folder: &PathBuf| folder.metadata().ok()?.modified().ok()?.elapsed().ok();
-    let mut folders: Vec<PathBuf> = listing::paths(&cache).into_iter().filter(|path| path.is_dir()).collect();
+    let mut folders: Vec<PathBuf> = listing::paths(&cache)
+        .into_iter()
+        .filter(|path| path.is_dir())
+        .collect();
     folders.sort_by_cached_key(age);
     let mut bytes = 0;
     for folder in folders {
         let name = stem(&folder);
         // The newest stays, or a large project would always be compiled anew.
-        let is_over_limit = bytes > 0 && !name.starts_with("builds-") && bytes + size(&folder) > MAX_BYTES;
-        let is_due = name.starts_with(&prefix_of_builds()) || is_over_limit || age(&folder) > Some(MAX_AGE);
+        let is_over_limit =
+            bytes > 0 && !name.starts_with("builds-") && bytes + size(&folder) > MAX_BYTES;
+        let is_due =
+            name.starts_with(&prefix_of_builds()) || is_over_limit || age(&folder) > Some(MAX_AGE);
         if !(is_due && remove_if_free(&folder)) {
             bytes += size(&folder);
         }
@@ -115,7 +146,8 @@ fn size(path: &Path) -> u64 {
 
 /// Creates a folder of the cache, marks it as used, and locks it against other threads and processes.
 pub(crate) fn lock(folder: &Path) -> anyhow::Result<fs::File> {
-    fs::create_dir_all(folder).with_context(|| format!("cannot make the folder {}", folder.display()))?;
+    fs::create_dir_all(folder)
+        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
     fs::File::open(folder)?.set_modified(SystemTime::now())?;
     let lock = fs::File::create(folder.join(LOCK))?;
     // Some network file systems have no locks.

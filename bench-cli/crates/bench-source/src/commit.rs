@@ -21,24 +21,42 @@ impl Source {
     /// Returns `None` outside a repository, before its first commit, or without git.
     pub fn commit(&self) -> Option<Commit> {
         let folder = &self.project.folder;
-        let head = git(folder, &["log", "-1", "--no-show-signature", "--format=%H %s"])?;
+        let head = git(
+            folder,
+            &["log", "-1", "--no-show-signature", "--format=%H %s"],
+        )?;
         let (commit, subject) = head.trim_end_matches('\n').split_once(' ')?;
-        let top = PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
+        let top =
+            PathBuf::from(git(folder, &["rev-parse", "--show-toplevel"])?.trim_end_matches('\n'));
         let status = git(folder, &["status", "--porcelain", "-z", "--no-renames"])?;
         let provenance = self.provenance();
-        let files: BTreeSet<PathBuf> =
-            provenance.names().filter_map(|name| folder.join(name).canonicalize().ok()).collect();
+        let files: BTreeSet<PathBuf> = provenance
+            .names()
+            .filter_map(|name| folder.join(name).canonicalize().ok())
+            .collect();
         // An entry has two letters and a space before its path, which may be that of an untracked folder.
-        let mut changed = status.split('\0').filter_map(|entry| Some(top.join(entry.get(3..)?)));
+        let mut changed = status
+            .split('\0')
+            .filter_map(|entry| Some(top.join(entry.get(3..)?)));
         let modified = changed.any(|path| files.iter().any(|file| file.starts_with(&path)));
-        Some(Commit { commit: commit.to_owned(), subject: subject.to_owned(), modified })
+        Some(Commit {
+            commit: commit.to_owned(),
+            subject: subject.to_owned(),
+            modified,
+        })
     }
 }
 
 fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
     let mut git = Command::new("git");
     // `status` would otherwise write the index.
-    git.env("GIT_OPTIONAL_LOCKS", "0").args(arguments).current_dir(folder).stdin(Stdio::null());
+    git.env("GIT_OPTIONAL_LOCKS", "0")
+        .args(arguments)
+        .current_dir(folder)
+        .stdin(Stdio::null());
     let output = git.output().ok()?;
-    output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned())
+    output
+        .status
+        .success()
+        .then(|| String::from_utf8_lossy(&output.stdout).into_owned())
 }

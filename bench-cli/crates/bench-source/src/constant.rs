@@ -26,10 +26,7 @@ pub(crate) struct Constant {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Form {
     /// An expression that is a duration, and the text around a number of milliseconds that can replace it.
-    Duration {
-        ms: f64,
-        around: [&'static str; 2],
-    },
+    Duration { ms: f64, around: [&'static str; 2] },
     Number {
         value: f64,
         unit: Option<Unit>,
@@ -42,22 +39,33 @@ pub(crate) enum Form {
 }
 
 /// Words in the name of a number that may be a duration, although its unit is unknown.
-const TIME_WORDS: &str = "interval timeout delay period tick frequency wait sleep duration heartbeat linger";
+const TIME_WORDS: &str =
+    "interval timeout delay period tick frequency wait sleep duration heartbeat linger";
 
 /// Lists the constants of `files`, in order.
 pub(crate) fn scan(files: &[File]) -> Vec<Constant> {
     let texts: Vec<String> = files.iter().map(File::searchable).collect();
-    let code =
-        |(file, text): (&File, _)| Code { language: file.language, tokens: tokens(text, file.language) };
-    let program = Program::new(files.iter().zip(texts.iter().map(String::as_str)).map(code).collect());
+    let code = |(file, text): (&File, _)| Code {
+        language: file.language,
+        tokens: tokens(text, file.language),
+    };
+    let program = Program::new(
+        files
+            .iter()
+            .zip(texts.iter().map(String::as_str))
+            .map(code)
+            .collect(),
+    );
     let mut constants = Vec::new();
     for (file, code) in program.files.iter().enumerate() {
         let mut index = 0;
         while index < code.tokens.len() {
             let (end, form) = read(&program, file, index);
             if let Some(form) = form {
-                let (first, name) =
-                    (&code.tokens[index], code.owner(index).map(|at| code.text(at).to_owned()));
+                let (first, name) = (
+                    &code.tokens[index],
+                    code.owner(index).map(|at| code.text(at).to_owned()),
+                );
                 constants.push(Constant {
                     file,
                     span: first.span.start..code.tokens[end - 1].span.end,
@@ -85,7 +93,10 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
     {
         return (
             start + 6,
-            Some(Form::Duration { ms: seconds * 1e3 + nanoseconds / 1e6, around: ["from_millis(", ")"] }),
+            Some(Form::Duration {
+                ms: seconds * 1e3 + nanoseconds / 1e6,
+                around: ["from_millis(", ")"],
+            }),
         );
     }
     let Some(mut value) = size(start) else {
@@ -93,19 +104,28 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
             .strip_prefix('"')
             .and_then(|rest| rest.strip_suffix('"'))
             .filter(|inner| inner.ends_with('s'));
-        let duration = inner.and_then(|inner| parse_duration(inner, DefaultUnit::Milliseconds).ok());
+        let duration =
+            inner.and_then(|inner| parse_duration(inner, DefaultUnit::Milliseconds).ok());
         let is_word = code.kind(start) == Kind::Text || is_among("true false True False", text);
-        let word = (is_word && is_among("= := :", code.before(start))).then(|| Form::Word(text.to_owned()));
+        let word = (is_word && is_among("= := :", code.before(start)))
+            .then(|| Form::Word(text.to_owned()));
         return (
             start + 1,
             duration
-                .map(|duration| Form::Duration { ms: milliseconds(duration), around: ["\"", "ms\""] })
+                .map(|duration| Form::Duration {
+                    ms: milliseconds(duration),
+                    around: ["\"", "ms\""],
+                })
                 .or(word),
         );
     };
     let mut end = start + 1;
     while let Some(factor) = size(end + 1).filter(|_| is_among("* /", code.text(end))) {
-        value = if code.text(end) == "*" { value * factor } else { value / factor };
+        value = if code.text(end) == "*" {
+            value * factor
+        } else {
+            value / factor
+        };
         end += 2;
     }
     let is_factor = is_among("* / %", code.before(start)) || is_among("* /", code.text(end));
@@ -114,23 +134,35 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
         let is_duration = !is_factor || end > start + 1 && code.before(start) != "/";
         return (
             end,
-            is_duration.then_some(Form::Duration { ms: value, around: ["", " * time.Millisecond"] }),
+            is_duration.then_some(Form::Duration {
+                ms: value,
+                around: ["", " * time.Millisecond"],
+            }),
         );
     }
     // In `2 * interval`, the 2 is no duration.
-    let has_go_unit =
-        code.product(&mut (start..end)).iter().any(|(at, _)| matches!(code.kind(*at), Kind::Unit(_)));
+    let has_go_unit = code
+        .product(&mut (start..end))
+        .iter()
+        .any(|(at, _)| matches!(code.kind(*at), Kind::Unit(_)));
     let may_be_duration = !is_factor || has_go_unit && value >= 10.0;
     let (digits, suffix) = split_suffix(text);
     let is_float = digits.contains(['.', 'e', 'E']) || suffix.starts_with('f');
-    let is_named_time = code.owner(start).is_some_and(|at| is_time_name(code.text(at)));
+    let is_named_time = code
+        .owner(start)
+        .is_some_and(|at| is_time_name(code.text(at)));
     // Python counts in seconds, and nobody waits for a fraction of a millisecond.
     let seconds = || {
         (code.language == Language::Python && is_named_time && value < 1.0 && value > 0.0)
             .then_some(Unit::fixed(1e3))
     };
-    let unit =
-        may_be_duration.then(|| program.unit(file, start..end, &mut Vec::new()).or_else(seconds)).flatten();
+    let unit = may_be_duration
+        .then(|| {
+            program
+                .unit(file, start..end, &mut Vec::new())
+                .or_else(seconds)
+        })
+        .flatten();
     let is_untyped = code.language.is_script() || code.language == Language::Other(true, "#");
     (
         end,
@@ -147,7 +179,9 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
 fn is_time_name(name: &str) -> bool {
     let words = words(name);
     words.iter().any(|word| is_among(TIME_WORDS, word))
-        && !words.iter().any(|word| is_among("count retries size code error ticks", word))
+        && !words
+            .iter()
+            .any(|word| is_among("count retries size code error ticks", word))
 }
 
 impl Constant {
@@ -190,7 +224,10 @@ impl Constant {
     /// Takes the constant as a count of units of `ms` milliseconds, as the user has said.
     pub fn with_unit(mut self, ms: f64) -> Constant {
         if let Form::Number { unit, .. } = &mut self.form {
-            *unit = unit.take().filter(|unit| unit.ms == ms).or(Some(Unit::fixed(ms)));
+            *unit = unit
+                .take()
+                .filter(|unit| unit.ms == ms)
+                .or(Some(Unit::fixed(ms)));
         }
         self
     }
@@ -200,7 +237,11 @@ impl Constant {
         match (&self.form, self.ms()) {
             (Form::Number { value, .. }, ms) if factor >= 1.0 || ms.is_none() => {
                 let scaled = factor * value;
-                self.set(&Value::number(if value.fract() == 0.0 { scaled.ceil() } else { scaled }))
+                self.set(&Value::number(if value.fract() == 0.0 {
+                    scaled.ceil()
+                } else {
+                    scaled
+                }))
             }
             (_, ms) => {
                 let scaled_ms = (factor * ms.unwrap_or_default()).max(1.0);
@@ -214,46 +255,89 @@ impl Constant {
     /// # Errors
     /// If the constant's type cannot hold the value exactly.
     pub fn set(&self, value: &Value) -> anyhow::Result<Vec<Edit>> {
-        let edit = |text: String| Edit { file: self.file, span: self.span.clone(), text };
+        let edit = |text: String| Edit {
+            file: self.file,
+            span: self.span.clone(),
+            text,
+        };
         let text = match (&self.form, value) {
-            (Form::Duration { around: [before, after], .. }, Value::Duration(duration)) => {
+            (
+                Form::Duration {
+                    around: [before, after],
+                    ..
+                },
+                Value::Duration(duration),
+            ) => {
                 format!("{before}{}{after}", milliseconds(*duration))
             }
             (Form::Duration { .. }, _) => {
                 bail!("it is a duration, and {value} is none; write a unit, as in 50ms")
             }
             (Form::Word(old), Value::Word(word))
-                if is_among("true false", &word.to_lowercase()) && !old.ends_with(['"', '\'', '`']) =>
+                if is_among("true false", &word.to_lowercase())
+                    && !old.ends_with(['"', '\'', '`']) =>
             {
                 let word = word.to_lowercase();
-                if old.starts_with(['T', 'F']) { word[..1].to_uppercase() + &word[1..] } else { word }
+                if old.starts_with(['T', 'F']) {
+                    word[..1].to_uppercase() + &word[1..]
+                } else {
+                    word
+                }
             }
             (Form::Word(old), _) if old.ends_with(['"', '\'', '`']) => {
                 serde_json::Value::from(value.to_string()).to_string()
             }
             (Form::Word(_), _) => bail!("it is true or false, and cannot be {value}"),
-            (Form::Number { .. }, Value::Word(word)) => bail!("it is a number, and cannot be {word}"),
-            (Form::Number { unit, may_be_fraction, needs_point, suffix, .. }, _) => {
+            (Form::Number { .. }, Value::Word(word)) => {
+                bail!("it is a number, and cannot be {word}")
+            }
+            (
+                Form::Number {
+                    unit,
+                    may_be_fraction,
+                    needs_point,
+                    suffix,
+                    ..
+                },
+                _,
+            ) => {
                 let size = value.size().unwrap_or_default();
                 let unit = match value {
-                    Value::Duration(_) => unit
-                        .clone()
-                        .ok_or_else(|| anyhow::anyhow!("its unit is unknown; add :ms or :s to its --vary"))?,
+                    Value::Duration(_) => unit.clone().ok_or_else(|| {
+                        anyhow::anyhow!("its unit is unknown; add :ms or :s to its --vary")
+                    })?,
                     _ => Unit::fixed(1.0),
                 };
                 // Dividing by 0.001 would not be exact.
-                let number = if unit.ms < 1.0 { size * unit.ms.recip().round() } else { size / unit.ms };
+                let number = if unit.ms < 1.0 {
+                    size * unit.ms.recip().round()
+                } else {
+                    size / unit.ms
+                };
                 if number.fract() != 0.0 && !may_be_fraction {
-                    let whole = if unit.ms == 1e3 { "whole seconds" } else { "whole numbers" };
+                    let whole = if unit.ms == 1e3 {
+                        "whole seconds"
+                    } else {
+                        "whole numbers"
+                    };
                     ensure!(
                         unit.rescale.is_some(),
                         "it holds only {whole}, and {value} would be rounded; give {whole}, or change its type"
                     );
-                    return Ok(
-                        [vec![edit(format!("{size}{suffix}"))], unit.rescale.unwrap_or_default()].concat()
-                    );
+                    return Ok([
+                        vec![edit(format!("{size}{suffix}"))],
+                        unit.rescale.unwrap_or_default(),
+                    ]
+                    .concat());
                 }
-                format!("{number}{}{suffix}", if *needs_point && number.fract() == 0.0 { ".0" } else { "" })
+                format!(
+                    "{number}{}{suffix}",
+                    if *needs_point && number.fract() == 0.0 {
+                        ".0"
+                    } else {
+                        ""
+                    }
+                )
             }
         };
         Ok(vec![edit(text)])
@@ -267,19 +351,38 @@ mod tests {
     /// Returns the code once for each candidate, with that one set to 250 ms.
     fn rewritten(name: &str, code: &str) -> Vec<String> {
         let files = [File::new(name.into(), code.into()).unwrap()];
-        let set = |constant: Constant| match constant.set(&Value::Duration(Duration::from_millis(250))) {
-            Ok(edits) => String::from_utf8(files[0].edited(&edits.iter().collect::<Vec<_>>())).unwrap(),
-            Err(error) => error.to_string(),
-        };
-        scan(&files).into_iter().filter(Constant::is_candidate).map(set).collect()
+        let set =
+            |constant: Constant| match constant.set(&Value::Duration(Duration::from_millis(250))) {
+                Ok(edits) => {
+                    String::from_utf8(files[0].edited(&edits.iter().collect::<Vec<_>>())).unwrap()
+                }
+                Err(error) => error.to_string(),
+            };
+        scan(&files)
+            .into_iter()
+            .filter(Constant::is_candidate)
+            .map(set)
+            .collect()
     }
 
     #[test]
     fn a_timeout_keeps_its_unit_and_its_type() {
         for (name, code, expected) in [
-            ("a.go", "NewBatcher(200 * time.Millisecond)", "NewBatcher(250 * time.Millisecond)"),
-            ("a.go", "time.NewTicker(time.Second)", "time.NewTicker(250 * time.Millisecond)"),
-            ("a.go", "time.Sleep(time.Second / 2)", "time.Sleep(250 * time.Millisecond)"),
+            (
+                "a.go",
+                "NewBatcher(200 * time.Millisecond)",
+                "NewBatcher(250 * time.Millisecond)",
+            ),
+            (
+                "a.go",
+                "time.NewTicker(time.Second)",
+                "time.NewTicker(250 * time.Millisecond)",
+            ),
+            (
+                "a.go",
+                "time.Sleep(time.Second / 2)",
+                "time.Sleep(250 * time.Millisecond)",
+            ),
             (
                 "a.go",
                 "const SyncMs = 80\nf(time.Millisecond * SyncMs)",
@@ -295,36 +398,76 @@ mod tests {
                 "go s.every(90)\nfunc (s *S) every(n int) { f(time.Duration(n) * time.Millisecond) }",
                 "go s.every(250)\nfunc (s *S) every(n int) { f(time.Duration(n) * time.Millisecond) }",
             ),
-            ("a.go", "d, _ := time.ParseDuration(\"1s\")", "d, _ := time.ParseDuration(\"250ms\")"),
-            ("a.rs", "sleep(Duration::from_secs(1));", "sleep(Duration::from_millis(250));"),
-            ("a.rs", "Duration::from_secs_f64(1.0)", "Duration::from_secs_f64(0.25)"),
-            ("a.rs", "Duration::new(0, 500_000_000)", "Duration::from_millis(250)"),
+            (
+                "a.go",
+                "d, _ := time.ParseDuration(\"1s\")",
+                "d, _ := time.ParseDuration(\"250ms\")",
+            ),
+            (
+                "a.rs",
+                "sleep(Duration::from_secs(1));",
+                "sleep(Duration::from_millis(250));",
+            ),
+            (
+                "a.rs",
+                "Duration::from_secs_f64(1.0)",
+                "Duration::from_secs_f64(0.25)",
+            ),
+            (
+                "a.rs",
+                "Duration::new(0, 500_000_000)",
+                "Duration::from_millis(250)",
+            ),
             (
                 "a.rs",
                 "const T: u32 = 9_000u32;\nDuration::from_micros(T as u64)",
                 "const T: u32 = 250000u32;\nDuration::from_micros(T as u64)",
             ),
-            ("a.rs", "if last.elapsed().as_millis() > 300 {", "if last.elapsed().as_millis() > 250 {"),
+            (
+                "a.rs",
+                "if last.elapsed().as_millis() > 300 {",
+                "if last.elapsed().as_millis() > 250 {",
+            ),
             (
                 "a.rs",
                 "let t = var(\"T\")\n.unwrap_or(300);\nfrom_millis(t)",
                 "let t = var(\"T\")\n.unwrap_or(250);\nfrom_millis(t)",
             ),
-            ("a.py", "await asyncio.sleep(1)", "await asyncio.sleep(0.25)"),
-            ("a.py", "T = 150\ntime.sleep(T / 1000)", "T = 250\ntime.sleep(T / 1000)"),
+            (
+                "a.py",
+                "await asyncio.sleep(1)",
+                "await asyncio.sleep(0.25)",
+            ),
+            (
+                "a.py",
+                "T = 150\ntime.sleep(T / 1000)",
+                "T = 250\ntime.sleep(T / 1000)",
+            ),
             (
                 "a.py",
                 "class B:\n def __init__(self, f, t):\n  self.p = t\n  sleep(self.p)\nB(f, 2)",
                 "class B:\n def __init__(self, f, t):\n  self.p = t\n  sleep(self.p)\nB(f, 0.25)",
             ),
-            ("a.py", "WAIT = .5\nsleep(WAIT * 2)", "WAIT = 0.25\nsleep(WAIT * 2)"),
-            ("a.js", "setInterval(() => {\n f(a, b)\n}, 2 * 100)", "setInterval(() => {\n f(a, b)\n}, 250)"),
+            (
+                "a.py",
+                "WAIT = .5\nsleep(WAIT * 2)",
+                "WAIT = 0.25\nsleep(WAIT * 2)",
+            ),
+            (
+                "a.js",
+                "setInterval(() => {\n f(a, b)\n}, 2 * 100)",
+                "setInterval(() => {\n f(a, b)\n}, 250)",
+            ),
             (
                 "a.js",
                 "const nap = (t) => new Promise(r => setTimeout(r, t))\nawait nap(75)",
                 "const nap = (t) => new Promise(r => setTimeout(r, t))\nawait nap(250)",
             ),
-            ("a.c", "#define FLUSH 100000\nusleep(FLUSH);", "#define FLUSH 250000\nusleep(FLUSH);"),
+            (
+                "a.c",
+                "#define FLUSH 100000\nusleep(FLUSH);",
+                "#define FLUSH 250000\nusleep(FLUSH);",
+            ),
         ] {
             assert_eq!(rewritten(name, code), [expected], "{code}");
         }
@@ -333,13 +476,20 @@ mod tests {
     #[test]
     fn nothing_is_rounded_or_guessed() {
         assert!(
-            rewritten("a.rs", "if last.elapsed().as_secs() >= 1 {")[0].contains("250ms would be rounded")
+            rewritten("a.rs", "if last.elapsed().as_secs() >= 1 {")[0]
+                .contains("250ms would be rounded")
         );
         assert!(
-            rewritten("a.rs", "const T: u64 = 1;\nf(Duration::from_secs(T), ticks / T)")[0]
-                .contains("would be rounded")
+            rewritten(
+                "a.rs",
+                "const T: u64 = 1;\nf(Duration::from_secs(T), ticks / T)"
+            )[0]
+            .contains("would be rounded")
         );
-        assert!(rewritten("a.py", "INTERVAL = 5\nlibrary.repeat(INTERVAL)")[0].contains("add :ms or :s"));
+        assert!(
+            rewritten("a.py", "INTERVAL = 5\nlibrary.repeat(INTERVAL)")[0]
+                .contains("add :ms or :s")
+        );
     }
 
     #[test]

@@ -32,9 +32,15 @@ impl Snapshot {
     /// Makes each entry appear below `copy`. Files that are right already are not touched.
     pub fn write(&self, copy: &Path, edited: &Edited<'_>, times: Times) -> anyhow::Result<()> {
         let all = self.entries.values().filter_map(|entry| {
-            if let Entry::File { modified, .. } = entry { Some(*modified) } else { None }
+            if let Entry::File { modified, .. } = entry {
+                Some(*modified)
+            } else {
+                None
+            }
         });
-        let newest = all.map(|time| time + Duration::from_millis(1)).fold(SystemTime::now(), SystemTime::max);
+        let newest = all
+            .map(|time| time + Duration::from_millis(1))
+            .fold(SystemTime::now(), SystemTime::max);
         for (path, entry) in &self.entries {
             let own = within(copy, path);
             let write = || -> io::Result<()> {
@@ -48,9 +54,14 @@ impl Snapshot {
                         }
                         link(&within(copy, target), &own)
                     }
-                    Entry::File { bytes, modified, permissions } => {
-                        let (bytes, modified) =
-                            edited.get(&**path).map_or((bytes, *modified), |new| (new, newest));
+                    Entry::File {
+                        bytes,
+                        modified,
+                        permissions,
+                    } => {
+                        let (bytes, modified) = edited
+                            .get(&**path)
+                            .map_or((bytes, *modified), |new| (new, newest));
                         let bytes = self.relocated_file(path, bytes, copy);
                         if !own.is_symlink() && fs::read(&own).is_ok_and(|old| old == *bytes) {
                             return Ok(());
@@ -64,21 +75,30 @@ impl Snapshot {
                     }
                 }
             };
-            write().with_context(|| format!("cannot copy {} to {}", path.display(), copy.display()))?;
+            write()
+                .with_context(|| format!("cannot copy {} to {}", path.display(), copy.display()))?;
         }
         Ok(())
     }
 
     /// Removes from a `copy` of an earlier snapshot what this one lacks below `folder`, and all links, since a write
     /// must never follow one.
-    pub fn prune(&self, copy: &Path, folder: &Path, keeps: &dyn Fn(&Path) -> bool) -> io::Result<()> {
+    pub fn prune(
+        &self,
+        copy: &Path,
+        folder: &Path,
+        keeps: &dyn Fn(&Path) -> bool,
+    ) -> io::Result<()> {
         for own in listing::paths(&within(copy, folder)) {
             let path = folder.join(own.file_name().unwrap_or_default());
             if own.is_dir() && !own.is_symlink() {
                 self.prune(copy, &path, keeps)?;
                 let _ = fs::remove_dir(own);
             } else if own.is_symlink()
-                || !self.entries.get(&path).map_or(keeps(&path), |entry| matches!(entry, Entry::File { .. }))
+                || !self
+                    .entries
+                    .get(&path)
+                    .map_or(keeps(&path), |entry| matches!(entry, Entry::File { .. }))
             {
                 fs::remove_file(own)?;
             }
@@ -106,10 +126,12 @@ impl Snapshot {
             .iter()
             .filter(|root| !tree::is_shared(root) && root.iter().count() > 2)
             .filter_map(|root| root.to_str());
-        let found = roots.flat_map(|root| text.match_indices(root)).filter(|(at, root)| {
-            let before = text[..*at].trim_end_matches("-I").trim_end_matches("-L");
-            !before.ends_with(is_in_name) && !text[at + root.len()..].starts_with(is_in_name)
-        });
+        let found = roots
+            .flat_map(|root| text.match_indices(root))
+            .filter(|(at, root)| {
+                let before = text[..*at].trim_end_matches("-I").trim_end_matches("-L");
+                !before.ends_with(is_in_name) && !text[at + root.len()..].starts_with(is_in_name)
+            });
         let mut relocated = text.to_owned();
         for at in found.collect::<BTreeMap<_, _>>().into_keys().rev() {
             relocated.insert_str(at, &copy.to_string_lossy());
@@ -119,6 +141,11 @@ impl Snapshot {
 }
 
 fn link(target: &Path, link: &Path) -> io::Result<()> {
-    symlink(target, link)
-        .or_else(|error| if error.kind() == io::ErrorKind::AlreadyExists { Ok(()) } else { Err(error) })
+    symlink(target, link).or_else(|error| {
+        if error.kind() == io::ErrorKind::AlreadyExists {
+            Ok(())
+        } else {
+            Err(error)
+        }
+    })
 }

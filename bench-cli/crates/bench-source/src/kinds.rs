@@ -32,11 +32,15 @@ const COMPILER_FOLDERS: &str = "target obj _build .build .gradle .cpcache .dart_
 const DERIVED_EXTENSIONS: &str = "lock lockb a so dylib dll jar map";
 
 fn lowercase_name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().to_lowercase()
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .to_lowercase()
 }
 
 fn has_extension(file: &Path, list: &str) -> bool {
-    file.extension().is_some_and(|extension| is_among(list, &extension.to_string_lossy().to_lowercase()))
+    file.extension()
+        .is_some_and(|extension| is_among(list, &extension.to_string_lossy().to_lowercase()))
 }
 
 /// Returns whether a file or a folder is of a kind that no node reads, unless its code names it.
@@ -51,7 +55,8 @@ pub(crate) fn is_harmless(path: &Path) -> bool {
 fn is_harmless_file(file: &Path) -> bool {
     let name = lowercase_name(file);
     let is_backup = name.ends_with('~') || name.starts_with('#') || name.starts_with(".#");
-    let is_text = has_extension(file, LOG_EXTENSIONS) || is_among(TEXT_NAMES, name.trim_end_matches(".txt"));
+    let is_text =
+        has_extension(file, LOG_EXTENSIONS) || is_among(TEXT_NAMES, name.trim_end_matches(".txt"));
     is_backup
         || has_extension(file, HARMLESS_EXTENSIONS)
         || is_among(HARMLESS_NAMES, &name)
@@ -62,16 +67,24 @@ fn is_harmless_file(file: &Path) -> bool {
 
 /// Returns whether `folder` belongs to an editor or a CI service, or holds the results of runs.
 pub(crate) fn has_harmless_content(folder: &Path) -> bool {
-    let is_stored_run = ["jepsen.log", "history.edn"].iter().any(|name| folder.join(name).exists());
+    let is_stored_run = ["jepsen.log", "history.edn"]
+        .iter()
+        .any(|name| folder.join(name).exists());
     // Until its shards are merged, a sweep's folder has no table of its own.
-    let has_shards = listing::paths(&folder.join("shards")).iter().any(|shard| tree::is_generated(shard));
-    is_among(HARMLESS_FOLDERS, &lowercase_name(folder)) || is_stored_run || has_shards || is_of_sweep(folder)
+    let has_shards = listing::paths(&folder.join("shards"))
+        .iter()
+        .any(|shard| tree::is_generated(shard));
+    is_among(HARMLESS_FOLDERS, &lowercase_name(folder))
+        || is_stored_run
+        || has_shards
+        || is_of_sweep(folder)
 }
 
 fn is_of_sweep(path: &Path) -> bool {
     const TABLES: &str = "sweep.csv attempts.csv latencies.csv routes.csv causes.csv tallies.csv summary.csv fits.csv parity.csv";
     let name = lowercase_name(path);
-    (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name)) && parent(path).join("sweep.csv").exists()
+    (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name))
+        && parent(path).join("sweep.csv").exists()
 }
 
 /// Returns whether a compiler has written this file or folder.
@@ -81,8 +94,11 @@ pub(crate) fn is_compiled(path: &Path) -> bool {
         return is_of_dotnet || is_among(COMPILER_FOLDERS, &lowercase_name(path));
     }
     // A `.d` file lists the headers of an object, or is code in the language D.
-    let lists_headers =
-        has_extension(path, "d") && tree::read(path).lines().next().is_some_and(|line| line.contains(".o:"));
+    let lists_headers = has_extension(path, "d")
+        && tree::read(path)
+            .lines()
+            .next()
+            .is_some_and(|line| line.contains(".o:"));
     lists_headers || has_extension(path, OBJECT_EXTENSIONS) || is_native(path)
 }
 
@@ -94,7 +110,8 @@ pub(crate) fn is_derived(file: &Path) -> bool {
 fn is_native(file: &Path) -> bool {
     const ELF_AND_MACH_O: [&[u8]; 3] = [b"\x7fELF", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
     file.is_file()
-        && program::head(file).is_some_and(|head| ELF_AND_MACH_O.iter().any(|magic| head.starts_with(magic)))
+        && program::head(file)
+            .is_some_and(|head| ELF_AND_MACH_O.iter().any(|magic| head.starts_with(magic)))
 }
 
 pub(crate) fn is_script(file: &Path) -> bool {

@@ -82,19 +82,37 @@ impl Recipe<'_> {
     /// Returns the template of [`SOURCE_VARIABLE`]: the flags that build the node for one configuration.
     pub fn variable(&self, varied: &[Vary]) -> EnvTemplate {
         let mut words = vec!["--source".to_owned(), self.path.display().to_string()];
-        words.extend(self.command.into_iter().flat_map(|command| ["--build".to_owned(), command.to_owned()]));
-        words.extend(self.bin.into_iter().flat_map(|bin| ["--bin".to_owned(), bin.display().to_string()]));
-        words.extend(varied.iter().flat_map(|vary| ["--vary".to_owned(), vary.to_string()]));
+        words.extend(
+            self.command
+                .into_iter()
+                .flat_map(|command| ["--build".to_owned(), command.to_owned()]),
+        );
+        words.extend(
+            self.bin
+                .into_iter()
+                .flat_map(|bin| ["--bin".to_owned(), bin.display().to_string()]),
+        );
+        words.extend(
+            varied
+                .iter()
+                .flat_map(|vary| ["--vary".to_owned(), vary.to_string()]),
+        );
         let mut flags = shell::join(&words).replace('{', "{{").replace('}', "}}");
         let mut seen = HashSet::new();
-        for name in varied.iter().map(|vary| &vary.parameter).filter(|name| seen.insert(*name)) {
+        for name in varied
+            .iter()
+            .map(|vary| &vary.parameter)
+            .filter(|name| seen.insert(*name))
+        {
             flags += &if name == BATCH_TIMEOUT {
                 format!(" --batch-timeout {{{name}}}")
             } else {
                 format!(" --param '{name}={{{name}}}'")
             };
         }
-        format!("{SOURCE_VARIABLE}={flags}").parse().expect("its braces are matched")
+        format!("{SOURCE_VARIABLE}={flags}")
+            .parse()
+            .expect("its braces are matched")
     }
 }
 
@@ -146,7 +164,11 @@ struct Edit {
 
 impl File {
     fn new(path: PathBuf, bytes: Vec<u8>) -> Option<File> {
-        Some(File { language: Language::of(&path, &bytes)?, path, bytes })
+        Some(File {
+            language: Language::of(&path, &bytes)?,
+            path,
+            bytes,
+        })
     }
 
     fn searchable(&self) -> String {
@@ -176,19 +198,30 @@ impl Source {
         let folder = signals::interruptible(cache::claim)?;
         let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose))?;
         if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
-            let why = if *has_rivals { " (chosen by its name; --source names another)" } else { "" };
+            let why = if *has_rivals {
+                " (chosen by its name; --source names another)"
+            } else {
+                ""
+            };
             errln!("node: {}{why}", path.display());
         } else if !is_quiet && matches!(profile, Profile::Release) {
             errln!("node: {}, from {}", project.name, recipe.path.display());
         }
-        let chosen = choice.filter(|choice| choice.has_rivals).map(|choice| choice.path);
+        let chosen = choice
+            .filter(|choice| choice.has_rivals)
+            .map(|choice| choice.path);
         let file = |path: &PathBuf| {
-            let bytes =
-                project.snapshot.bytes(path).with_context(|| format!("cannot read {}", path.display()))?;
+            let bytes = project
+                .snapshot
+                .bytes(path)
+                .with_context(|| format!("cannot read {}", path.display()))?;
             Ok(File::new(path.clone(), bytes.to_vec()))
         };
-        let files: Vec<File> =
-            project.code.iter().filter_map(|path| file(path).transpose()).collect::<anyhow::Result<_>>()?;
+        let files: Vec<File> = project
+            .code
+            .iter()
+            .filter_map(|path| file(path).transpose())
+            .collect::<anyhow::Result<_>>()?;
         Ok(Source {
             folder,
             constants: constant::scan(&files),
@@ -219,17 +252,24 @@ impl Source {
 
     /// Varies the constants of `--vary`, and for all other parameters those that a sweep has `stored`.
     pub fn select(&mut self, typed: &[Vary], stored: &[Anchor]) -> anyhow::Result<()> {
-        let stored =
-            stored.iter().filter(|anchor| typed.iter().all(|vary| vary.parameter != anchor.parameter));
-        let varied =
-            typed.iter().map(|vary| self.find(vary)).chain(stored.map(|anchor| self.relocate(anchor)));
-        self.varied = varied.collect::<anyhow::Result<_>>().map_err(|error| UsageError::caused_by(&error))?;
+        let stored = stored
+            .iter()
+            .filter(|anchor| typed.iter().all(|vary| vary.parameter != anchor.parameter));
+        let varied = typed
+            .iter()
+            .map(|vary| self.find(vary))
+            .chain(stored.map(|anchor| self.relocate(anchor)));
+        self.varied = varied
+            .collect::<anyhow::Result<_>>()
+            .map_err(|error| UsageError::caused_by(&error))?;
         Ok(())
     }
 
     /// Returns whether a constant is varied for `parameter`.
     pub fn varies(&self, parameter: &str) -> bool {
-        self.varied.iter().any(|varied| varied.parameter == parameter)
+        self.varied
+            .iter()
+            .any(|varied| varied.parameter == parameter)
     }
 
     /// Prints which constants are varied, and then the notes.
@@ -239,12 +279,19 @@ impl Source {
         }
         for varied in &self.varied {
             let vary = Vary::to_string(&self.vary(varied));
-            let place = vary.strip_prefix(&format!("{}=", varied.parameter)).unwrap_or(&vary);
+            let place = vary
+                .strip_prefix(&format!("{}=", varied.parameter))
+                .unwrap_or(&vary);
             errln!(
                 "{}: {place}  {}",
-                varied
-                    .parameter
-                    .replace(BATCH_TIMEOUT, if found.delays_values { "batch timeout" } else { "timer" }),
+                varied.parameter.replace(
+                    BATCH_TIMEOUT,
+                    if found.delays_values {
+                        "batch timeout"
+                    } else {
+                        "timer"
+                    }
+                ),
                 self.code(&varied.constant, None)
             );
         }
@@ -258,7 +305,11 @@ impl Source {
 
     /// Returns the batch timeout that the source has, in milliseconds, if a constant is varied for it.
     pub fn own_timeout_ms(&self) -> Option<f64> {
-        self.varied.iter().find(|varied| varied.parameter == BATCH_TIMEOUT)?.constant.ms()
+        self.varied
+            .iter()
+            .find(|varied| varied.parameter == BATCH_TIMEOUT)?
+            .constant
+            .ms()
     }
 
     fn candidates(&self) -> Vec<&Constant> {
@@ -267,7 +318,11 @@ impl Source {
                 (varied.constant.file, &varied.constant.span) != (constant.file, &constant.span)
             })
         };
-        self.constants.iter().filter(|constant| constant.is_candidate()).filter(is_free).collect()
+        self.constants
+            .iter()
+            .filter(|constant| constant.is_candidate())
+            .filter(is_free)
+            .collect()
     }
 
     /// Returns the edits for a configuration. A constant whose parameter has no value stays as it is.
@@ -292,15 +347,25 @@ impl Source {
     }
 
     fn contents(&self, edits: &[Edit]) -> impl Iterator<Item = (&File, Vec<u8>)> {
-        let own = |index: usize| edits.iter().filter(|edit| edit.file == index).collect::<Vec<_>>();
-        self.files.iter().enumerate().map(move |(index, file)| (file, file.edited(&own(index))))
+        let own = |index: usize| {
+            edits
+                .iter()
+                .filter(|edit| edit.file == index)
+                .collect::<Vec<_>>()
+        };
+        self.files
+            .iter()
+            .enumerate()
+            .map(move |(index, file)| (file, file.edited(&own(index))))
     }
 
     /// Returns the folder in which patches apply: the current one, if it contains all of the source.
     pub fn patch_base(&self) -> anyhow::Result<PathBuf> {
         let here = std::env::current_dir()?.canonicalize()?;
         let has_all = |folder: &&Path| {
-            self.varied.iter().all(|one| self.files[one.constant.file].path.starts_with(folder))
+            self.varied
+                .iter()
+                .all(|one| self.files[one.constant.file].path.starts_with(folder))
         };
         Ok(std::iter::once(&*here)
             .chain(self.project.folder.ancestors())
@@ -312,18 +377,33 @@ impl Source {
     /// Returns each file that changes if the source gets `values`.
     pub fn changed_files(&self, values: &Values) -> anyhow::Result<Vec<ChangedFile<'_>>> {
         let edits = self.edits(values)?;
-        let changed = self.contents(&edits).filter(|(file, new)| file.bytes != *new);
-        Ok(changed.map(|(file, new)| ChangedFile { path: &file.path, old: &file.bytes, new }).collect())
+        let changed = self
+            .contents(&edits)
+            .filter(|(file, new)| file.bytes != *new);
+        Ok(changed
+            .map(|(file, new)| ChangedFile {
+                path: &file.path,
+                old: &file.bytes,
+                new,
+            })
+            .collect())
     }
 }
 
 /// Returns the path from `base` to `path`, both of which are absolute.
 pub fn relative(path: &Path, base: &Path) -> PathBuf {
-    let shared = path.components().zip(base.components()).take_while(|(a, b)| a == b).count();
+    let shared = path
+        .components()
+        .zip(base.components())
+        .take_while(|(a, b)| a == b)
+        .count();
     let up = base.components().skip(shared).map(|_| Component::ParentDir);
-    Some(up.chain(path.components().skip(shared)).collect::<PathBuf>())
-        .filter(|path| *path != PathBuf::new())
-        .unwrap_or(".".into())
+    Some(
+        up.chain(path.components().skip(shared))
+            .collect::<PathBuf>(),
+    )
+    .filter(|path| *path != PathBuf::new())
+    .unwrap_or(".".into())
 }
 
 /// Returns a canonical path as the user would type it.

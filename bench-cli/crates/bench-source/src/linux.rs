@@ -23,10 +23,21 @@ pub struct Needs {
 impl Needs {
     /// Returns what `--source` needs.
     pub fn of(recipe: Recipe<'_>) -> anyhow::Result<Needs> {
-        let (Project { toolchain, snapshot, .. }, _) = Project::open(recipe, Purpose::default())?;
+        let (
+            Project {
+                toolchain,
+                snapshot,
+                ..
+            },
+            _,
+        ) = Project::open(recipe, Purpose::default())?;
         let all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
-        let outermost =
-            all.iter().filter(|folder| !folder.ancestors().skip(1).any(|above| all.contains(above)));
-        Ok(Needs { folders: outermost.map(|folder| folder.to_path_buf()).collect(), ..toolchain.needs() })
+        let outermost = all
+            .iter()
+            .filter(|folder| !folder.ancestors().skip(1).any(|above| all.contains(above)));
+        Ok(Needs {
+            folders: outermost.map(|folder| folder.to_path_buf()).collect(),
+            ..toolchain.needs()
+        })
     }
 }

@@ -50,14 +50,23 @@ enum Role {
 
 impl Survey {
     /// Covers the files of `project` that are not among the `named` ones. Ignores the file `description`.
-    pub fn new(project: &Project, named: &BTreeMap<String, String>, description: Option<&Path>) -> Survey {
+    pub fn new(
+        project: &Project,
+        named: &BTreeMap<String, String>,
+        description: Option<&Path>,
+    ) -> Survey {
         let described = description.and_then(|file| file.metadata().ok());
-        let outputs = [metadata_of(io::stdout().as_fd()), metadata_of(io::stderr().as_fd()), described];
+        let outputs = [
+            metadata_of(io::stdout().as_fd()),
+            metadata_of(io::stderr().as_fd()),
+            described,
+        ];
         let live = live_files(project);
         let mut survey = Survey::default();
         let mut bytes_left = MAX_READ_BYTES;
         let copied = project.snapshot.entries.iter();
-        let copied = copied.filter(|(_, entry)| matches!(entry, Entry::File { .. } | Entry::Link(_)));
+        let copied =
+            copied.filter(|(_, entry)| matches!(entry, Entry::File { .. } | Entry::Link(_)));
         for file in copied.map(|(path, _)| path).chain(&live) {
             let name = relative(file, &project.folder).display().to_string();
             if named.contains_key(&name) {
@@ -65,7 +74,11 @@ impl Survey {
             }
             let digests = match role(project, file) {
                 Role::Harmless => continue,
-                _ if outputs.iter().flatten().any(|output| is_same_file(file, output)) => {
+                _ if outputs
+                    .iter()
+                    .flatten()
+                    .any(|output| is_same_file(file, output)) =>
+                {
                     survey.files.ignored.insert(name);
                     continue;
                 }
@@ -75,9 +88,9 @@ impl Survey {
             let digest = match project.snapshot.entries.get(file) {
                 Some(Entry::File { bytes, .. }) => digest([bytes]),
                 // The target has a digest of its own.
-                Some(Entry::Link(target)) => {
-                    digest([relative(target, parent(file)).as_os_str().as_encoded_bytes()])
-                }
+                Some(Entry::Link(target)) => digest([relative(target, parent(file))
+                    .as_os_str()
+                    .as_encoded_bytes()]),
                 _ => {
                     survey.live.insert(file.clone(), modified(file));
                     digest_of_live_file(file, &mut bytes_left).unwrap_or_default()
@@ -92,7 +105,11 @@ impl Survey {
 /// When the command ends, reports an edit that may have reached its nodes.
 impl Drop for Survey {
     fn drop(&mut self) {
-        if let Some((file, _)) = self.live.iter().find(|(file, before)| modified(file) != **before) {
+        if let Some((file, _)) = self
+            .live
+            .iter()
+            .find(|(file, before)| modified(file) != **before)
+        {
             errln!(
                 "warning: {} has changed during this command, and the node has no copy of it. If the node reads it, \
                  the runs differ; repeat them with another --name",
@@ -105,14 +122,20 @@ impl Drop for Survey {
 fn role(project: &Project, file: &Path) -> Role {
     let toolchain = &project.toolchain;
     // The node's own folder, and those above it, say nothing about a file.
-    let folders = || file.ancestors().skip(1).take_while(|above| !project.folder.starts_with(above));
+    let folders = || {
+        file.ancestors()
+            .skip(1)
+            .take_while(|above| !project.folder.starts_with(above))
+    };
     if kinds::is_harmless(file) || folders().any(kinds::has_harmless_content) {
         return Role::Harmless;
     }
-    let is_generated_code = Language::from_path(file).is_some() && toolchain.is_output(parent(file));
+    let is_generated_code =
+        Language::from_path(file).is_some() && toolchain.is_output(parent(file));
     let is_library = kinds::is_derived(file);
-    let is_compiled =
-        is_generated_code || folders().any(kinds::is_compiled) || kinds::is_compiled(file) && !is_library;
+    let is_compiled = is_generated_code
+        || folders().any(kinds::is_compiled)
+        || kinds::is_compiled(file) && !is_library;
     // A build in the copy compiles such files again. Without a build, they may be the node.
     if is_compiled && toolchain.activity().is_some() {
         Role::Harmless
@@ -125,8 +148,12 @@ fn role(project: &Project, file: &Path) -> Role {
 
 /// Lists the files that the node would read from the user's folder. Warns of a folder that has too many.
 fn live_files(project: &Project) -> Vec<PathBuf> {
-    let (folders, mut files): (Vec<_>, Vec<_>) =
-        project.snapshot.live.iter().cloned().partition(|path| path.is_dir());
+    let (folders, mut files): (Vec<_>, Vec<_>) = project
+        .snapshot
+        .live
+        .iter()
+        .cloned()
+        .partition(|path| path.is_dir());
     files.retain(|file| file.is_file());
     let mut files_left = MAX_FILES;
     for folder in folders {
@@ -149,7 +176,10 @@ fn files_below(root: &Path, max: usize) -> Option<Vec<PathBuf>> {
     let mut files = Vec::new();
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
-        for path in listing::paths(&folder).into_iter().filter(|path| !kinds::is_harmless(path)) {
+        for path in listing::paths(&folder)
+            .into_iter()
+            .filter(|path| !kinds::is_harmless(path))
+        {
             if path.is_file() {
                 files.push(path);
             } else if path.is_dir() && !path.is_symlink() {
@@ -169,7 +199,11 @@ fn digest_of_live_file(file: &Path, bytes_left: &mut u64) -> io::Result<String> 
     let metadata = file.metadata()?;
     let length = metadata.len();
     if length > *bytes_left {
-        return Ok(format!("{length}-{}.{}", metadata.mtime(), metadata.mtime_nsec()));
+        return Ok(format!(
+            "{length}-{}.{}",
+            metadata.mtime(),
+            metadata.mtime_nsec()
+        ));
     }
     *bytes_left -= length;
     if length <= MAX_FILE_BYTES {
@@ -190,11 +224,14 @@ pub(crate) fn modified(file: &Path) -> Option<SystemTime> {
 }
 
 fn metadata_of(descriptor: BorrowedFd<'_>) -> Option<fs::Metadata> {
-    File::from(descriptor.try_clone_to_owned().ok()?).metadata().ok()
+    File::from(descriptor.try_clone_to_owned().ok()?)
+        .metadata()
+        .ok()
 }
 
 fn is_same_file(file: &Path, other: &fs::Metadata) -> bool {
-    file.metadata().is_ok_and(|metadata| metadata.dev() == other.dev() && metadata.ino() == other.ino())
+    file.metadata()
+        .is_ok_and(|metadata| metadata.dev() == other.dev() && metadata.ino() == other.ino())
 }
 
 #[cfg(test)]
@@ -218,13 +255,19 @@ mod tests {
             let folder = temporary.path().canonicalize().unwrap().join("app");
             fs::create_dir(&folder).unwrap();
             fs::write(folder.join("node.sh"), "#!/bin/sh\n").unwrap();
-            let node = Node { _temporary: temporary, folder };
+            let node = Node {
+                _temporary: temporary,
+                folder,
+            };
             node.shell(layout);
             node
         }
 
         fn shell(&self, script: &str) {
-            let status = Command::new("sh").args(["-ec", script]).current_dir(&self.folder).status();
+            let status = Command::new("sh")
+                .args(["-ec", script])
+                .current_dir(&self.folder)
+                .status();
             assert!(status.unwrap().success(), "{script}");
         }
 
@@ -235,12 +278,18 @@ mod tests {
         }
 
         fn open(&self, command: Option<&str>, bin: Option<&str>) -> Project {
-            let recipe = Recipe { path: &self.folder.join("node.sh"), command, bin: bin.map(Path::new) };
+            let recipe = Recipe {
+                path: &self.folder.join("node.sh"),
+                command,
+                bin: bin.map(Path::new),
+            };
             Project::open(recipe, Purpose::default()).unwrap().0
         }
 
         fn digests(&self, command: Option<&str>, bin: Option<&str>) -> OtherFiles {
-            Survey::new(&self.open(command, bin), &BTreeMap::new(), None).files.clone()
+            Survey::new(&self.open(command, bin), &BTreeMap::new(), None)
+                .files
+                .clone()
         }
     }
 
@@ -253,13 +302,27 @@ mod tests {
                         out/sweep.csv out/runs/a.json big/shards/1/sweep.csv big/slurm/job.toml store/latest \
                         store/a/b.edn kept/history.edn kept/routes.json";
         let node = Node::new(":");
-        let before = [node.digests(None, None), node.digests(Some("make"), Some("node"))];
+        let before = [
+            node.digests(None, None),
+            node.digests(Some("make"), Some("node")),
+        ];
         harmless.split(' ').for_each(|name| node.write(name, "1"));
-        assert_eq!([node.digests(None, None), node.digests(Some("make"), Some("node"))], before);
+        assert_eq!(
+            [
+                node.digests(None, None),
+                node.digests(Some("make"), Some("node"))
+            ],
+            before
+        );
         inputs.split(' ').for_each(|name| node.write(name, "1"));
-        for digests in [node.digests(None, None), node.digests(Some("make"), Some("node"))] {
-            let missing: Vec<&str> =
-                inputs.split(' ').filter(|name| !digests.inputs.contains_key(*name)).collect();
+        for digests in [
+            node.digests(None, None),
+            node.digests(Some("make"), Some("node")),
+        ] {
+            let missing: Vec<&str> = inputs
+                .split(' ')
+                .filter(|name| !digests.inputs.contains_key(*name))
+                .collect();
             assert!(missing.is_empty(), "{missing:?}");
         }
     }
@@ -279,7 +342,11 @@ mod tests {
 
         node.write("target/CACHEDIR.TAG", "");
         node.write("target/node", "\x7fELF");
-        assert!(node.digests(None, Some("target/node")).derived.contains_key("target/node"));
+        assert!(
+            node.digests(None, Some("target/node"))
+                .derived
+                .contains_key("target/node")
+        );
     }
 
     #[test]
@@ -297,13 +364,22 @@ mod tests {
             ("echo 2 >../profiles/b", "../profiles/b"),
             ("ln -sf ../profiles/b profile", "profile"),
             ("echo 2 >many/settings", "many/settings"),
-            ("echo 2 | dd of=large bs=1 seek=9000000 conv=notrunc 2>/dev/null", "large"),
+            (
+                "echo 2 | dd of=large bs=1 seek=9000000 conv=notrunc 2>/dev/null",
+                "large",
+            ),
         ] {
             node.shell(edit);
             let after = node.digests(None, None);
-            let differing =
-                after.inputs.iter().filter(|(name, digest)| before.inputs.get(*name) != Some(digest));
-            assert_eq!(differing.map(|(name, _)| name.as_str()).collect::<String>(), changed, "{edit}");
+            let differing = after
+                .inputs
+                .iter()
+                .filter(|(name, digest)| before.inputs.get(*name) != Some(digest));
+            assert_eq!(
+                differing.map(|(name, _)| name.as_str()).collect::<String>(),
+                changed,
+                "{edit}"
+            );
             before = after;
         }
     }
@@ -316,9 +392,17 @@ mod tests {
         let project = node.open(None, None);
         names.iter().for_each(|name| node.write(name, "new"));
         let copy = tempfile::tempdir().unwrap();
-        project.snapshot.write(copy.path(), &Edited::new(), Times::Kept).unwrap();
+        project
+            .snapshot
+            .write(copy.path(), &Edited::new(), Times::Kept)
+            .unwrap();
         for file in names.map(|name| node.folder.join(name)) {
-            assert_eq!(fs::read_to_string(within(copy.path(), &file)).unwrap(), "old", "{}", file.display());
+            assert_eq!(
+                fs::read_to_string(within(copy.path(), &file)).unwrap(),
+                "old",
+                "{}",
+                file.display()
+            );
             fs::write(within(copy.path(), &file), "the node's").unwrap();
             assert_eq!(fs::read_to_string(file).unwrap(), "new");
         }

@@ -57,7 +57,9 @@ impl Project {
         match (command, bin) {
             (_, Some(bin)) => return Ok((UserCommand::open(&found, command, bin)?, None)),
             (Some(_), None) => {
-                bail!(UsageError::new("with --source, --build needs --bin, the program that it writes"))
+                bail!(UsageError::new(
+                    "with --source, --build needs --bin, the program that it writes"
+                ))
             }
             _ if found.ends_with("Cargo.toml") || found.ends_with("go.mod") => {
                 found = parent(&found).to_owned()
@@ -69,9 +71,12 @@ impl Project {
         let folder = shown(&found).display().to_string();
         let mut left = purpose.narrowed(&all, &found);
         // The folder's own program wins if no other has a better name.
-        let is_of_folder = |program: &&PathBuf| **program == found || **program == found.join("src/main.rs");
+        let is_of_folder =
+            |program: &&PathBuf| **program == found || **program == found.join("src/main.rs");
         if left.iter().any(is_of_folder)
-            && !left.iter().any(|program| program.starts_with(found.join("src/bin")))
+            && !left
+                .iter()
+                .any(|program| program.starts_with(found.join("src/bin")))
         {
             left.retain(is_of_folder);
         }
@@ -80,9 +85,16 @@ impl Project {
                 Ok((Project::from_main(only)?, None))
             }
             [only] => {
-                let typed = if path.is_dir() { path } else { parent(path) }.join(relative(only, &found));
+                let typed =
+                    if path.is_dir() { path } else { parent(path) }.join(relative(only, &found));
                 let path = typed.strip_prefix(".").unwrap_or(&typed).to_owned();
-                Ok((Project::from_main(only)?, Some(Choice { path, has_rivals: all.len() > 1 })))
+                Ok((
+                    Project::from_main(only)?,
+                    Some(Choice {
+                        path,
+                        has_rivals: all.len() > 1,
+                    }),
+                ))
             }
             [] => bail!(UsageError::new(format!(
                 "{folder} has no script, and no program in Go or Rust. Build the node yourself, and to see what batching \
@@ -97,18 +109,31 @@ impl Project {
                             && *package != found
                             && !package.join("src/bin").exists()
                     };
-                    shell::path(&shown(program.ancestors().nth(2).filter(is_package).unwrap_or(program)))
+                    shell::path(&shown(
+                        program
+                            .ancestors()
+                            .nth(2)
+                            .filter(is_package)
+                            .unwrap_or(program),
+                    ))
                 };
-                let flags: String =
-                    several.iter().map(|program| format!("\n  --source {}", name(program))).collect();
+                let flags: String = several
+                    .iter()
+                    .map(|program| format!("\n  --source {}", name(program)))
+                    .collect();
                 // A name is only a hint: the latest node may be `cmd/node`, beside an archive of `broadcast` folders.
-                let others: Vec<String> =
-                    all.iter().filter(|program| !several.contains(program)).map(name).collect();
+                let others: Vec<String> = all
+                    .iter()
+                    .filter(|program| !several.contains(program))
+                    .map(name)
+                    .collect();
                 let others = match others.is_empty() {
                     true => String::new(),
                     false => format!("\nOthers, whose names fit less: {}", others.join(", ")),
                 };
-                bail!(UsageError::new(format!("{folder} has several programs; choose one:{flags}{others}")))
+                bail!(UsageError::new(format!(
+                    "{folder} has several programs; choose one:{flags}{others}"
+                )))
             }
         }
     }
@@ -126,14 +151,22 @@ impl Project {
 
 fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let among = |files: &[PathBuf]| {
-        [Go::programs, Cargo::programs, Script::programs].map(|list| list(folder, files)).concat()
+        [Go::programs, Cargo::programs, Script::programs]
+            .map(|list| list(folder, files))
+            .concat()
     };
-    let mut programs = if tree::is_shared(folder) { among(&listing::paths(folder)) } else { Vec::new() };
+    let mut programs = if tree::is_shared(folder) {
+        among(&listing::paths(folder))
+    } else {
+        Vec::new()
+    };
     if programs.is_empty() {
-        let (foreign, own): (Vec<_>, Vec<_>) =
-            tree::walk(folder)?.into_iter().partition(|file| tree::is_foreign(parent(file), folder));
-        programs =
-            Some(among(&own)).filter(|programs| !programs.is_empty()).unwrap_or_else(|| among(&foreign));
+        let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?
+            .into_iter()
+            .partition(|file| tree::is_foreign(parent(file), folder));
+        programs = Some(among(&own))
+            .filter(|programs| !programs.is_empty())
+            .unwrap_or_else(|| among(&foreign));
     }
     Ok(programs)
 }
@@ -143,17 +176,21 @@ impl Purpose<'_> {
     fn narrowed<'p>(self, programs: &'p [PathBuf], folder: &Path) -> Vec<&'p PathBuf> {
         let workload = self.workload.map_or("", |workload| workload.name());
         let mut left: Vec<&PathBuf> = programs.iter().collect();
-        let is_efficient = self.challenge.is_some_and(|challenge| ["3d", "3e"].contains(&challenge));
+        let is_efficient = self
+            .challenge
+            .is_some_and(|challenge| ["3d", "3e"].contains(&challenge));
         // Challenge 5c is "efficient" too.
-        let is_of_kafka =
-            |program: &&PathBuf| spaced(&relative(program, folder).to_string_lossy()).contains(" kafka ");
+        let is_of_kafka = |program: &&PathBuf| {
+            spaced(&relative(program, folder).to_string_lossy()).contains(" kafka ")
+        };
         if is_efficient && !left.iter().all(is_of_kafka) {
             left.retain(|program| !is_of_kafka(program));
         }
         let mut narrow = |any: &[&str]| {
             let has = |program: &&PathBuf| {
                 let path = spaced(&relative(program, folder).to_string_lossy());
-                any.iter().any(|words| !words.trim().is_empty() && path.contains(words))
+                any.iter()
+                    .any(|words| !words.trim().is_empty() && path.contains(words))
             };
             let is_named = left.iter().any(has);
             left.retain(|program| !is_named || has(program));
@@ -161,13 +198,18 @@ impl Purpose<'_> {
         };
         let challenge = self.challenge.unwrap_or_default();
         let letter = challenge.trim_start_matches(|digit: char| digit.is_ascii_digit());
-        let noun =
-            ["counter", "txn", "unique"].into_iter().find(|noun| workload.contains(noun)).unwrap_or(workload);
+        let noun = ["counter", "txn", "unique"]
+            .into_iter()
+            .find(|noun| workload.contains(noun))
+            .unwrap_or(workload);
         // A number alone, as in `broadcast2`, may count anything.
 
         let noun = spaced(noun);
-        let nouns =
-            if is_efficient { vec![noun.trim(), "effic", " 3 d ", " 3 e "] } else { vec![noun.trim()] };
+        let nouns = if is_efficient {
+            vec![noun.trim(), "effic", " 3 d ", " 3 e "]
+        } else {
+            vec![noun.trim()]
+        };
         let is_named = (!letter.is_empty() && narrow(&[&spaced(challenge)])) | narrow(&nouns);
         if letter.is_empty() || !is_named {
             let number = spaced(challenge.strip_suffix(letter).unwrap_or_default());
@@ -179,7 +221,11 @@ impl Purpose<'_> {
         if is_efficient {
             // These two have the titles "Efficient Broadcast, Part I" and "Part II", and one node often solves both.
             if narrow(&["effic"]) {
-                narrow(if letter == "d" { &[" 1 ", " i "] } else { &[" 2 ", " ii "] });
+                narrow(if letter == "d" {
+                    &[" 1 ", " i "]
+                } else {
+                    &[" 2 ", " ii "]
+                });
             }
             narrow(&[" 3 d ", " 3 e "]);
             // Beside copies of the first three parts, the program without a number is the latest.
@@ -188,7 +234,9 @@ impl Purpose<'_> {
             };
             let parts = [" 3 a ", " 3 b ", " 3 c "];
             let is_later = |program: &&PathBuf| !parts.iter().any(|part| has(program, part));
-            if parts.iter().all(|part| left.iter().any(|program| has(program, part)))
+            if parts
+                .iter()
+                .all(|part| left.iter().any(|program| has(program, part)))
                 && left.iter().any(is_later)
             {
                 left.retain(is_later);
@@ -199,20 +247,29 @@ impl Purpose<'_> {
 }
 
 /// Leaves out the programs that are named after another workload than `own`, unless all are.
-fn without_other_workloads<'p>(programs: Vec<&'p PathBuf>, folder: &Path, own: &str) -> Vec<&'p PathBuf> {
+fn without_other_workloads<'p>(
+    programs: Vec<&'p PathBuf>,
+    folder: &Path,
+    own: &str,
+) -> Vec<&'p PathBuf> {
     const NOUNS: [&str; 6] = ["echo", "unique", "broadcast", "counter", "kafka", "txn"];
     let may_fit = |program: &&PathBuf| {
         let path = spaced(&relative(program, folder).to_string_lossy());
         own.is_empty() || !NOUNS.iter().any(|noun| path.contains(&format!(" {noun} ")))
     };
-    if programs.iter().any(may_fit) { programs.into_iter().filter(may_fit).collect() } else { programs }
+    if programs.iter().any(may_fit) {
+        programs.into_iter().filter(may_fit).collect()
+    } else {
+        programs
+    }
 }
 
 /// Puts spaces around each word and number: `03e-Gossip` becomes ` 3 e gossip `.
 fn spaced(text: &str) -> String {
     let letters: Vec<char> = text.to_lowercase().chars().collect();
-    let words =
-        letters.chunk_by(|a, b| a.is_alphabetic() && b.is_alphabetic() || a.is_numeric() && b.is_numeric());
+    let words = letters.chunk_by(|a, b| {
+        a.is_alphabetic() && b.is_alphabetic() || a.is_numeric() && b.is_numeric()
+    });
     let words = words
         .filter(|word| word[0].is_alphanumeric())
         .map(|word| String::from_iter(word).trim_start_matches('0').to_owned());
@@ -231,13 +288,28 @@ mod tests {
             ("broadcast_d.go broadcast_e.go kafka_e.go", "broadcast_e.go"),
             ("3/d 3/e 13e", "3/e"),
             ("c1 c3 c4", "c3"),
-            ("broadcast efficient-broadcast-1 efficient-broadcast-2", "efficient-broadcast-2"),
+            (
+                "broadcast efficient-broadcast-1 efficient-broadcast-2",
+                "efficient-broadcast-2",
+            ),
             ("echo broadcast1 broadcast3", "broadcast1 broadcast3"),
-            ("echo 3b-broadcast 3c-broadcast", "3b-broadcast 3c-broadcast"),
+            (
+                "echo 3b-broadcast 3c-broadcast",
+                "3b-broadcast 3c-broadcast",
+            ),
             ("3b-broadcast 3c-broadcast 3d-broadcast", "3d-broadcast"),
-            ("broadcast broadcast-3a broadcast-3b broadcast-3c", "broadcast"),
-            ("broadcast broadcast-3b broadcast-3c", "broadcast broadcast-3b broadcast-3c"),
-            ("3a-broadcast 3b-multi-node 3c-fault-tolerant 3d-efficient", "3d-efficient"),
+            (
+                "broadcast broadcast-3a broadcast-3b broadcast-3c",
+                "broadcast",
+            ),
+            (
+                "broadcast broadcast-3b broadcast-3c",
+                "broadcast broadcast-3b broadcast-3c",
+            ),
+            (
+                "3a-broadcast 3b-multi-node 3c-fault-tolerant 3d-efficient",
+                "3d-efficient",
+            ),
             ("3a-broadcast 3b-broadcast 3d 5c-efficient-kafka", "3d"),
             ("broadcast efficient-kafka", "broadcast"),
             ("d.py e.py", "d.py e.py"),
@@ -245,9 +317,20 @@ mod tests {
             ("echo.py unique-ids.py", "echo.py unique-ids.py"),
         ] {
             let root = Path::new("/broadcast-3e");
-            let paths = |names: &str| names.split(' ').map(|name| root.join(name)).collect::<Vec<_>>();
-            let purpose = Purpose { challenge: Some("3e"), workload: Some(WorkloadKind::Broadcast) };
-            assert_eq!(purpose.narrowed(&paths(all), root), paths(expected).iter().collect::<Vec<_>>());
+            let paths = |names: &str| {
+                names
+                    .split(' ')
+                    .map(|name| root.join(name))
+                    .collect::<Vec<_>>()
+            };
+            let purpose = Purpose {
+                challenge: Some("3e"),
+                workload: Some(WorkloadKind::Broadcast),
+            };
+            assert_eq!(
+                purpose.narrowed(&paths(all), root),
+                paths(expected).iter().collect::<Vec<_>>()
+            );
         }
     }
 }

@@ -38,8 +38,15 @@ pub struct Provenance {
 
 impl Provenance {
     pub fn digest(&self) -> String {
-        let others = self.others.iter().flat_map(|others| others.inputs.iter().chain(&others.derived));
-        digest(self.files.values().chain(others.flat_map(|(name, digest)| [name, digest])))
+        let others = self
+            .others
+            .iter()
+            .flat_map(|others| others.inputs.iter().chain(&others.derived));
+        digest(
+            self.files
+                .values()
+                .chain(others.flat_map(|(name, digest)| [name, digest])),
+        )
     }
 
     /// Returns whether every file of the node's copy is covered.
@@ -59,12 +66,17 @@ impl Provenance {
         let names: BTreeSet<&String> = self.names().chain(now.names()).collect();
         let mut changed = Vec::new();
         let mut new_or_gone = Vec::new();
-        for name in names.into_iter().filter(|name| !self.ignores(name) && !now.ignores(name)) {
+        for name in names
+            .into_iter()
+            .filter(|name| !self.ignores(name) && !now.ignores(name))
+        {
             match (self.digest_of(name), now.digest_of(name)) {
                 (Some(before), Some(after)) if before != after => changed.push(name.clone()),
                 _ if self.is_derived(name) || now.is_derived(name) => {}
                 (Some(_), None) => new_or_gone.push(format!("{name} is gone")),
-                (None, Some(_)) if self.would_have(name, now) => new_or_gone.push(format!("{name} is new")),
+                (None, Some(_)) if self.would_have(name, now) => {
+                    new_or_gone.push(format!("{name} is new"))
+                }
                 _ => {}
             }
         }
@@ -89,27 +101,38 @@ impl Provenance {
             .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
             .collect();
         let constants = constant::scan(&code);
-        let varied = varied.iter().filter_map(|anchor| anchor.find_in(&code, &constants));
-        let edits: Vec<Edit> = varied.flat_map(|varied| neutral(&varied.constant)).collect();
+        let varied = varied
+            .iter()
+            .filter_map(|anchor| anchor.find_in(&code, &constants));
+        let edits: Vec<Edit> = varied
+            .flat_map(|varied| neutral(&varied.constant))
+            .collect();
         let inputs = self.others.iter().flat_map(|others| &others.inputs);
         let mut differences = Vec::new();
-        for (name, stored) in self.files.iter().chain(inputs).filter(|(name, _)| *name != BUILD_COMMAND) {
+        for (name, stored) in self
+            .files
+            .iter()
+            .chain(inputs)
+            .filter(|(name, _)| *name != BUILD_COMMAND)
+        {
             let path = folder.join(name);
-            let bytes =
-                match (code.iter().position(|file| file.path == Path::new(name)), path.symlink_metadata()) {
-                    (Some(index), _) => {
-                        code[index].edited(&Vec::from_iter(edits.iter().filter(|edit| edit.file == index)))
-                    }
-                    (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
-                        fs::read(path).unwrap_or_default()
-                    }
-                    // Links and large files have digests of other kinds.
-                    (None, Ok(_)) => continue,
-                    (None, Err(_)) => {
-                        differences.push(format!("{name} is gone"));
-                        continue;
-                    }
-                };
+            let bytes = match (
+                code.iter().position(|file| file.path == Path::new(name)),
+                path.symlink_metadata(),
+            ) {
+                (Some(index), _) => code[index].edited(&Vec::from_iter(
+                    edits.iter().filter(|edit| edit.file == index),
+                )),
+                (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
+                    fs::read(path).unwrap_or_default()
+                }
+                // Links and large files have digests of other kinds.
+                (None, Ok(_)) => continue,
+                (None, Err(_)) => {
+                    differences.push(format!("{name} is gone"));
+                    continue;
+                }
+            };
             if digest([bytes]) != *stored {
                 differences.push(name.clone());
             }
@@ -118,38 +141,57 @@ impl Provenance {
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
-        let others = self.others.iter().flat_map(|others| others.inputs.keys().chain(others.derived.keys()));
+        let others = self
+            .others
+            .iter()
+            .flat_map(|others| others.inputs.keys().chain(others.derived.keys()));
         self.files.keys().chain(others)
     }
 
     fn digest_of(&self, name: &str) -> Option<&String> {
         let others = self.others.as_ref();
-        self.files.get(name).or_else(|| others?.inputs.get(name)).or_else(|| others?.derived.get(name))
+        self.files
+            .get(name)
+            .or_else(|| others?.inputs.get(name))
+            .or_else(|| others?.derived.get(name))
     }
 
     fn ignores(&self, name: &str) -> bool {
-        self.others.as_ref().is_some_and(|others| others.ignored.contains(name))
+        self.others
+            .as_ref()
+            .is_some_and(|others| others.ignored.contains(name))
     }
 
     fn is_derived(&self, name: &str) -> bool {
-        self.others.as_ref().is_some_and(|others| others.derived.contains_key(name))
+        self.others
+            .as_ref()
+            .is_some_and(|others| others.derived.contains_key(name))
     }
 
     /// Returns whether the release that stored this would have covered a file that is there `now`.
     fn would_have(&self, name: &str, now: &Provenance) -> bool {
         // Only Go compiles a new file that no other mentions.
-        self.is_complete() || now.files.contains_key(name) && (self.is_whole || name.ends_with(".go"))
+        self.is_complete()
+            || now.files.contains_key(name) && (self.is_whole || name.ends_with(".go"))
     }
 }
 
 fn blank(constant: &Constant) -> Edit {
-    Edit { file: constant.file, span: constant.span.clone(), text: "{}".to_owned() }
+    Edit {
+        file: constant.file,
+        span: constant.span.clone(),
+        text: "{}".to_owned(),
+    }
 }
 
 /// Returns the edits that make a constant the same whatever its value.
 fn neutral(constant: &Constant) -> Vec<Edit> {
     // A patch may change the unit too, as from `from_secs` to `from_millis`.
-    let edits = constant.ms().and_then(|_| constant.set(&Value::Duration(Duration::from_millis(1))).ok());
+    let edits = constant.ms().and_then(|_| {
+        constant
+            .set(&Value::Duration(Duration::from_millis(1)))
+            .ok()
+    });
     edits.unwrap_or_else(|| vec![blank(constant)])
 }
 
@@ -162,29 +204,42 @@ impl Source {
     /// Covers every file of the node's copy, except those of a [harmless kind](super::kinds).
     pub fn provenance(&self) -> Provenance {
         let files = self.named_files();
-        let survey =
-            self.survey.get_or_init(|| Survey::new(&self.project, &files, self.description.as_deref()));
+        let survey = self
+            .survey
+            .get_or_init(|| Survey::new(&self.project, &files, self.description.as_deref()));
         let here = std::env::current_dir().and_then(|here| here.canonicalize());
         let folder = here.ok().map(|here| relative(&self.project.folder, &here));
-        Provenance { is_whole: true, folder, files, others: Some(survey.files.clone()) }
+        Provenance {
+            is_whole: true,
+            folder,
+            files,
+            others: Some(survey.files.clone()),
+        }
     }
 
     /// Lists the files that were modified after `time`, among those that earlier releases did not cover.
     pub fn other_files_newer_than(&self, time: SystemTime) -> Vec<String> {
         let others = self.provenance().others.unwrap_or_default();
         let names = others.inputs.into_keys().chain(others.derived.into_keys());
-        names.filter(|name| modified(&self.project.folder.join(name)) > Some(time)).collect()
+        names
+            .filter(|name| modified(&self.project.folder.join(name)) > Some(time))
+            .collect()
     }
 
     /// Prints a warning about [such files](Source::other_files_newer_than), but only once.
     pub fn warn_of_newer_files(&self, warning: &str) {
-        self.warning_of_newer_files.call_once(|| errln!("warning: {warning}"));
+        self.warning_of_newer_files
+            .call_once(|| errln!("warning: {warning}"));
     }
 
     /// Returns the digests of the code, the files that it names, its build files and the build command. Stored
     /// sweeps rely on exactly this selection.
     fn named_files(&self) -> BTreeMap<String, String> {
-        let edits: Vec<Edit> = self.varied.iter().flat_map(|varied| neutral(&varied.constant)).collect();
+        let edits: Vec<Edit> = self
+            .varied
+            .iter()
+            .flat_map(|varied| neutral(&varied.constant))
+            .collect();
         let code: BTreeSet<&PathBuf> = self.project.code.iter().collect();
         let snapshot = &self.project.snapshot;
         let named: BTreeSet<PathBuf> = code
@@ -194,11 +249,15 @@ impl Source {
             .collect();
         let is_input = |file: &Path| {
             // The node, or the user's own build, writes these.
-            let is_output = file
-                .extension()
-                .is_some_and(|end| ["log", "out", "lock", "sum", "pid"].iter().any(|own| end == *own));
-            let is_manifest = is_build_file(file) && code.iter().any(|own| own.starts_with(parent(file)));
-            let is_code = Language::from_path(file).is_some() && !self.project.toolchain.is_output(file);
+            let is_output = file.extension().is_some_and(|end| {
+                ["log", "out", "lock", "sum", "pid"]
+                    .iter()
+                    .any(|own| end == *own)
+            });
+            let is_manifest =
+                is_build_file(file) && code.iter().any(|own| own.starts_with(parent(file)));
+            let is_code =
+                Language::from_path(file).is_some() && !self.project.toolchain.is_output(file);
             is_code
                 || self.project.toolchain.is_exact()
                 || !is_output && (is_manifest || named.contains(file))
@@ -209,11 +268,22 @@ impl Source {
             .filter(|file| !snapshot.unnamed.contains(*file) && is_input(file))
             .filter(|file| !file.canonicalize().is_ok_and(|own| code.contains(&own)));
         let others = others.filter_map(|file| Some((file, digest([snapshot.bytes(file)?]))));
-        let all = others.chain(self.contents(&edits).map(|(file, bytes)| (&file.path, digest([bytes]))));
-        let files =
-            all.map(|(file, digest)| (relative(file, &self.project.folder).display().to_string(), digest));
+        let all = others.chain(
+            self.contents(&edits)
+                .map(|(file, bytes)| (&file.path, digest([bytes]))),
+        );
+        let files = all.map(|(file, digest)| {
+            (
+                relative(file, &self.project.folder).display().to_string(),
+                digest,
+            )
+        });
         files
-            .chain(self.command.iter().map(|command| (BUILD_COMMAND.to_owned(), digest([command]))))
+            .chain(
+                self.command
+                    .iter()
+                    .map(|command| (BUILD_COMMAND.to_owned(), digest([command]))),
+            )
             .collect()
     }
 
@@ -229,19 +299,34 @@ impl Source {
     fn released_digest(&self) -> anyhow::Result<String> {
         let [code, mut others] = self.project.toolchain.released_inputs(&self.project)?;
         others.retain(|path| {
-            let is_manifest =
-                ["go.mod", "Cargo.toml", "package.json", "Makefile"].iter().any(|name| path.ends_with(name));
+            let is_manifest = ["go.mod", "Cargo.toml", "package.json", "Makefile"]
+                .iter()
+                .any(|name| path.ends_with(name));
             (is_manifest || Language::from_path(path).is_some()) && !code.contains(path)
         });
-        let others =
-            others.iter().map(fs::read).chain(self.command.clone().map(|command| Ok(command.into())));
-        let others = digest(others.collect::<Result<Vec<_>, _>>()?);
-        let edits: Vec<Edit> = self.varied.iter().map(|varied| blank(&varied.constant)).collect();
-        let blanked: BTreeMap<_, _> =
-            self.contents(&edits).map(|(file, bytes)| (&file.path, bytes)).collect();
-        let code = code
+        let others = others
             .iter()
-            .map(|path| blanked.get(&path.canonicalize()?).cloned().map_or_else(|| fs::read(path), Ok));
-        Ok(digest(code.chain([Ok(others.into())]).collect::<Result<Vec<_>, _>>()?))
+            .map(fs::read)
+            .chain(self.command.clone().map(|command| Ok(command.into())));
+        let others = digest(others.collect::<Result<Vec<_>, _>>()?);
+        let edits: Vec<Edit> = self
+            .varied
+            .iter()
+            .map(|varied| blank(&varied.constant))
+            .collect();
+        let blanked: BTreeMap<_, _> = self
+            .contents(&edits)
+            .map(|(file, bytes)| (&file.path, bytes))
+            .collect();
+        let code = code.iter().map(|path| {
+            blanked
+                .get(&path.canonicalize()?)
+                .cloned()
+                .map_or_else(|| fs::read(path), Ok)
+        });
+        Ok(digest(
+            code.chain([Ok(others.into())])
+                .collect::<Result<Vec<_>, _>>()?,
+        ))
     }
 }

@@ -30,16 +30,20 @@ pub(crate) const MANIFESTS: [&str; 16] = [
 ];
 
 /// Words of a line that handles paths. In any other, `"src"` or `"broadcast"` is a part of a message.
-const PATH_WORDS: [&str; 8] = ["path", "dir", "file", "open", "require", "import", "from", "include"];
+const PATH_WORDS: [&str; 8] = [
+    "path", "dir", "file", "open", "require", "import", "from", "include",
+];
 
 /// What an import can leave out.
 const EXTENSIONS: [&str; 5] = ["", ".js", ".cjs", ".ts", ".json"];
 
 pub(crate) fn is_build_file(path: &Path) -> bool {
     MANIFESTS.iter().any(|name| path.ends_with(name))
-        || path
-            .extension()
-            .is_some_and(|extension| ["mk", "sh", "cmake", "csproj"].iter().any(|own| extension == *own))
+        || path.extension().is_some_and(|extension| {
+            ["mk", "sh", "cmake", "csproj"]
+                .iter()
+                .any(|own| extension == *own)
+        })
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -50,13 +54,18 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 /// Returns the entry at `name` in `folder`. Its last component may be a link.
 fn resolve(folder: &Path, name: &str) -> Option<PathBuf> {
     let path = folder.join(name.trim_start_matches('/'));
-    path.exists().then(|| tree::listed(&parent(&path).canonicalize().ok()?, path.file_name()?))?
+    path.exists()
+        .then(|| tree::listed(&parent(&path).canonicalize().ok()?, path.file_name()?))?
 }
 
 /// Returns what a shell command or a build file in `folder` names.
 pub(crate) fn in_command(text: &str, folder: &Path) -> BTreeSet<PathBuf> {
-    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-    let names = lines.flat_map(words).map(|word| word.trim_start_matches("-I").trim_start_matches("-L"));
+    let lines = text
+        .lines()
+        .filter(|line| !line.trim_start().starts_with('#'));
+    let names = lines
+        .flat_map(words)
+        .map(|word| word.trim_start_matches("-I").trim_start_matches("-L"));
     // `../lib/log.o` needs its source too, or it would be linked stale.
     let with_neighbours = |name: &str| {
         let path = folder.join(name.trim_start_matches('/'));
@@ -81,11 +90,22 @@ pub(crate) fn in_command(text: &str, folder: &Path) -> BTreeSet<PathBuf> {
 pub(crate) fn in_code(file: &Path, text: &str, language: Language) -> BTreeSet<PathBuf> {
     let (folder, lines) = (parent(file), text.lines().collect::<Vec<_>>());
     // As `Path(__file__).parent.parent` does. Go's imports begin with the name of their module.
-    let climbs = ["__file__", "__dirname", "import.meta", "CARGO_MANIFEST_DIR", "build.rs"]
-        .iter()
-        .any(|word| text.contains(word));
-    let bases: Vec<&Path> =
-        surroundings(folder).take(if climbs || language == Language::Go { usize::MAX } else { 1 }).collect();
+    let climbs = [
+        "__file__",
+        "__dirname",
+        "import.meta",
+        "CARGO_MANIFEST_DIR",
+        "build.rs",
+    ]
+    .iter()
+    .any(|word| text.contains(word));
+    let bases: Vec<&Path> = surroundings(folder)
+        .take(if climbs || language == Language::Go {
+            usize::MAX
+        } else {
+            1
+        })
+        .collect();
     let mut strings = tokens::tokens(text, language);
     strings.retain(|token| token.kind == Kind::Text && !token.text.contains('\n'));
     let mut named = BTreeSet::new();
@@ -94,18 +114,29 @@ pub(crate) fn in_code(file: &Path, text: &str, language: Language) -> BTreeSet<P
         let is_on_paths = code
             .split(|letter: char| !letter.is_alphabetic())
             .any(|word| PATH_WORDS.iter().any(|own| word.starts_with(own)));
-        let parts: Vec<&str> = line.iter().map(|token| token.text.trim_matches(['"', '\'', '`'])).collect();
+        let parts: Vec<&str> = line
+            .iter()
+            .map(|token| token.text.trim_matches(['"', '\'', '`']))
+            .collect();
         let joined = parts.join("/");
-        let single = parts.iter().filter(|part| !part.contains(' ')).flat_map(|part| words(part));
-        let packages =
-            joined.match_indices('/').map(|(at, _)| &joined[at..]).filter(|_| language == Language::Go);
+        let single = parts
+            .iter()
+            .filter(|part| !part.contains(' '))
+            .flat_map(|part| words(part));
+        let packages = joined
+            .match_indices('/')
+            .map(|(at, _)| &joined[at..])
+            .filter(|_| language == Language::Go);
         let find = |name: &str| {
-            bases
-                .iter()
-                .find_map(|base| EXTENSIONS.iter().find_map(|end| resolve(base, &format!("{name}{end}"))))
+            bases.iter().find_map(|base| {
+                EXTENSIONS
+                    .iter()
+                    .find_map(|end| resolve(base, &format!("{name}{end}")))
+            })
         };
-        let is_path =
-            |name: &&str| name.contains(['.', '/']) || is_on_paths && !["src", "dest", "body"].contains(name);
+        let is_path = |name: &&str| {
+            name.contains(['.', '/']) || is_on_paths && !["src", "dest", "body"].contains(name)
+        };
         match Some(&*joined).filter(is_path).and_then(find) {
             Some(whole) => named.extend([whole]),
             None => named.extend(single.chain(packages).filter(is_path).filter_map(find)),
@@ -125,7 +156,13 @@ mod tests {
     fn paths_are_found_but_the_words_of_messages_are_not() {
         let place = tempfile::tempdir().unwrap();
         let root = place.path().canonicalize().unwrap();
-        for file in ["lib/log.js", "src/a", "echo/a", "app/config.json", "app/data/peers"] {
+        for file in [
+            "lib/log.js",
+            "src/a",
+            "echo/a",
+            "app/config.json",
+            "app/data/peers",
+        ] {
             fs::create_dir_all(parent(&root.join(file))).unwrap();
             fs::write(root.join(file), "").unwrap();
         }
@@ -133,14 +170,30 @@ mod tests {
             ("require('../lib/log')", Some("lib/log.js")),
             ("require('./config')", Some("app/config.json")),
             ("read(`${__dirname}/config.json`)", Some("app/config.json")),
-            ("path.join(__dirname, 'data', 'peers')", Some("app/data/peers")),
-            ("sys.path.append(Path(__file__).parent.parent / 'lib')", Some("lib")),
+            (
+                "path.join(__dirname, 'data', 'peers')",
+                Some("app/data/peers"),
+            ),
+            (
+                "sys.path.append(Path(__file__).parent.parent / 'lib')",
+                Some("lib"),
+            ),
             ("sys.path.append('..')", None),
-            ("x = __dirname\nsend({'src': me, 'type': 'echo'}) // config.json", None),
+            (
+                "x = __dirname\nsend({'src': me, 'type': 'echo'}) // config.json",
+                None,
+            ),
         ] {
             let named = in_code(&root.join("app/node.js"), code, Language::JavaScript);
-            assert_eq!(named, expected.map(|path| root.join(path)).into_iter().collect(), "{code}");
+            assert_eq!(
+                named,
+                expected.map(|path| root.join(path)).into_iter().collect(),
+                "{code}"
+            );
         }
-        assert_eq!(in_command("cc -I../lib main.c", &root.join("app")), [root.join("lib")].into());
+        assert_eq!(
+            in_command("cc -I../lib main.c", &root.join("app")),
+            [root.join("lib")].into()
+        );
     }
 }

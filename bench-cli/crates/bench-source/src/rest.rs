@@ -29,16 +29,26 @@ struct Walk<'a> {
 impl Snapshot {
     /// Adds whatever else lies on the way from the roots to the snapshot's files. `home` is the node's own folder.
     pub fn add_rest(&mut self, home: &Path) {
-        let on_the_way: BTreeSet<PathBuf> =
-            self.entries.keys().flat_map(|path| path.ancestors().skip(1)).map(Path::to_owned).collect();
-        let mut folders: Vec<&PathBuf> = on_the_way.iter().filter(|folder| self.is_open(folder)).collect();
+        let on_the_way: BTreeSet<PathBuf> = self
+            .entries
+            .keys()
+            .flat_map(|path| path.ancestors().skip(1))
+            .map(Path::to_owned)
+            .collect();
+        let mut folders: Vec<&PathBuf> = on_the_way
+            .iter()
+            .filter(|folder| self.is_open(folder))
+            .collect();
         folders.sort_by_key(|folder| *folder != home);
         let mut pending = VecDeque::new();
-        for path in folders.into_iter().flat_map(|folder| smallest_first(folder)) {
+        for path in folders
+            .into_iter()
+            .flat_map(|folder| smallest_first(folder))
+        {
             let leads_into_snapshot = path.is_symlink()
-                && path
-                    .canonicalize()
-                    .is_ok_and(|target| on_the_way.contains(&target) || self.entries.contains_key(&target));
+                && path.canonicalize().is_ok_and(|target| {
+                    on_the_way.contains(&target) || self.entries.contains_key(&target)
+                });
             let is_output = tree::is_generated(&path) && !path.join("pyvenv.cfg").exists();
             if leads_into_snapshot {
                 self.add_link(&path);
@@ -55,7 +65,10 @@ impl Snapshot {
         let prefix = format!("{}.", tree::stem(script));
         let mut files = smallest_first(parent(script));
         files.retain(|file| {
-            file.is_file() && file.file_name().is_some_and(|name| name.to_string_lossy().starts_with(&prefix))
+            file.is_file()
+                && file
+                    .file_name()
+                    .is_some_and(|name| name.to_string_lossy().starts_with(&prefix))
         });
         self.add_unnamed(files.into());
     }
@@ -64,7 +77,9 @@ impl Snapshot {
         self.roots.iter().any(|root| folder.starts_with(root))
             && !tree::is_shared(folder)
             && !folder.ends_with("node_modules")
-            && !folder.parent().is_some_and(|above| above.ends_with("node_modules"))
+            && !folder
+                .parent()
+                .is_some_and(|above| above.ends_with("node_modules"))
     }
 
     fn add_unnamed(&mut self, pending: VecDeque<PathBuf>) {
@@ -80,7 +95,10 @@ impl Snapshot {
 
     /// Returns whether `path` is an entry, or has one below it.
     fn reaches(&self, path: &Path) -> bool {
-        self.entries.range(path.to_owned()..).next().is_some_and(|(entry, _)| entry.starts_with(path))
+        self.entries
+            .range(path.to_owned()..)
+            .next()
+            .is_some_and(|(entry, _)| entry.starts_with(path))
     }
 }
 
@@ -134,14 +152,21 @@ impl Walk<'_> {
         }
         let bytes = fs::read(file).ok()?;
         self.bytes_left -= metadata.len();
-        Some(Entry::File { bytes, modified: metadata.modified().ok()?, permissions: metadata.permissions() })
+        Some(Entry::File {
+            bytes,
+            modified: metadata.modified().ok()?,
+            permissions: metadata.permissions(),
+        })
     }
 
     fn follow(&mut self, link: PathBuf) {
         match link.canonicalize() {
             // The link is dangling, or leads to the files of many projects.
             Err(_) => self.insert(link, Entry::Borrowed),
-            Ok(target) if tree::is_shared(&target) || tree::is_link_of_tool(&link, &self.snapshot.roots) => {
+            Ok(target)
+                if tree::is_shared(&target)
+                    || tree::is_link_of_tool(&link, &self.snapshot.roots) =>
+            {
                 self.insert(link, Entry::Borrowed);
             }
             Ok(target) => {
@@ -168,6 +193,11 @@ impl Walk<'_> {
 /// Lists a folder with its small files first, since settings are small.
 fn smallest_first(folder: &Path) -> Vec<PathBuf> {
     let mut paths = listing::paths(folder);
-    paths.sort_by_cached_key(|path| (path.metadata().map_or(0, |metadata| metadata.len()), path.clone()));
+    paths.sort_by_cached_key(|path| {
+        (
+            path.metadata().map_or(0, |metadata| metadata.len()),
+            path.clone(),
+        )
+    });
     paths
 }

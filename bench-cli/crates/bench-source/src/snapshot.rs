@@ -80,9 +80,13 @@ impl Snapshot {
         if self.is_borrowed(&folder) {
             return Ok(());
         }
-        let Ok(metadata) = path.symlink_metadata() else { return Ok(()) };
+        let Ok(metadata) = path.symlink_metadata() else {
+            return Ok(());
+        };
         if metadata.is_symlink() && name != "node_modules" {
-            return self.add_link(&path).map_or(Ok(()), |target| self.add(&target));
+            return self
+                .add_link(&path)
+                .map_or(Ok(()), |target| self.add(&target));
         }
         if self.entries.contains_key(&path) {
             return Ok(());
@@ -95,7 +99,11 @@ impl Snapshot {
             self.left_out.remove(&path);
             self.entries.insert(
                 path,
-                Entry::File { bytes, modified: metadata.modified()?, permissions: metadata.permissions() },
+                Entry::File {
+                    bytes,
+                    modified: metadata.modified()?,
+                    permissions: metadata.permissions(),
+                },
             );
         }
         ensure!(
@@ -110,14 +118,18 @@ impl Snapshot {
 
     /// Returns whether a copy has `path` through a link to the user's folder. Nothing may be written there.
     pub fn is_borrowed(&self, path: &Path) -> bool {
-        path.ancestors().any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
+        path.ancestors()
+            .any(|above| matches!(self.entries.get(above), Some(Entry::Borrowed)))
     }
 
     /// Adds a link alone, and returns its target.
     pub fn add_link(&mut self, link: &Path) -> Option<PathBuf> {
-        let (target, link) =
-            (link.canonicalize().ok()?, parent(link).canonicalize().ok()?.join(link.file_name()?));
-        self.entries.insert(link.clone(), Entry::Link(target.clone()));
+        let (target, link) = (
+            link.canonicalize().ok()?,
+            parent(link).canonicalize().ok()?.join(link.file_name()?),
+        );
+        self.entries
+            .insert(link.clone(), Entry::Link(target.clone()));
         Some(target).filter(|target| !link.starts_with(target))
     }
 
@@ -130,9 +142,12 @@ impl Snapshot {
             return Ok(());
         }
         // These build folders have absolute paths, through which a build would write to the user's.
-        let is_pinned = ["CMakeCache.txt", "meson-private"].iter().any(|name| folder.join(name).exists());
+        let is_pinned = ["CMakeCache.txt", "meson-private"]
+            .iter()
+            .any(|name| folder.join(name).exists());
         if is_pinned || tree::is_generated(&folder) || tree::is_shared(&folder) {
-            self.entries.extend(is_pinned.then(|| (folder.clone(), Entry::Folder)));
+            self.entries
+                .extend(is_pinned.then(|| (folder.clone(), Entry::Folder)));
             self.left_out.insert(folder);
             return Ok(());
         }
@@ -147,12 +162,23 @@ impl Snapshot {
                 self.entries.insert(path, Entry::Borrowed);
             } else if path.is_symlink() && !path.ends_with("node_modules") {
                 // A link can lead anywhere. Unless something names it, only the code behind it is taken.
-                let Some(target) = self.add_link(&path).filter(|target| !tree::is_shared(target)) else {
+                let Some(target) = self
+                    .add_link(&path)
+                    .filter(|target| !tree::is_shared(target))
+                else {
                     continue;
                 };
-                let behind = tree::walk(&target).unwrap_or_default().into_iter().chain([target]);
-                behind.filter(|file| is_code(file)).try_for_each(|file| self.add(&file))?;
-            } else if path.metadata().is_ok_and(|file| file.len() > MAX_FILE_BYTES) {
+                let behind = tree::walk(&target)
+                    .unwrap_or_default()
+                    .into_iter()
+                    .chain([target]);
+                behind
+                    .filter(|file| is_code(file))
+                    .try_for_each(|file| self.add(&file))?;
+            } else if path
+                .metadata()
+                .is_ok_and(|file| file.len() > MAX_FILE_BYTES)
+            {
                 self.left_out.insert(path);
             } else {
                 self.add(&path)?;
@@ -165,9 +191,15 @@ impl Snapshot {
     fn add_packages(&mut self, folder: PathBuf) -> anyhow::Result<()> {
         self.entries.insert(folder.clone(), Entry::Folder);
         for path in listing::paths(&folder) {
-            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let name = path
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned();
             let is_of_workspace = path.is_symlink()
-                && path.canonicalize().is_ok_and(|target| !target.iter().any(|part| part == "node_modules"));
+                && path
+                    .canonicalize()
+                    .is_ok_and(|target| !target.iter().any(|part| part == "node_modules"));
             if name.starts_with('@') || name == ".bin" {
                 self.add_packages(path)?;
             } else if is_of_workspace {
@@ -181,7 +213,9 @@ impl Snapshot {
 
     /// Adds the manifests and the installed packages that tools find from `folder`.
     pub fn add_manifests(&mut self, folder: &Path) -> anyhow::Result<()> {
-        folder.ancestors().try_for_each(|above| self.add(&above.join("node_modules")))?;
+        folder
+            .ancestors()
+            .try_for_each(|above| self.add(&above.join("node_modules")))?;
         tree::surroundings(folder)
             .flat_map(|above| MANIFESTS.map(|name| above.join(name)))
             .try_for_each(|path| self.add(&path))
@@ -191,7 +225,9 @@ impl Snapshot {
     pub fn named_by(&self, file: &Path) -> BTreeSet<PathBuf> {
         let bytes = self.bytes(file).unwrap_or_default();
         match Language::of(file, bytes) {
-            _ if is_build_file(file) => references::in_command(&String::from_utf8_lossy(bytes), parent(file)),
+            _ if is_build_file(file) => {
+                references::in_command(&String::from_utf8_lossy(bytes), parent(file))
+            }
             Some(language) => references::in_code(file, &searchable(bytes), language),
             None => BTreeSet::new(),
         }
@@ -201,11 +237,17 @@ impl Snapshot {
     pub fn add_named(&mut self, mut files: Vec<PathBuf>) -> anyhow::Result<()> {
         let mut seen = BTreeSet::new();
         while let Some(file) = files.pop() {
-            for path in self.named_by(&file).into_iter().filter(|path| seen.insert(path.clone())) {
+            for path in self
+                .named_by(&file)
+                .into_iter()
+                .filter(|path| seen.insert(path.clone()))
+            {
                 if !self.is_generated(&path, &file) {
                     self.add(&path)?;
-                    let below =
-                        self.entries.range(path.clone()..).take_while(|(file, _)| file.starts_with(&path));
+                    let below = self
+                        .entries
+                        .range(path.clone()..)
+                        .take_while(|(file, _)| file.starts_with(&path));
                     files.extend(below.map(|(file, _)| file.clone()));
                 }
             }
@@ -215,7 +257,10 @@ impl Snapshot {
 
     /// Returns whether `path`, which `file` names, lies in what a tool has written.
     fn is_generated(&self, path: &Path, file: &Path) -> bool {
-        let mut between = path.ancestors().skip(1).take_while(|above| !file.starts_with(above));
+        let mut between = path
+            .ancestors()
+            .skip(1)
+            .take_while(|above| !file.starts_with(above));
         between.any(|above| tree::is_generated(above) || self.left_out.contains(above))
     }
 }

@@ -36,8 +36,11 @@ impl Language {
     /// Returns the language of a file that begins with `head`: by its extension, or else by its `#!` line.
     pub fn of(path: &Path, head: &[u8]) -> Option<Language> {
         Language::from_path(path).or_else(|| {
-            let line =
-                String::from_utf8_lossy(head.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?);
+            let line = String::from_utf8_lossy(
+                head.strip_prefix(b"#!")?
+                    .split(|byte| *byte == b'\n')
+                    .next()?,
+            );
             let has = |names: &[&str]| names.iter().any(|name| line.contains(name));
             Some(match () {
                 () if has(&["python", "pypy", "uv run"]) => Language::Python,
@@ -86,8 +89,9 @@ const GO_UNITS: [(&str, f64); 5] = [
     ("time.Second", 1e3),
     ("time.Minute", 6e4),
 ];
-const SYMBOLS: [&str; 16] =
-    [":=", "==", "!=", "<=", ">=", "=>", "->", "::", "||", "??", "+=", "-=", "*=", "/=", "**", ".."];
+const SYMBOLS: [&str; 16] = [
+    ":=", "==", "!=", "<=", ">=", "=>", "->", "::", "||", "??", "+=", "-=", "*=", "/=", "**", "..",
+];
 
 /// Returns the tokens of `code`, without comments and without Rust's test module.
 pub(crate) fn tokens(code: &str, language: Language) -> Vec<Token<'_>> {
@@ -103,7 +107,12 @@ pub(crate) fn tokens(code: &str, language: Language) -> Vec<Token<'_>> {
         }
         let (kind, length) = next(rest, language);
         let text = &rest[..length];
-        tokens.extend(kind.map(|kind| Token { kind, text, span: at..at + length, line }));
+        tokens.extend(kind.map(|kind| Token {
+            kind,
+            text,
+            span: at..at + length,
+            line,
+        }));
         line += text.matches('\n').count();
         at += length;
     }
@@ -118,7 +127,10 @@ fn is_word(letter: char) -> bool {
 fn next(rest: &str, language: Language) -> (Option<Kind>, usize) {
     let first = rest.chars().next().expect("the rest is not empty");
     let until = |is_end: fn(char) -> bool| rest.find(is_end).unwrap_or(rest.len());
-    let is_unit = |name: &str| rest.strip_prefix(name).is_some_and(|after| !after.starts_with(is_word));
+    let is_unit = |name: &str| {
+        rest.strip_prefix(name)
+            .is_some_and(|after| !after.starts_with(is_word))
+    };
     if first.is_whitespace() {
         (None, until(|letter| !letter.is_whitespace()))
     } else if rest.starts_with(language.line_comment()) {
@@ -127,10 +139,15 @@ fn next(rest: &str, language: Language) -> (Option<Kind>, usize) {
         (None, rest.find("*/").map_or(rest.len(), |end| end + 2))
     } else if let Some(length) = string(rest, language) {
         (Some(Kind::Text), length)
-    } else if rest.strip_prefix('.').unwrap_or(rest).starts_with(|letter: char| letter.is_ascii_digit()) {
+    } else if rest
+        .strip_prefix('.')
+        .unwrap_or(rest)
+        .starts_with(|letter: char| letter.is_ascii_digit())
+    {
         number(rest)
-    } else if let Some((name, ms)) =
-        GO_UNITS.iter().find(|(name, _)| language == Language::Go && is_unit(name))
+    } else if let Some((name, ms)) = GO_UNITS
+        .iter()
+        .find(|(name, _)| language == Language::Go && is_unit(name))
     {
         (Some(Kind::Unit(*ms)), name.len())
     } else if is_word(first) {
@@ -148,8 +165,11 @@ fn next(rest: &str, language: Language) -> (Option<Kind>, usize) {
 
 /// Returns the length of the string with which `rest` begins. A quote that its line does not close begins none.
 fn string(rest: &str, language: Language) -> Option<usize> {
-    let quote = ["\"\"\"", "'''", "\"", "'", "`"].into_iter().find(|quote| rest.starts_with(quote))?;
-    let is_multiline = quote.len() == 3 || quote == "`" || quote == "\"" && language == Language::Rust;
+    let quote = ["\"\"\"", "'''", "\"", "'", "`"]
+        .into_iter()
+        .find(|quote| rest.starts_with(quote))?;
+    let is_multiline =
+        quote.len() == 3 || quote == "`" || quote == "\"" && language == Language::Rust;
     let mut letters = rest.char_indices().skip(quote.len());
     while let Some((at, letter)) = letters.next() {
         if rest[at..].starts_with(quote) {
@@ -171,24 +191,38 @@ fn number(rest: &str) -> (Option<Kind>, usize) {
     let bytes = rest.as_bytes();
     let goes_on = |at: usize| match bytes[at] {
         // Neither a range nor a method.
-        b'.' => bytes.get(at + 1).is_none_or(|next| *next != b'.' && !next.is_ascii_alphabetic()),
+        b'.' => bytes
+            .get(at + 1)
+            .is_none_or(|next| *next != b'.' && !next.is_ascii_alphabetic()),
         b'-' | b'+' => matches!(bytes[at - 1], b'e' | b'E'),
         byte => byte.is_ascii_alphanumeric() || byte == b'_',
     };
-    let length = (1..bytes.len()).find(|&at| !goes_on(at)).unwrap_or(bytes.len());
+    let length = (1..bytes.len())
+        .find(|&at| !goes_on(at))
+        .unwrap_or(bytes.len());
     let value = split_suffix(&rest[..length]).0.replace('_', "").parse();
     (Some(value.map_or(Kind::Name, Kind::Number)), length)
 }
 
 /// Splits a literal such as `200_u64` into its number and its suffix.
 pub(crate) fn split_suffix(literal: &str) -> (&str, &str) {
-    let suffix = literal.find(|letter: char| letter.is_ascii_alphabetic() && !matches!(letter, 'e' | 'E'));
+    let suffix =
+        literal.find(|letter: char| letter.is_ascii_alphabetic() && !matches!(letter, 'e' | 'E'));
     literal.split_at(suffix.unwrap_or(literal.len()))
 }
 
 /// Returns text with the same offsets as `bytes`, whatever their encoding.
 pub(crate) fn searchable(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| if byte.is_ascii() { char::from(*byte) } else { '_' }).collect()
+    bytes
+        .iter()
+        .map(|byte| {
+            if byte.is_ascii() {
+                char::from(*byte)
+            } else {
+                '_'
+            }
+        })
+        .collect()
 }
 
 #[cfg(test)]
@@ -196,14 +230,26 @@ mod tests {
     use super::*;
 
     fn texts(code: &str, language: Language) -> Vec<&str> {
-        tokens(code, language).iter().map(|token| token.text).collect()
+        tokens(code, language)
+            .iter()
+            .map(|token| token.text)
+            .collect()
     }
 
     #[test]
     fn comments_and_strings_hide_their_numbers() {
-        assert_eq!(texts("a = 1 # sleep(2)\n'''\n3'''", Language::Python), ["a", "=", "1", "'''\n3'''"]);
-        assert_eq!(texts("x /* 1 */ := `\\` // 2", Language::Go), ["x", ":=", "`\\`"]);
-        assert_eq!(texts("<'a, 5, 'b>", Language::Rust), ["<", "'", "a", ",", "5", ",", "'", "b", ">"]);
+        assert_eq!(
+            texts("a = 1 # sleep(2)\n'''\n3'''", Language::Python),
+            ["a", "=", "1", "'''\n3'''"]
+        );
+        assert_eq!(
+            texts("x /* 1 */ := `\\` // 2", Language::Go),
+            ["x", ":=", "`\\`"]
+        );
+        assert_eq!(
+            texts("<'a, 5, 'b>", Language::Rust),
+            ["<", "'", "a", ",", "5", ",", "'", "b", ">"]
+        );
         assert_eq!(
             texts("0..5; 1.max(1e-1)", Language::Rust),
             ["0", "..", "5", ";", "1", ".", "max", "(", "1e-1", ")"]

@@ -15,8 +15,12 @@ pub(crate) const MAX_FILES: usize = 20_000;
 /// Returns whether `folder` holds the files of many projects, as the home folder does. It is never taken as a whole.
 pub(crate) fn is_shared(folder: &Path) -> bool {
     static SHARED: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
-        let folders = std::env::home_dir().into_iter().chain([std::env::temp_dir(), "/tmp".into()]);
-        folders.filter_map(|folder| folder.canonicalize().ok()).collect()
+        let folders = std::env::home_dir()
+            .into_iter()
+            .chain([std::env::temp_dir(), "/tmp".into()]);
+        folders
+            .filter_map(|folder| folder.canonicalize().ok())
+            .collect()
     });
     SHARED.iter().any(|shared| shared.starts_with(folder))
 }
@@ -24,8 +28,12 @@ pub(crate) fn is_shared(folder: &Path) -> bool {
 /// Iterates over `folder`, and over the few folders above it that can belong to the same project.
 pub(crate) fn surroundings(folder: &Path) -> impl Iterator<Item = &Path> {
     const MAX_LEVELS: usize = 4;
-    let above = folder.ancestors().zip(folder.ancestors().skip(1)).take(MAX_LEVELS);
-    let above = above.take_while(|(child, parent)| !child.join(".git").exists() && !is_shared(parent));
+    let above = folder
+        .ancestors()
+        .zip(folder.ancestors().skip(1))
+        .take(MAX_LEVELS);
+    let above =
+        above.take_while(|(child, parent)| !child.join(".git").exists() && !is_shared(parent));
     std::iter::once(folder).chain(above.map(|(_, parent)| parent))
 }
 
@@ -41,18 +49,24 @@ pub(crate) fn listed(folder: &Path, name: &OsStr) -> Option<PathBuf> {
     if entries.contains(&path) {
         return Some(path);
     }
-    entries
-        .into_iter()
-        .find(|entry| entry.file_name().is_some_and(|listed| listed.eq_ignore_ascii_case(name)))
+    entries.into_iter().find(|entry| {
+        entry
+            .file_name()
+            .is_some_and(|listed| listed.eq_ignore_ascii_case(name))
+    })
 }
 
 /// Returns whether `path` lies, below `root`, in somebody else's code: a vendored library, Maelstrom's source, or
 /// another checkout.
 pub(crate) fn is_foreign(path: &Path, root: &Path) -> bool {
-    path.ancestors().take_while(|above| *above != root && above.starts_with(root)).any(|folder| {
-        folder.ends_with("vendor")
-            || [".git", "src/maelstrom/core.clj"].iter().any(|name| folder.join(name).exists())
-    })
+    path.ancestors()
+        .take_while(|above| *above != root && above.starts_with(root))
+        .any(|folder| {
+            folder.ends_with("vendor")
+                || [".git", "src/maelstrom/core.clj"]
+                    .iter()
+                    .any(|name| folder.join(name).exists())
+        })
 }
 
 /// Returns the text of a file, or none if it cannot be read.
@@ -62,12 +76,17 @@ pub(crate) fn read(path: &Path) -> String {
 
 /// Returns the name of a folder, or that of a file without its extension.
 pub(crate) fn stem(path: &Path) -> String {
-    let name = if path.is_dir() { path.file_name() } else { path.file_stem() };
+    let name = if path.is_dir() {
+        path.file_name()
+    } else {
+        path.file_stem()
+    };
     name.map_or("node".into(), |name| name.to_string_lossy().into_owned())
 }
 
 pub(crate) fn is_hidden(path: &Path) -> bool {
-    path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".") && name != ".cargo")
+    path.file_name()
+        .is_some_and(|name| name.as_encoded_bytes().starts_with(b".") && name != ".cargo")
 }
 
 /// Nix, Bazel and others link their stores into a project, which may hold a whole copy of it.
@@ -87,7 +106,15 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
     [".git", ".hg", ".jj", "node_modules", "__pycache__"].contains(&&*name)
         || name == "store" && (has("latest") || has("current"))
         || name == "target" && folder.with_file_name("Cargo.toml").exists()
-        || ["CACHEDIR.TAG", "pyvenv.cfg", "sweep.csv", "sweep.toml", "lib/maelstrom.jar"].into_iter().any(has)
+        || [
+            "CACHEDIR.TAG",
+            "pyvenv.cfg",
+            "sweep.csv",
+            "sweep.toml",
+            "lib/maelstrom.jar",
+        ]
+        .into_iter()
+        .any(has)
 }
 
 /// Lists the files below `root`, in order, without hidden and generated folders.
@@ -98,9 +125,11 @@ pub(crate) fn walk(root: &Path) -> anyhow::Result<Vec<PathBuf>> {
             // A link to a folder above would never end.
             let is_loop = || {
                 path.is_symlink()
-                    && path
-                        .canonicalize()
-                        .is_ok_and(|target| folder.canonicalize().is_ok_and(|own| own.starts_with(target)))
+                    && path.canonicalize().is_ok_and(|target| {
+                        folder
+                            .canonicalize()
+                            .is_ok_and(|own| own.starts_with(target))
+                    })
             };
             if path.is_file() {
                 files.push(path);

@@ -61,12 +61,15 @@ impl<'a> Code<'a> {
     }
 
     pub fn kind(&self, index: usize) -> Kind {
-        self.tokens.get(index).map_or(Kind::Symbol, |token| token.kind)
+        self.tokens
+            .get(index)
+            .map_or(Kind::Symbol, |token| token.kind)
     }
 
     /// Returns the first token of the path, such as `self.interval`, that ends at `index`.
     fn path_start(&self, mut index: usize) -> usize {
-        while is_among(". ::", self.before(index)) && self.kind(index.wrapping_sub(2)) == Kind::Name {
+        while is_among(". ::", self.before(index)) && self.kind(index.wrapping_sub(2)) == Kind::Name
+        {
             index -= 2;
         }
         index
@@ -91,10 +94,13 @@ impl<'a> Code<'a> {
     fn operand_end(&self, mut at: usize) -> usize {
         let mut depth = 0_usize;
         while at < self.tokens.len() {
-            depth =
-                (depth + usize::from(self.text(at) == "(")).saturating_sub(usize::from(self.text(at) == ")"));
+            depth = (depth + usize::from(self.text(at) == "("))
+                .saturating_sub(usize::from(self.text(at) == ")"));
             at += 1;
-            if depth == 0 && !is_among(". :: (", self.text(at)) && !is_among(". ::", self.before(at)) {
+            if depth == 0
+                && !is_among(". :: (", self.text(at))
+                && !is_among(". ::", self.before(at))
+            {
                 break;
             }
         }
@@ -104,7 +110,9 @@ impl<'a> Code<'a> {
     /// Returns the first token of the operand that ends at `last`.
     fn operand_start(&self, last: usize) -> usize {
         match self.enclosing(last).filter(|_| self.text(last) == ")") {
-            Some((open, _)) if self.kind(open.wrapping_sub(1)) == Kind::Name => self.path_start(open - 1),
+            Some((open, _)) if self.kind(open.wrapping_sub(1)) == Kind::Name => {
+                self.path_start(open - 1)
+            }
             Some((open, _)) => open,
             None => self.path_start(last),
         }
@@ -127,10 +135,14 @@ impl<'a> Code<'a> {
     /// Returns the name that the assignment symbol at `index` defines.
     fn assigned(&self, index: usize) -> Option<usize> {
         let line = self.tokens.get(index)?.line;
-        let is_left = |at: &usize| self.tokens[*at].line == line && !is_among("( , ; { }", self.text(*at));
+        let is_left =
+            |at: &usize| self.tokens[*at].line == line && !is_among("( , ; { }", self.text(*at));
         let left: Vec<usize> = (0..index).rev().take_while(is_left).collect();
         let is_name = |at: &usize| self.kind(*at) == Kind::Name;
-        let typed = left.iter().find(|at| self.text(**at) == ":").map(|colon| colon.wrapping_sub(1));
+        let typed = left
+            .iter()
+            .find(|at| self.text(**at) == ":")
+            .map(|colon| colon.wrapping_sub(1));
         // Go writes the type after the name, without a colon.
         let declared = left.iter().rev().copied().find(|at| {
             self.language == Language::Go
@@ -138,7 +150,11 @@ impl<'a> Code<'a> {
                 && is_name(&(at + 1))
                 && !is_among("const var if for", self.text(*at))
         });
-        typed.filter(|_| self.text(index) == "=").or(declared).or(left.first().copied()).filter(is_name)
+        typed
+            .filter(|_| self.text(index) == "=")
+            .or(declared)
+            .or(left.first().copied())
+            .filter(is_name)
     }
 
     /// Returns the name to which the line assigns the expression that contains `index`.
@@ -147,8 +163,9 @@ impl<'a> Code<'a> {
             return Some(index - 1);
         }
         // A chain of methods continues the line above.
-        let continues =
-            |at: &usize| self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == ".";
+        let continues = |at: &usize| {
+            self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == "."
+        };
         let mut line = (0..index).rev().take_while(continues);
         self.assigned(line.find(|at| is_among("= := :", self.text(*at)))?)
     }
@@ -157,13 +174,16 @@ impl<'a> Code<'a> {
     fn sink(&self, function: &str) -> Option<f64> {
         let has_seconds = matches!(self.language, Language::Python | Language::Other(true, _));
         Some(match function {
-            "from_millis" | "ofMillis" | "FromMilliseconds" | "milliseconds" | "millis" | "Delay" => 1.0,
+            "from_millis" | "ofMillis" | "FromMilliseconds" | "milliseconds" | "millis"
+            | "Delay" => 1.0,
             "setInterval" | "setTimeout" | "send_after" | "send_interval" | "sleep_ms" => 1.0,
-            "from_secs" | "from_secs_f32" | "from_secs_f64" | "ofSeconds" | "FromSeconds" | "seconds"
-            | "sleepf" => 1e3,
+            "from_secs" | "from_secs_f32" | "from_secs_f64" | "ofSeconds" | "FromSeconds"
+            | "seconds" | "sleepf" => 1e3,
             "from_micros" | "microseconds" | "usleep" | "threadDelay" => 1e-3,
             "from_nanos" => 1e-6,
-            "sleep" | "Sleep" | "delay" if matches!(self.language, Language::Go | Language::Rust) => {
+            "sleep" | "Sleep" | "delay"
+                if matches!(self.language, Language::Go | Language::Rust) =>
+            {
                 return None;
             }
             "sleep" | "Sleep" | "delay" => {
@@ -173,7 +193,9 @@ impl<'a> Code<'a> {
                     1.0
                 }
             }
-            "Timer" | "call_later" | "wait" | "wait_for" | "timeout" if self.language == Language::Python => {
+            "Timer" | "call_later" | "wait" | "wait_for" | "timeout"
+                if self.language == Language::Python =>
+            {
                 1e3
             }
             _ => return None,
@@ -184,15 +206,18 @@ impl<'a> Code<'a> {
     fn clock(&self, index: usize) -> Option<f64> {
         let line = self.tokens[index].line;
         let start = self.tokens.partition_point(|token| token.line < line);
-        self.tokens[start..].iter().take_while(|token| token.line == line).find_map(|token| {
-            match (token.text, self.language) {
+        self.tokens[start..]
+            .iter()
+            .take_while(|token| token.line == line)
+            .find_map(|token| match (token.text, self.language) {
                 ("as_millis" | "Milliseconds" | "UnixMilli" | "currentTimeMillis", _)
                 | ("now", Language::JavaScript) => Some(1.0),
-                ("as_secs" | "as_secs_f32" | "as_secs_f64" | "Seconds" | "total_seconds", _) => Some(1e3),
+                ("as_secs" | "as_secs_f32" | "as_secs_f64" | "Seconds" | "total_seconds", _) => {
+                    Some(1e3)
+                }
                 ("time" | "monotonic" | "perf_counter", Language::Python) => Some(1e3),
                 _ => None,
-            }
-        })
+            })
     }
 }
 
@@ -200,7 +225,11 @@ impl<'a> Program<'a> {
     pub fn new(files: Vec<Code<'a>>) -> Program<'a> {
         let mut uses: HashMap<&str, Vec<(usize, usize)>> = HashMap::new();
         for (file, code) in files.iter().enumerate() {
-            for (index, token) in code.tokens.iter().enumerate().filter(|(_, token)| token.kind == Kind::Name)
+            for (index, token) in code
+                .tokens
+                .iter()
+                .enumerate()
+                .filter(|(_, token)| token.kind == Kind::Name)
             {
                 uses.entry(token.text).or_default().push((file, index));
             }
@@ -214,20 +243,37 @@ impl<'a> Program<'a> {
         if uses.len() <= MAX_USES {
             return uses;
         }
-        let in_file = &uses
-            [uses.partition_point(|used| used.0 < place.0)..uses.partition_point(|used| used.0 <= place.0)];
-        let start = in_file.partition_point(|used| *used < place).saturating_sub(MAX_USES / 2);
+        let in_file = &uses[uses.partition_point(|used| used.0 < place.0)
+            ..uses.partition_point(|used| used.0 <= place.0)];
+        let start = in_file
+            .partition_point(|used| *used < place)
+            .saturating_sub(MAX_USES / 2);
         &in_file[start..in_file.len().min(start + MAX_USES)]
     }
 
     /// Returns the unit of the expression in `range`. `followed` has the names that led to it.
-    pub fn unit(&self, file: usize, mut range: Range<usize>, followed: &mut Vec<&'a str>) -> Option<Unit> {
+    pub fn unit(
+        &self,
+        file: usize,
+        mut range: Range<usize>,
+        followed: &mut Vec<&'a str>,
+    ) -> Option<Unit> {
         let code = &self.files[file];
         let to_ms = |at: usize, text: &str| {
-            Some(vec![Edit { file, span: code.tokens[at].span.clone(), text: text.to_owned() }])
+            Some(vec![Edit {
+                file,
+                span: code.tokens[at].span.clone(),
+                text: text.to_owned(),
+            }])
         };
         let mut scale = 1.0;
-        let scaled = |unit: Unit, scale: f64| if scale == 1.0 { unit } else { Unit::fixed(unit.ms * scale) };
+        let scaled = |unit: Unit, scale: f64| {
+            if scale == 1.0 {
+                unit
+            } else {
+                Unit::fixed(unit.ms * scale)
+            }
+        };
         loop {
             while code.text(range.end) == "as" {
                 range.end += 2;
@@ -241,7 +287,13 @@ impl<'a> Program<'a> {
             }
             for &(at, _) in operands.iter().filter(|(_, divides)| !divides) {
                 if let Kind::Unit(ms) = code.kind(at) {
-                    return Some(scaled(Unit { ms, rescale: to_ms(at, "time.Millisecond") }, scale));
+                    return Some(scaled(
+                        Unit {
+                            ms,
+                            rescale: to_ms(at, "time.Millisecond"),
+                        },
+                        scale,
+                    ));
                 }
             }
             if code.before(range.start) != "(" || code.text(range.end) != ")" {
@@ -249,28 +301,34 @@ impl<'a> Program<'a> {
             }
             let callee = range.start.wrapping_sub(2);
             range = match code.kind(callee) {
-                Kind::Name if is_among(CASTS, code.text(callee)) => code.path_start(callee)..range.end + 1,
+                Kind::Name if is_among(CASTS, code.text(callee)) => {
+                    code.path_start(callee)..range.end + 1
+                }
                 Kind::Name => break,
                 _ => range.start - 1..range.end + 1,
             };
         }
         let (before, after) = (code.before(range.start), code.text(range.end));
-        let call = code
-            .enclosing(range.start)
-            .filter(|(open, _)| code.text(*open) == "(" && code.kind(open.wrapping_sub(1)) == Kind::Name);
+        let call = code.enclosing(range.start).filter(|(open, _)| {
+            code.text(*open) == "(" && code.kind(open.wrapping_sub(1)) == Kind::Name
+        });
         let call = call.filter(|_| is_among("( , +", before) && is_among(") , + -", after));
         let unit = match call.map(|(open, position)| (open - 1, code.text(open - 1), position)) {
             Some((_, function, 1..)) if is_among(DEFAULTS, function) => {
                 self.of_name(file, code.owner(range.start)?, followed)
             }
             Some((_, "unwrap_or", _)) => self.of_name(file, code.owner(range.start)?, followed),
-            Some((at, function, position)) => {
-                self.of_parameter((file, at), position, followed).or_else(|| {
+            Some((at, function, position)) => self
+                .of_parameter((file, at), position, followed)
+                .or_else(|| {
                     let is_alone = before == "(" && after == ")";
-                    let rescale = to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
-                    Some(Unit { ms: code.sink(function)?, rescale })
-                })
-            }
+                    let rescale =
+                        to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
+                    Some(Unit {
+                        ms: code.sink(function)?,
+                        rescale,
+                    })
+                }),
             None if is_among("= := : || ?? or", before)
                 || code.text(range.start.wrapping_sub(2)) == "define" =>
             {
@@ -287,8 +345,11 @@ impl<'a> Program<'a> {
     /// Returns the unit on which all uses of the name at `index` agree, or else the one that the name states.
     fn of_name(&self, file: usize, index: usize, followed: &mut Vec<&'a str>) -> Option<Unit> {
         let name = self.files[file].text(index);
-        let others =
-            self.uses_near(name, (file, index)).iter().copied().filter(|used| *used != (file, index));
+        let others = self
+            .uses_near(name, (file, index))
+            .iter()
+            .copied()
+            .filter(|used| *used != (file, index));
         let is_timeout =
             || (name == "timeout" && self.files[file].language == Language::Python).then_some(1e3);
         self.of_uses(name, others, followed)
@@ -306,18 +367,27 @@ impl<'a> Program<'a> {
         }
         followed.push(name);
         let unit = |(file, index): (usize, usize)| {
-            self.unit(file, self.files[file].path_start(index)..index + 1, followed)
+            self.unit(
+                file,
+                self.files[file].path_start(index)..index + 1,
+                followed,
+            )
         };
         let units: Vec<Option<Unit>> = uses.map(unit).collect();
         followed.pop();
         let ms = units.iter().flatten().next()?.ms;
-        let rescale: Option<Vec<Vec<Edit>>> =
-            units.iter().map(|unit| unit.as_ref()?.rescale.clone()).collect();
+        let rescale: Option<Vec<Vec<Edit>>> = units
+            .iter()
+            .map(|unit| unit.as_ref()?.rescale.clone())
+            .collect();
         units
             .iter()
             .flatten()
             .all(|unit| unit.ms == ms)
-            .then(|| Unit { ms, rescale: rescale.map(|edits| edits.concat()) })
+            .then(|| Unit {
+                ms,
+                rescale: rescale.map(|edits| edits.concat()),
+            })
     }
 
     /// Returns the unit of a parameter of one of the program's own functions.
@@ -332,45 +402,67 @@ impl<'a> Program<'a> {
             .uses_near(function, call)
             .iter()
             .any(|&(file, index)| self.files[file].before(index) == "class");
-        let names = if is_class { vec!["__init__", "constructor"] } else { vec![function] };
-        names.into_iter().flat_map(|name| self.uses_near(name, call)).find_map(|&(file, index)| {
-            let code = &self.files[file];
-            let parameter = parameter(code, index, position)?;
-            let name = code.text(parameter);
-            let body = parameter + 1..parameter + BODY_TOKENS;
-            // A field of the same name may be used anywhere.
-            let is_own = |&(other, at): &(usize, usize)| {
-                other == file && body.contains(&at) || self.files[other].before(at) == "."
-            };
-            let unit = self.of_uses(
-                name,
-                self.uses_near(name, (file, parameter)).iter().copied().filter(is_own),
-                followed,
-            );
-            // Other callers pass the old unit, so it cannot be rescaled.
-            unit.map(|unit| unit.ms).or_else(|| stated_unit(name)).map(Unit::fixed)
-        })
+        let names = if is_class {
+            vec!["__init__", "constructor"]
+        } else {
+            vec![function]
+        };
+        names
+            .into_iter()
+            .flat_map(|name| self.uses_near(name, call))
+            .find_map(|&(file, index)| {
+                let code = &self.files[file];
+                let parameter = parameter(code, index, position)?;
+                let name = code.text(parameter);
+                let body = parameter + 1..parameter + BODY_TOKENS;
+                // A field of the same name may be used anywhere.
+                let is_own = |&(other, at): &(usize, usize)| {
+                    other == file && body.contains(&at) || self.files[other].before(at) == "."
+                };
+                let unit = self.of_uses(
+                    name,
+                    self.uses_near(name, (file, parameter))
+                        .iter()
+                        .copied()
+                        .filter(is_own),
+                    followed,
+                );
+                // Other callers pass the old unit, so it cannot be rescaled.
+                unit.map(|unit| unit.ms)
+                    .or_else(|| stated_unit(name))
+                    .map(Unit::fixed)
+            })
     }
 }
 
 /// Returns the name of the parameter at `position`, if the name at `index` is that of a function being defined.
 fn parameter(code: &Code<'_>, index: usize, position: usize) -> Option<usize> {
-    let open = (index + 1..index + 12)
-        .take_while(|at| code.tokens.get(*at).is_some_and(|token| token.line == code.tokens[index].line));
+    let open = (index + 1..index + 12).take_while(|at| {
+        code.tokens
+            .get(*at)
+            .is_some_and(|token| token.line == code.tokens[index].line)
+    });
     let open = open.into_iter().find(|at| code.text(*at) == "(")?;
     let end = code.operand_end(open);
-    let has_body =
-        open == index + 1 && code.text(end) == "{" && !is_among(". if for while", code.before(index))
-            || code.text(end) == "=>";
-    if !is_among("def fn func function", code.before(index)) && !has_body && code.before(index) != ")" {
+    let has_body = open == index + 1
+        && code.text(end) == "{"
+        && !is_among(". if for while", code.before(index))
+        || code.text(end) == "=>";
+    if !is_among("def fn func function", code.before(index))
+        && !has_body
+        && code.before(index) != ")"
+    {
         return None;
     }
     let starts = (open + 1..end).filter(|at| {
         is_among("( ,", code.before(*at)) && code.enclosing(*at).is_some_and(|(own, _)| own == open)
     });
-    let names = starts
-        .filter_map(|start| (start..end).find(|at| code.kind(*at) == Kind::Name && code.text(*at) != "mut"));
-    names.filter(|at| !is_among("self cls", code.text(*at))).nth(position)
+    let names = starts.filter_map(|start| {
+        (start..end).find(|at| code.kind(*at) == Kind::Name && code.text(*at) != "mut")
+    });
+    names
+        .filter(|at| !is_among("self cls", code.text(*at)))
+        .nth(position)
 }
 
 /// Splits a name in any case style into its words, in lower case.
@@ -380,7 +472,11 @@ pub(crate) fn words(name: &str) -> Vec<String> {
         spaced.extend((previous.is_lowercase() && letter.is_uppercase()).then_some('_'));
         spaced.push(letter.to_ascii_lowercase());
     }
-    spaced.split('_').filter(|word| !word.is_empty()).map(str::to_owned).collect()
+    spaced
+        .split('_')
+        .filter(|word| !word.is_empty())
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Returns the unit with which a name such as `SyncMs` ends.

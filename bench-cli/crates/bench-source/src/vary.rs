@@ -26,7 +26,11 @@ pub struct Vary {
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Place {
     Name(String),
-    Line { file: PathBuf, line: usize, column: Option<usize> },
+    Line {
+        file: PathBuf,
+        line: usize,
+        column: Option<usize>,
+    },
 }
 
 impl FromStr for Vary {
@@ -34,7 +38,10 @@ impl FromStr for Vary {
 
     fn from_str(text: &str) -> Result<Vary, &'static str> {
         let is_name = |word: &str| {
-            !word.is_empty() && word.chars().all(|letter| letter.is_alphanumeric() || letter == '_')
+            !word.is_empty()
+                && word
+                    .chars()
+                    .all(|letter| letter.is_alphanumeric() || letter == '_')
         };
         let (parameter, rest) = text
             .split_once('=')
@@ -44,21 +51,34 @@ impl FromStr for Vary {
         let unit = parts
             .pop_if(|last| *last != rest && UNITS.iter().any(|(name, _)| name == last))
             .map(str::to_owned);
-        let mut number =
-            || parts.pop_if(|last| last.parse::<usize>().is_ok()).and_then(|last| last.parse().ok());
+        let mut number = || {
+            parts
+                .pop_if(|last| last.parse::<usize>().is_ok())
+                .and_then(|last| last.parse().ok())
+        };
         let place = match (number(), number(), parts.join(":")) {
             (None, _, name) if is_name(&name) => Place::Name(name),
-            (Some(line), None, file) if !file.is_empty() => {
-                Place::Line { file: file.into(), line, column: None }
-            }
-            (column @ Some(_), Some(line), file) => Place::Line { file: file.into(), line, column },
+            (Some(line), None, file) if !file.is_empty() => Place::Line {
+                file: file.into(),
+                line,
+                column: None,
+            },
+            (column @ Some(_), Some(line), file) => Place::Line {
+                file: file.into(),
+                line,
+                column,
+            },
             _ => {
                 return Err(
                     "write FILE:LINE or NAME, as in main.go:41 or batchInterval; for a --param, fanout=FANOUT",
                 );
             }
         };
-        Ok(Vary { parameter: parameter.replace("batch-timeout", BATCH_TIMEOUT), place, unit })
+        Ok(Vary {
+            parameter: parameter.replace("batch-timeout", BATCH_TIMEOUT),
+            place,
+            unit,
+        })
     }
 }
 
@@ -83,7 +103,9 @@ impl fmt::Display for Vary {
             Place::Name(name) => f.write_str(name)?,
             Place::Line { file, line, column } => {
                 write!(f, "{}:{line}", file.display())?;
-                column.iter().try_for_each(|column| write!(f, ":{column}"))?;
+                column
+                    .iter()
+                    .try_for_each(|column| write!(f, ":{column}"))?;
             }
         }
         self.unit.iter().try_for_each(|unit| write!(f, ":{unit}"))
@@ -121,8 +143,15 @@ pub(crate) struct Varied {
 impl Varied {
     pub fn new(parameter: &str, constant: &Constant, unit: Option<&str>) -> Varied {
         let ms = UNITS.iter().find(|(name, _)| Some(*name) == unit);
-        let constant = ms.map_or_else(|| constant.clone(), |(_, ms)| constant.clone().with_unit(*ms));
-        Varied { parameter: parameter.to_owned(), constant, unit: unit.map(str::to_owned) }
+        let constant = ms.map_or_else(
+            || constant.clone(),
+            |(_, ms)| constant.clone().with_unit(*ms),
+        );
+        Varied {
+            parameter: parameter.to_owned(),
+            constant,
+            unit: unit.map(str::to_owned),
+        }
     }
 }
 
@@ -142,25 +171,42 @@ impl Anchor {
             file.path == self.file && shape(&file.code(constant, Some("{}"))) == shape(&self.code)
         });
         let [number, _] = self.occurrence.unwrap_or([1, 1]);
-        Some(Varied::new(&self.parameter, twins.nth(number.checked_sub(1)?)?, self.unit.as_deref()))
+        Some(Varied::new(
+            &self.parameter,
+            twins.nth(number.checked_sub(1)?)?,
+            self.unit.as_deref(),
+        ))
     }
 }
 
 impl File {
     fn column(&self, constant: &Constant) -> usize {
-        self.bytes[..constant.span.start].iter().rev().take_while(|byte| **byte != b'\n').count() + 1
+        self.bytes[..constant.span.start]
+            .iter()
+            .rev()
+            .take_while(|byte| **byte != b'\n')
+            .count()
+            + 1
     }
 
     fn code(&self, constant: &Constant, instead: Option<&str>) -> String {
         let bytes = &self.bytes;
         let before = &bytes[constant.span.start + 1 - self.column(constant)..constant.span.start];
         let value = instead.map_or(&bytes[constant.span.clone()], str::as_bytes);
-        let after = bytes[constant.span.end..].split(|byte| *byte == b'\n').next().unwrap_or_default();
+        let after = bytes[constant.span.end..]
+            .split(|byte| *byte == b'\n')
+            .next()
+            .unwrap_or_default();
         let after = String::from_utf8_lossy(after);
-        let after = [" //", " #"]
-            .iter()
-            .fold(&*after, |after, comment| after.split(comment).next().unwrap_or_default());
-        format!("{}{after}", String::from_utf8_lossy(&[before, value].concat())).trim().to_owned()
+        let after = [" //", " #"].iter().fold(&*after, |after, comment| {
+            after.split(comment).next().unwrap_or_default()
+        });
+        format!(
+            "{}{after}",
+            String::from_utf8_lossy(&[before, value].concat())
+        )
+        .trim()
+        .to_owned()
     }
 }
 
@@ -168,7 +214,10 @@ impl Source {
     /// Finds the constant that `vary` names.
     pub(crate) fn find(&self, vary: &Vary) -> anyhow::Result<Varied> {
         let named = |name: &str| -> Vec<&Constant> {
-            self.constants.iter().filter(|one| one.name.as_deref() == Some(name)).collect()
+            self.constants
+                .iter()
+                .filter(|one| one.name.as_deref() == Some(name))
+                .collect()
         };
         let mut found = match &vary.place {
             Place::Name(name) => named(name),
@@ -192,8 +241,12 @@ impl Source {
                     .nth(line.wrapping_sub(1))
                     .unwrap_or_default()
                     .split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-                let used: Vec<_> = words.flat_map(named).filter(|one| one.is_candidate()).collect();
-                let is_timeout = vary.parameter == BATCH_TIMEOUT && vary.unit.is_none() && column.is_none();
+                let used: Vec<_> = words
+                    .flat_map(named)
+                    .filter(|one| one.is_candidate())
+                    .collect();
+                let is_timeout =
+                    vary.parameter == BATCH_TIMEOUT && vary.unit.is_none() && column.is_none();
                 if !used.is_empty()
                     && (own.is_empty() || is_timeout && own.iter().all(|one| one.ms().is_none()))
                 {
@@ -220,20 +273,29 @@ impl Source {
                 "--vary {vary} names no constant in the node's source; its durations are:{}",
                 list(&self.candidates())
             ),
-            _ => bail!("--vary {vary} is ambiguous; choose one or more:{}", list(&found)),
+            _ => bail!(
+                "--vary {vary} is ambiguous; choose one or more:{}",
+                list(&found)
+            ),
         }
     }
 
     fn file_named(&self, name: &Path) -> anyhow::Result<usize> {
-        let exact = [name.to_owned(), self.project.folder.join(name)].map(|path| path.canonicalize().ok());
+        let exact =
+            [name.to_owned(), self.project.folder.join(name)].map(|path| path.canonicalize().ok());
         let position = |path: &PathBuf| self.files.iter().position(|file| file.path == *path);
-        let similar: Vec<usize> =
-            (0..self.files.len()).filter(|index| self.files[*index].path.ends_with(name)).collect();
+        let similar: Vec<usize> = (0..self.files.len())
+            .filter(|index| self.files[*index].path.ends_with(name))
+            .collect();
         match (exact.iter().flatten().find_map(position), &similar[..]) {
             (Some(index), _) | (None, &[index]) => Ok(index),
             _ => {
-                let names: Vec<String> =
-                    self.files.iter().take(12).map(|file| shell::path(&super::shown(&file.path))).collect();
+                let names: Vec<String> = self
+                    .files
+                    .iter()
+                    .take(12)
+                    .map(|file| shell::path(&super::shown(&file.path)))
+                    .collect();
                 bail!(
                     "--vary: {} is not one of the node's files, such as {}",
                     name.display(),
@@ -246,16 +308,29 @@ impl Source {
     /// Finds the constant that a sweep has stored.
     pub(crate) fn relocate(
         &self,
-        Anchor { parameter, file, code, occurrence, unit, value: _ }: &Anchor,
+        Anchor {
+            parameter,
+            file,
+            code,
+            occurrence,
+            unit,
+            value: _,
+        }: &Anchor,
     ) -> anyhow::Result<Varied> {
-        let mut found: Vec<&Constant> =
-            self.constants.iter().filter(|one| shape(&self.code(one, Some("{}"))) == shape(code)).collect();
+        let mut found: Vec<&Constant> = self
+            .constants
+            .iter()
+            .filter(|one| shape(&self.code(one, Some("{}"))) == shape(code))
+            .collect();
         if found.iter().any(|one| self.stored_path(one) == *file) {
             found.retain(|one| self.stored_path(one) == *file);
         }
         let [number, count] = occurrence.unwrap_or([1, 1]);
-        let others =
-            if found.is_empty() && parameter == BATCH_TIMEOUT { self.candidates() } else { found.clone() };
+        let others = if found.is_empty() && parameter == BATCH_TIMEOUT {
+            self.candidates()
+        } else {
+            found.clone()
+        };
         ensure!(
             found.len() == count && (1..=count).contains(&number),
             "the sweep varies `{code}` in {}, which now has {} such lines; name the constant with --vary{}",
@@ -287,7 +362,11 @@ impl Source {
 
     /// Returns what finds the varied constants again. Their values get the types of `like`.
     pub fn anchors(&self, like: &Values) -> Vec<Anchor> {
-        let anchor = |Varied { parameter, constant, unit }: &Varied| {
+        let anchor = |Varied {
+                          parameter,
+                          constant,
+                          unit,
+                      }: &Varied| {
             let code = self.code(constant, Some("{}"));
             let is_twin = |other: &&Constant| {
                 other.file == constant.file && shape(&self.code(other, Some("{}"))) == shape(&code)
@@ -301,12 +380,13 @@ impl Source {
             Anchor {
                 parameter: parameter.clone(),
                 file: self.stored_path(constant),
-                value: like.iter().find(|(name, _)| name == parameter).map(|(_, like)| {
-                    match constant.get(like) {
+                value: like
+                    .iter()
+                    .find(|(name, _)| name == parameter)
+                    .map(|(_, like)| match constant.get(like) {
                         Some(value) => value.to_string(),
                         None => format!("{}ms", constant.ms().unwrap_or_default()),
-                    }
-                }),
+                    }),
                 code,
                 occurrence,
                 unit: unit.clone(),
@@ -320,17 +400,33 @@ impl Source {
     }
 
     /// Returns the shortest `--vary` that names a constant by its line.
-    pub(crate) fn vary(&self, Varied { parameter, constant, unit }: &Varied) -> Vary {
+    pub(crate) fn vary(
+        &self,
+        Varied {
+            parameter,
+            constant,
+            unit,
+        }: &Varied,
+    ) -> Vary {
         let file = super::shown(&self.files[constant.file].path);
-        let on_line =
-            self.constants.iter().filter(|one| one.file == constant.file && one.line == constant.line);
+        let on_line = self
+            .constants
+            .iter()
+            .filter(|one| one.file == constant.file && one.line == constant.line);
         let rivals = on_line.filter(|one| {
-            parameter != BATCH_TIMEOUT || constant.ms().is_none() || unit.is_some() || one.ms().is_some()
+            parameter != BATCH_TIMEOUT
+                || constant.ms().is_none()
+                || unit.is_some()
+                || one.ms().is_some()
         });
         let column = (rivals.count() > 1).then(|| self.column(constant));
         Vary {
             parameter: parameter.clone(),
-            place: Place::Line { file, line: constant.line, column },
+            place: Place::Line {
+                file,
+                line: constant.line,
+                column,
+            },
             unit: unit.clone(),
         }
     }
@@ -347,9 +443,18 @@ impl Source {
     /// Formats constants as lines with the flag that selects each.
     pub(crate) fn list(&self, parameter: &str, constants: &[&Constant]) -> String {
         let flag = |constant: &Constant| {
-            shell::quote(&self.vary(&Varied::new(parameter, constant, None)).to_string()).into_owned()
+            shell::quote(
+                &self
+                    .vary(&Varied::new(parameter, constant, None))
+                    .to_string(),
+            )
+            .into_owned()
         };
-        let width = constants.iter().map(|one| flag(one).len()).max().unwrap_or_default();
+        let width = constants
+            .iter()
+            .map(|one| flag(one).len())
+            .max()
+            .unwrap_or_default();
         constants
             .iter()
             .map(|one| format!("\n  --vary {:width$}  {}", flag(one), self.code(one, None)))
@@ -363,8 +468,15 @@ mod tests {
 
     #[test]
     fn a_flag_is_printed_as_it_is_typed() {
-        for text in ["main.go:41", "src/a b.rs:7:12:ms", "SyncMs", "T:s", "s", "fanout=FANOUT", "k=main.py:3"]
-        {
+        for text in [
+            "main.go:41",
+            "src/a b.rs:7:12:ms",
+            "SyncMs",
+            "T:s",
+            "s",
+            "fanout=FANOUT",
+            "k=main.py:3",
+        ] {
             assert_eq!(text.parse::<Vary>().unwrap().to_string(), text);
         }
         for text in ["", "main.go", "41", "main.go:x", "k="] {

@@ -50,7 +50,8 @@ pub fn late(batch_timeout_ms: u64, repetition: u32) -> RunRecord {
 
 /// Returns an [`example`] with network partitions.
 pub fn with_partitions(batch_timeout_ms: u64) -> RunRecord {
-    example(batch_timeout_ms, 1).with(|record| record.run.settings.nemesis.faults = Faults::partition())
+    example(batch_timeout_ms, 1)
+        .with(|record| record.run.settings.nemesis.faults = Faults::partition())
 }
 
 /// Returns an [`example`] with 10 % message loss between nodes.

@@ -22,19 +22,31 @@ thread_local! {
 }
 
 /// Returns the result of `parse`, which must depend only on the text and on `T`. An error is not kept.
-pub(crate) fn parsed<T: Any + Clone, E>(text: &str, parse: fn(&str) -> Result<T, E>) -> Result<T, E> {
+pub(crate) fn parsed<T: Any + Clone, E>(
+    text: &str,
+    parse: fn(&str) -> Result<T, E>,
+) -> Result<T, E> {
     if text.len() > MAX_TEXT_BYTES {
         return parse(text);
     }
     let known = ENTRIES.with_borrow_mut(|entries| {
-        let index = entries.iter().position(|entry| entry.text == text && entry.value.is::<T>())?;
+        let index = entries
+            .iter()
+            .position(|entry| entry.text == text && entry.value.is::<T>())?;
         entries.remove(index)
     });
     let entry = match known {
         Some(entry) => entry,
-        None => Entry { text: text.to_owned(), value: Box::new(parse(text)?) },
+        None => Entry {
+            text: text.to_owned(),
+            value: Box::new(parse(text)?),
+        },
     };
-    let value = entry.value.downcast_ref::<T>().expect("the entry was chosen by its type").clone();
+    let value = entry
+        .value
+        .downcast_ref::<T>()
+        .expect("the entry was chosen by its type")
+        .clone();
     ENTRIES.with_borrow_mut(|entries| {
         entries.push_front(entry);
         entries.truncate(MAX_TEXTS);

@@ -1,8 +1,9 @@
 //! Names kept for compatibility with earlier releases. Do not use them in this workspace or add new ones.
 
 pub use bench_runner::{
-    as_text, challenge, config, errln, error, explain, judge, options, out, outln, output, output_tail, page,
-    parallel, process, runner, signals, spacing, stack_trace, store, system, text, wire,
+    as_text, challenge, config, errln, error, explain, judge, options, out, outln, output,
+    output_tail, page, parallel, process, runner, signals, spacing, stack_trace, store, system,
+    text, wire,
 };
 #[doc(hidden)]
 pub use bench_runner::{causes, listing, routes};

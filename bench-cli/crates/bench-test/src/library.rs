@@ -31,8 +31,12 @@ const STACK_BYTES: usize = 16 << 20;
 /// with the files of the run.
 pub fn test_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure> {
     let invocation = Invocation::prepare(&arguments(bin.as_ref(), flags));
-    let Invocation { suite, warnings, .. } = invocation.map_err(|exit| NodeFailure(exit.text))?;
-    warnings.iter().for_each(|warning| errln!("warning: {warning}"));
+    let Invocation {
+        suite, warnings, ..
+    } = invocation.map_err(|exit| NodeFailure(exit.text))?;
+    warnings
+        .iter()
+        .for_each(|warning| errln!("warning: {warning}"));
     run_suite(suite)
 }
 
@@ -59,10 +63,21 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     flags.args.prepare().map_err(NodeFailure::new)?;
     let explorer = flags.args.explorer(bin).map_err(NodeFailure::new)?;
     let search = &explorer.search;
-    flags.args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
+    flags
+        .args
+        .warnings(search)
+        .iter()
+        .for_each(|warning| errln!("warning: {warning}"));
     let folder = tempfile::tempdir().map_err(NodeFailure::new)?;
-    let Exploration { ledger, first, found, signal, .. } =
-        explorer.run(folder.path(), &mut |_| ()).map_err(NodeFailure::new)?;
+    let Exploration {
+        ledger,
+        first,
+        found,
+        signal,
+        ..
+    } = explorer
+        .run(folder.path(), &mut |_| ())
+        .map_err(NodeFailure::new)?;
     if let Some((first, found)) = first.zip(found) {
         if first.has_recurred == Some(true) {
             run_suite(search.suite(&found.smallest, Path::new(".")))?;
@@ -72,12 +87,22 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
     match ledger.answer() {
         _ if signal.is_some() => Err(NodeFailure("The search was interrupted.".to_owned())),
         SearchAnswer::Pass => Ok(()),
-        SearchAnswer::NothingJudged(why) => Err(NodeFailure(format!("No run could be judged: {why}"))),
+        SearchAnswer::NothingJudged(why) => {
+            Err(NodeFailure(format!("No run could be judged: {why}")))
+        }
         SearchAnswer::Undecided(why) => {
-            let report = ledger.unresolved.report.as_ref().or(ledger.doubted.report.as_ref());
-            let again = report.map(|report| format!("\nTo repeat such a run: {}", report.command(PROGRAM)));
+            let report = ledger
+                .unresolved
+                .report
+                .as_ref()
+                .or(ledger.doubted.report.as_ref());
+            let again =
+                report.map(|report| format!("\nTo repeat such a run: {}", report.command(PROGRAM)));
             let _kept = folder.keep();
-            Err(NodeFailure(format!("The search is undecided: {why}.{}", again.unwrap_or_default())))
+            Err(NodeFailure(format!(
+                "The search is undecided: {why}.{}",
+                again.unwrap_or_default()
+            )))
         }
         SearchAnswer::Fail => unreachable!("a failed search has a first failure"),
     }
@@ -87,10 +112,19 @@ pub fn search_node(bin: impl AsRef<Path>, flags: &str) -> Result<(), NodeFailure
 /// contains `--node-args` or `--node-env`. Otherwise quotes are kept, so that a node's arguments after `--`
 /// can contain JSON.
 fn arguments(bin: &Path, flags: &str) -> Vec<OsString> {
-    let plain = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+    let plain = |text: &str| {
+        text.split_whitespace()
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
     let may_quote = flags.contains("--node-args") || flags.contains("--node-env");
-    let words = shlex::split(flags).filter(|_| may_quote).unwrap_or_else(|| plain(flags));
-    ["--bin".into(), bin.into()].into_iter().chain(words.into_iter().map(OsString::from)).collect()
+    let words = shlex::split(flags)
+        .filter(|_| may_quote)
+        .unwrap_or_else(|| plain(flags));
+    ["--bin".into(), bin.into()]
+        .into_iter()
+        .chain(words.into_iter().map(OsString::from))
+        .collect()
 }
 
 /// Runs a suite silently in a temporary folder, which is kept only after a failure.
@@ -104,9 +138,15 @@ fn run_suite(mut suite: TestSuite) -> Result<(), NodeFailure> {
         case.config.verbosity.silent = true;
     }
     let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
-    let running = thread.spawn(move || suite.run(&mut ())).map_err(NodeFailure::new)?;
-    let report = running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    report.failure().map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder.keep())))
+    let running = thread
+        .spawn(move || suite.run(&mut ()))
+        .map_err(NodeFailure::new)?;
+    let report = running
+        .join()
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    report
+        .failure()
+        .map_or(Ok(()), |run| Err(NodeFailure::from_run(run, folder.keep())))
 }
 
 /// A human-readable explanation of why a node failed a test.
@@ -122,15 +162,21 @@ impl NodeFailure {
     fn from_run(run: &RunReport, folder: PathBuf) -> NodeFailure {
         // Only a challenge needs a verdict line. Otherwise the explanation already begins with what went
         // wrong.
-        let verdict = run.case.challenge.map(|_| run.sentence()).unwrap_or_default();
+        let verdict = run
+            .case
+            .challenge
+            .map(|_| run.sentence())
+            .unwrap_or_default();
         let mut paragraphs = vec![verdict, run.explanation.trim().to_owned()];
         paragraphs.extend(run.page.iter().map(|page| match page {
             Ok(path) => format!("Message by message: {}", path.display()),
             Err(error) => error.clone(),
         }));
         paragraphs.retain(|paragraph| !paragraph.is_empty());
-        let fallback =
-            run.fallback.as_ref().map(|reason| format!("Nodes ran in real time, since {reason}\n"));
+        let fallback = run
+            .fallback
+            .as_ref()
+            .map(|reason| format!("Nodes ran in real time, since {reason}\n"));
         let advice = match run.repetition {
             Some(Repetition::Exact) => format!("To repeat it: {}", run.command(PROGRAM)),
             _ => run.repeat_advice(PROGRAM),

@@ -25,7 +25,10 @@ fn main() -> ExitCode {
         Ok(Some(status)) => return exit_code(status),
         Ok(None) => ("stuck".to_owned(), STUCK),
         Err(Error::NotSimulated(reason)) => (format!("not simulated: {reason}"), NOT_SIMULATED),
-        Err(error) => (format!("cannot run {}: {error}", path.to_string_lossy()), NOT_STARTED),
+        Err(error) => (
+            format!("cannot run {}: {error}", path.to_string_lossy()),
+            NOT_STARTED,
+        ),
     };
     eprintln!("{message}");
     ExitCode::from(code)
@@ -39,7 +42,9 @@ fn simulate(command: Command) -> Result<Option<ExitStatus>, Error> {
         for output in program.run(now)? {
             // The exit status still matters after a reader such as `head` has gone.
             let _ = match output.stream {
-                Stream::Stdout => io::stdout().write_all(&output.bytes).and_then(|()| io::stdout().flush()),
+                Stream::Stdout => io::stdout()
+                    .write_all(&output.bytes)
+                    .and_then(|()| io::stdout().flush()),
                 Stream::Stderr => io::stderr().write_all(&output.bytes),
             };
         }
@@ -54,6 +59,8 @@ fn simulate(command: Command) -> Result<Option<ExitStatus>, Error> {
 fn exit_code(status: ExitStatus) -> ExitCode {
     let code = status.code();
     #[cfg(unix)]
-    let code = code.or(std::os::unix::process::ExitStatusExt::signal(&status).map(|signal| 128 + signal));
-    code.and_then(|code| u8::try_from(code).ok()).map_or(ExitCode::FAILURE, ExitCode::from)
+    let code =
+        code.or(std::os::unix::process::ExitStatusExt::signal(&status).map(|signal| 128 + signal));
+    code.and_then(|code| u8::try_from(code).ok())
+        .map_or(ExitCode::FAILURE, ExitCode::from)
 }

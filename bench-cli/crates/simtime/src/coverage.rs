@@ -34,7 +34,10 @@ impl Coverage {
     /// Returns a coverage that extends to some dependencies; see [`Machine::include`](crate::Machine::include).
     #[doc(hidden)]
     pub fn including(included: Vec<String>) -> Coverage {
-        Coverage(Arc::new(Mutex::new(State { included, ..State::default() })))
+        Coverage(Arc::new(Mutex::new(State {
+            included,
+            ..State::default()
+        })))
     }
 
     #[doc(hidden)]
@@ -65,7 +68,10 @@ impl Coverage {
         let state = self.state();
         let sites = state.modules.iter().flat_map(|sites| sites.iter());
         let sorted: BTreeMap<_, _> = sites.map(|site| (&site.location, site)).collect();
-        sorted.into_values().map(|site| (site.clone(), state.reached.contains(&site.location))).collect()
+        sorted
+            .into_values()
+            .map(|site| (site.clone(), state.reached.contains(&site.location)))
+            .collect()
     }
 
     /// Returns the number of sites that were reached.
@@ -76,9 +82,20 @@ impl Coverage {
     /// Returns the shortest stall that lets another thread overtake, in nanoseconds. It depends on the runtime,
     /// which is known once a program has run.
     pub fn min_stall(&self) -> u64 {
-        let is_python =
-            |sites: &Arc<[Site]>| matches!(**sites, [Site { location: Location(Place::Symbol(_)), .. }]);
-        if self.state().modules.iter().any(is_python) { MIN_PYTHON_STALL } else { MIN_STALL }
+        let is_python = |sites: &Arc<[Site]>| {
+            matches!(
+                **sites,
+                [Site {
+                    location: Location(Place::Symbol(_)),
+                    ..
+                }]
+            )
+        };
+        if self.state().modules.iter().any(is_python) {
+            MIN_PYTHON_STALL
+        } else {
+            MIN_STALL
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -102,7 +119,10 @@ impl Coverage {
             state.hosts.extend(hosts.clone());
             state.map_users.extend(map_users.iter().cloned());
         }
-        sites.iter().map(|site| !state.reached.contains(&site.location)).collect()
+        sites
+            .iter()
+            .map(|site| !state.reached.contains(&site.location))
+            .collect()
     }
 
     pub(crate) fn reach(&self, location: &Location) {
@@ -112,6 +132,8 @@ impl Coverage {
 
 impl fmt::Debug for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Coverage").field("reached", &self.reached_count()).finish_non_exhaustive()
+        f.debug_struct("Coverage")
+            .field("reached", &self.reached_count())
+            .finish_non_exhaustive()
     }
 }

@@ -15,9 +15,10 @@ const FALLBACK_LIMIT: RawFd = 1024;
 /// Makes `command` start with only its standard streams open. The descriptors of this process do not change.
 pub fn inherit_only_stdio(command: &mut Command) {
     let mut fds: Vec<RawFd> = match std::fs::read_dir("/dev/fd") {
-        Ok(entries) => {
-            entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
-        }
+        Ok(entries) => entries
+            .flatten()
+            .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+            .collect(),
         Err(_) => (0..FALLBACK_LIMIT).collect(),
     };
     // SAFETY: `F_GETFD` accesses no memory. For a closed descriptor it returns -1, which has the flag's bit.

@@ -97,7 +97,10 @@ pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 /// Says which value is invalid, and what to use instead. No [`Program`] starts in that case.
 #[doc(hidden)]
 pub fn ensure_valid_environment() -> Result<(), String> {
-    shortcut::DISABLED.clone().and(trace_folder::ROOT.clone()).map(drop)
+    shortcut::DISABLED
+        .clone()
+        .and(trace_folder::ROOT.clone())
+        .map(drop)
 }
 
 /// A function that returns how much simulated time an executable takes to start. Its arguments are the

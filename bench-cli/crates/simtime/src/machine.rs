@@ -90,7 +90,10 @@ struct FileState {
 
 impl Machine {
     /// Creates a machine. Its programs stop within milliseconds once `is_interrupted` returns true.
-    pub fn new(schedule: Schedule, is_interrupted: impl Fn() -> bool + Send + Sync + 'static) -> Machine {
+    pub fn new(
+        schedule: Schedule,
+        is_interrupted: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Machine {
         Machine(Arc::new(Shared {
             schedule,
             is_interrupted: Some(Box::new(is_interrupted)),
@@ -139,7 +142,8 @@ impl Machine {
     #[doc(hidden)]
     pub fn has_changed_runtime(&self) -> bool {
         let shortcuts = [Shortcut::GoStdin, Shortcut::GoSysmon, Shortcut::GoStack];
-        self.0.has_go_program.load(Ordering::Relaxed) && shortcuts.into_iter().any(|one| self.allows(one))
+        self.0.has_go_program.load(Ordering::Relaxed)
+            && shortcuts.into_iter().any(|one| self.allows(one))
     }
 
     /// Returns whether a program has used its standard input in a way that [`Shortcut::GoStdin`] changes. The
@@ -152,7 +156,12 @@ impl Machine {
     /// Returns the absolute paths that programs have written or found, in sorted order.
     #[doc(hidden)]
     pub fn used_paths(&self) -> Vec<(PathBuf, PathUse)> {
-        self.tables().paths.0.iter().map(|(path, used)| (path.clone(), used.clone())).collect()
+        self.tables()
+            .paths
+            .0
+            .iter()
+            .map(|(path, used)| (path.clone(), used.clone()))
+            .collect()
     }
 
     /// Adds a comment line to a program's trace, if `SIMTIME_TRACE` is set.
@@ -175,20 +184,25 @@ impl Machine {
     /// Sets whether a program that has used up its outputs runs on, until it has made a write that can tear.
     #[doc(hidden)]
     pub fn await_tear(&self, program: usize, is_awaited: bool) {
-        self.disk().into_iter().for_each(|mut disk| disk.await_tear(program, is_awaited));
+        self.disk()
+            .into_iter()
+            .for_each(|mut disk| disk.await_tear(program, is_awaited));
     }
 
     /// Takes from the tracked files of a killed program some of what it had not synced, as `seed` decides.
     #[doc(hidden)]
     pub fn lose_power(&self, program: usize, seed: u64) -> io::Result<Vec<LostChange>> {
-        self.disk().map_or_else(|| Ok(Vec::new()), |mut disk| disk.lose_power(program, seed))
+        self.disk()
+            .map_or_else(|| Ok(Vec::new()), |mut disk| disk.lose_power(program, seed))
     }
 
     /// Returns the unsynced files that a power loss left as they were, and that a program read afterwards. Paths below
     /// the tracked directory are relative to it.
     #[doc(hidden)]
     pub fn unreached_state(&self) -> Vec<(Unreachable, PathBuf)> {
-        self.disk().map(|disk| disk.unreached_state()).unwrap_or_default()
+        self.disk()
+            .map(|disk| disk.unreached_state())
+            .unwrap_or_default()
     }
 
     /// Adds sites in the dependencies whose source paths contain one of `names`. Call this before any program starts.
@@ -207,7 +221,10 @@ impl Machine {
     /// shortcuts for the child's runtime then apply as if it were started directly.
     #[doc(hidden)]
     pub fn add_relay(&self, executable: &Path, child: &Path) {
-        self.0.relay.get_or_init(|| Relay { executable: executable.to_owned(), child: child.to_owned() });
+        self.0.relay.get_or_init(|| Relay {
+            executable: executable.to_owned(),
+            child: child.to_owned(),
+        });
     }
 
     /// Returns the executable that does the work of a program that is started as `executable`.
@@ -229,7 +246,10 @@ impl Machine {
     }
 
     pub(crate) fn disk(&self) -> Option<MutexGuard<'_, Disk>> {
-        self.0.disk.get().map(|disk| disk.lock().unwrap_or_else(PoisonError::into_inner))
+        self.0
+            .disk
+            .get()
+            .map(|disk| disk.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn open_trace(&self, program: usize) -> io::Result<Option<File>> {
@@ -241,7 +261,8 @@ impl Machine {
     }
 
     pub(crate) fn is_cancelled(&self) -> bool {
-        self.0.is_cancelled.load(Ordering::Relaxed) || self.0.is_interrupted.as_ref().is_some_and(|is| is())
+        self.0.is_cancelled.load(Ordering::Relaxed)
+            || self.0.is_interrupted.as_ref().is_some_and(|is| is())
     }
 
     pub(crate) fn add_program(&self, program: usize, real_time: i128) {
@@ -254,10 +275,18 @@ impl Machine {
     }
 
     pub(crate) fn notice_go_stdin(&self) {
-        self.0.is_go_stdin_noticed.fetch_or(self.allows(Shortcut::GoStdin), Ordering::Relaxed);
+        self.0
+            .is_go_stdin_noticed
+            .fetch_or(self.allows(Shortcut::GoStdin), Ordering::Relaxed);
     }
 
-    pub(crate) fn use_path(&self, path: PathBuf, old: Option<&Metadata>, program: usize, intent: Intent) {
+    pub(crate) fn use_path(
+        &self,
+        path: PathBuf,
+        old: Option<&Metadata>,
+        program: usize,
+        intent: Intent,
+    ) {
         self.tables().paths.record(path, old, program, intent);
     }
 
@@ -267,7 +296,11 @@ impl Machine {
 
     pub(crate) fn add_poller(&self, program: usize) {
         let mut tables = self.tables();
-        tables.first_poller = Some(tables.first_poller.map_or(program, |first| first.min(program)));
+        tables.first_poller = Some(
+            tables
+                .first_poller
+                .map_or(program, |first| first.min(program)),
+        );
     }
 
     pub(crate) fn set_owner(&self, pid: i32, program: Option<usize>) {
@@ -309,7 +342,14 @@ impl Machine {
     /// Reserves a named pipe or a futex's shared memory for one program, since threads of different programs
     /// cannot wait for each other. Returns false if another program has reserved it.
     pub(crate) fn claim_file(&self, file: FileId, program: usize) -> bool {
-        *self.tables().files.entry(file).or_default().claimant.get_or_insert(program) == program
+        *self
+            .tables()
+            .files
+            .entry(file)
+            .or_default()
+            .claimant
+            .get_or_insert(program)
+            == program
     }
 
     pub(crate) fn modify_file(&self, file: FileId, now: u64) {
@@ -320,14 +360,21 @@ impl Machine {
 
     /// Returns whether a real timestamp falls within this simulation.
     pub(crate) fn is_since_boot(&self, real_timestamp: i128, real_time: i128) -> bool {
-        self.0.boot_time.get().is_some_and(|boot| (*boot..=real_time).contains(&real_timestamp))
+        self.0
+            .boot_time
+            .get()
+            .is_some_and(|boot| (*boot..=real_time).contains(&real_timestamp))
     }
 
     /// Returns the simulated time of a file's last modification. An untraced modification is dated `now`.
     pub(crate) fn modification_time(&self, file: FileId, real_timestamp: i128, now: u64) -> u64 {
         let mut tables = self.tables();
         let state = tables.files.entry(file).or_default();
-        if state.real_timestamp.replace(real_timestamp).is_some_and(|seen| seen != real_timestamp) {
+        if state
+            .real_timestamp
+            .replace(real_timestamp)
+            .is_some_and(|seen| seen != real_timestamp)
+        {
             state.modified = None;
         }
         *state.modified.get_or_insert(now)
@@ -349,9 +396,14 @@ mod tests {
         ] {
             for schedule in [Schedule::Parallel, Schedule::Lockstep] {
                 let machine = Machine::new(schedule, || false);
-                let is_exact =
-                    uses.iter().all(|&(program, access)| machine.use_file((1, 1), program, access));
-                assert_eq!(is_exact, !is_race || schedule == Schedule::Lockstep, "{uses:?}");
+                let is_exact = uses
+                    .iter()
+                    .all(|&(program, access)| machine.use_file((1, 1), program, access));
+                assert_eq!(
+                    is_exact,
+                    !is_race || schedule == Schedule::Lockstep,
+                    "{uses:?}"
+                );
                 assert_eq!(machine.needs_lockstep(), !is_exact);
             }
         }

@@ -27,7 +27,11 @@ pub(crate) struct Intent {
 }
 
 impl Intent {
-    pub(crate) const LOOK: Intent = Intent { looks: true, writes: false, truncates: false };
+    pub(crate) const LOOK: Intent = Intent {
+        looks: true,
+        writes: false,
+        truncates: false,
+    };
 }
 
 #[derive(Default)]
@@ -35,8 +39,19 @@ pub(crate) struct PathTable(pub(crate) BTreeMap<PathBuf, PathUse>);
 
 impl PathTable {
     /// Records a call. `old` is the file at `path`, if it has not changed since the simulation began.
-    pub(crate) fn record(&mut self, path: PathBuf, old: Option<&Metadata>, program: usize, intent: Intent) {
-        let unused = || PathUse { before: old.cloned(), finder: None, is_written: false, is_read: false };
+    pub(crate) fn record(
+        &mut self,
+        path: PathBuf,
+        old: Option<&Metadata>,
+        program: usize,
+        intent: Intent,
+    ) {
+        let unused = || PathUse {
+            before: old.cloned(),
+            finder: None,
+            is_written: false,
+            is_read: false,
+        };
         let used = self.0.entry(path).or_insert_with(unused);
         used.is_written |= intent.writes;
         used.is_read |= intent.looks;

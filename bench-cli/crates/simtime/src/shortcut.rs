@@ -41,11 +41,19 @@ impl Shortcut {
 }
 
 /// The bits of the shortcuts that [`VARIABLE`] switches off, or why its value is invalid.
-pub(crate) static DISABLED: LazyLock<Result<u8, String>> =
-    LazyLock::new(|| parse(&std::env::var_os(VARIABLE).unwrap_or_default().to_string_lossy()));
+pub(crate) static DISABLED: LazyLock<Result<u8, String>> = LazyLock::new(|| {
+    parse(
+        &std::env::var_os(VARIABLE)
+            .unwrap_or_default()
+            .to_string_lossy(),
+    )
+});
 
 fn parse(list: &str) -> Result<u8, String> {
-    let mut names = list.split(',').map(str::trim).filter(|name| !name.is_empty());
+    let mut names = list
+        .split(',')
+        .map(str::trim)
+        .filter(|name| !name.is_empty());
     names.try_fold(0, |bits, name| match NAMES.iter().find(|(known, _)| *known == name) {
         Some((_, shortcut)) => Ok(bits | shortcut.bit()),
         None if name == "all" => Ok(u8::MAX),
@@ -63,8 +71,15 @@ mod tests {
     #[test]
     fn a_list_names_shortcuts() {
         assert_eq!(parse(""), Ok(0));
-        assert_eq!(parse("buffer, go-stdin,"), Ok(Shortcut::Buffer.bit() | Shortcut::GoStdin.bit()));
+        assert_eq!(
+            parse("buffer, go-stdin,"),
+            Ok(Shortcut::Buffer.bit() | Shortcut::GoStdin.bit())
+        );
         assert!(Shortcut::all().all(|shortcut| parse("all").unwrap() & shortcut.bit() != 0));
-        assert!(parse("all,bufer").unwrap_err().starts_with("unknown shortcut \"bufer\""));
+        assert!(
+            parse("all,bufer")
+                .unwrap_err()
+                .starts_with("unknown shortcut \"bufer\"")
+        );
     }
 }

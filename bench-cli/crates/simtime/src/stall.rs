@@ -58,21 +58,39 @@ impl FromStr for Location {
     type Err = ParseLocationError;
 
     fn from_str(text: &str) -> Result<Location, ParseLocationError> {
-        let split = |separator: &str| text.rsplit_once(separator).filter(|(name, _)| !name.is_empty());
+        let split = |separator: &str| {
+            text.rsplit_once(separator)
+                .filter(|(name, _)| !name.is_empty())
+        };
         let line = || {
             let (path, line) = split(":")?;
             let in_map = line.strip_suffix(MAP_SUFFIX);
-            let (path, line) =
-                (path.to_owned(), in_map.unwrap_or(line).parse().ok().filter(|line| *line > 0)?);
-            Some(if in_map.is_some() { Place::MapWrite { path, line } } else { Place::Line { path, line } })
+            let (path, line) = (
+                path.to_owned(),
+                in_map
+                    .unwrap_or(line)
+                    .parse()
+                    .ok()
+                    .filter(|line| *line > 0)?,
+            );
+            Some(if in_map.is_some() {
+                Place::MapWrite { path, line }
+            } else {
+                Place::Line { path, line }
+            })
         };
         let offset = || {
             let (module, offset) = split("+0x")?;
-            Some(Place::Offset { module: module.to_owned(), offset: u64::from_str_radix(offset, 16).ok()? })
+            Some(Place::Offset {
+                module: module.to_owned(),
+                offset: u64::from_str_radix(offset, 16).ok()?,
+            })
         };
         let symbol = || {
             let is_identifier = text.starts_with(|first: char| !first.is_ascii_digit())
-                && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+                && text
+                    .bytes()
+                    .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
             is_identifier.then(|| Place::Symbol(text.to_owned()))
         };
         line()
@@ -150,7 +168,16 @@ mod tests {
         ] {
             assert_eq!(text.parse::<Location>().unwrap().to_string(), text);
         }
-        for text in ["", "30", "main.go", "main.go:", "main.go:0", ":3", "node+0xg", "+0x1"] {
+        for text in [
+            "",
+            "30",
+            "main.go",
+            "main.go:",
+            "main.go:0",
+            ":3",
+            "node+0xg",
+            "+0x1",
+        ] {
             assert!(text.parse::<Location>().is_err(), "{text}");
         }
     }

@@ -11,17 +11,25 @@ pub(crate) const VARIABLE: &str = "SIMTIME_TRACE";
 
 /// The folder that [`VARIABLE`] names, if it is set, or why that folder cannot be used.
 pub(crate) static ROOT: LazyLock<Result<Option<PathBuf>, String>> = LazyLock::new(|| {
-    let Some(root) = std::env::var_os(VARIABLE).filter(|root| !root.is_empty()).map(PathBuf::from) else {
+    let Some(root) = std::env::var_os(VARIABLE)
+        .filter(|root| !root.is_empty())
+        .map(PathBuf::from)
+    else {
         return Ok(None);
     };
     // Each run of a sweep has another working directory.
     if root.is_relative() {
         let root = root.display();
-        return Err(format!("{VARIABLE} must be an absolute path; use {VARIABLE}=\"$PWD/{root}\""));
+        return Err(format!(
+            "{VARIABLE} must be an absolute path; use {VARIABLE}=\"$PWD/{root}\""
+        ));
     }
     match fs::create_dir_all(&root) {
         Ok(()) => Ok(Some(root)),
-        Err(error) => Err(format!("cannot create {}, which {VARIABLE} names: {error}", root.display())),
+        Err(error) => Err(format!(
+            "cannot create {}, which {VARIABLE} names: {error}",
+            root.display()
+        )),
     }
 });
 
@@ -32,15 +40,21 @@ pub(crate) struct TraceFolder(Mutex<Option<PathBuf>>);
 impl TraceFolder {
     /// Opens a program's trace for appending, since a restarted program continues it. Returns `None` if tracing is off.
     pub(crate) fn open(&self, program: usize) -> io::Result<Option<File>> {
-        let Ok(Some(root)) = &*ROOT else { return Ok(None) };
-        let explain =
-            |error: io::Error| io::Error::other(format!("cannot write to {}: {error}", root.display()));
+        let Ok(Some(root)) = &*ROOT else {
+            return Ok(None);
+        };
+        let explain = |error: io::Error| {
+            io::Error::other(format!("cannot write to {}: {error}", root.display()))
+        };
         let mut folder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let folder = match &mut *folder {
             Some(folder) => folder,
             none => none.insert(create_numbered(root).map_err(explain)?),
         };
-        let file = File::options().create(true).append(true).open(folder.join(format!("n{program}.trace")));
+        let file = File::options()
+            .create(true)
+            .append(true)
+            .open(folder.join(format!("n{program}.trace")));
         file.map(Some).map_err(explain)
     }
 }

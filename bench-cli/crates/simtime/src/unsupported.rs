@@ -13,7 +13,9 @@ pub enum Program {}
 /// # Errors
 /// Always fails, since this system is not supported.
 pub fn check() -> Result<(), Error> {
-    Err(Error::NotSimulated("simulated time needs Linux with glibc, on x86-64 or aarch64".to_owned()))
+    Err(Error::NotSimulated(
+        "simulated time needs Linux with glibc, on x86-64 or aarch64".to_owned(),
+    ))
 }
 
 /// Returns false: address space randomization stays on.

@@ -16,9 +16,19 @@ const MAX_TIME: u64 = 120_000_000_000;
 
 /// Returns what a case prints under the kernel's clock, and how it ends.
 fn native(mut command: Command) -> String {
-    let output = command.stdin(Stdio::piped()).output().expect("a program that runs");
-    let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    assert!(output.status.success(), "{command:?} fails natively, {}:\n{stdout}{stderr}", output.status);
+    let output = command
+        .stdin(Stdio::piped())
+        .output()
+        .expect("a program that runs");
+    let (stdout, stderr) = (
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr),
+    );
+    assert!(
+        output.status.success(),
+        "{command:?} fails natively, {}:\n{stdout}{stderr}",
+        output.status
+    );
     format!("{stdout}{stderr}{}\n", output.status)
 }
 
@@ -45,16 +55,25 @@ fn simulated(command: Command) -> String {
             (None, Some(deadline)) => now = deadline,
         }
     };
-    format!("{}{}{end}\n", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr))
+    format!(
+        "{}{}{end}\n",
+        String::from_utf8_lossy(&stdout),
+        String::from_utf8_lossy(&stderr)
+    )
 }
 
 /// Lists the lines that differ, in pairs. Stops where the labels differ, as the lines no longer pair up.
 fn differences(native: &str, simulated: &str) -> String {
     let mut text = String::new();
-    for (native, simulated) in native.lines().zip(simulated.lines()).filter(|(left, right)| left != right) {
+    for (native, simulated) in native
+        .lines()
+        .zip(simulated.lines())
+        .filter(|(left, right)| left != right)
+    {
         match (native.rsplit_once(" => "), simulated.rsplit_once(" => ")) {
             (Some((label, native)), Some((other, simulated))) if label == other => {
-                text += &format!("  {label}\n    native:    {native}\n    simulated: {simulated}\n");
+                text +=
+                    &format!("  {label}\n    native:    {native}\n    simulated: {simulated}\n");
             }
             _ => return format!("{text}  native:    {native}\n  simulated: {simulated}\n"),
         }
@@ -71,12 +90,20 @@ fn take_turn() -> MutexGuard<'static, ()> {
 
 /// Compiles a program into a new folder, and returns both.
 fn build(family: &str) -> (PathBuf, PathBuf) {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{family}-{}", std::process::id()));
+    let folder =
+        Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{family}-{}", std::process::id()));
     fs::create_dir_all(&folder).expect("a folder");
     let program = folder.join(family);
     let built = Command::new("cc")
         .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/kernel"))
-        .args(["-Wall", "-Wextra", "-pthread", &format!("{family}.c"), "-lrt", "-o"])
+        .args([
+            "-Wall",
+            "-Wextra",
+            "-pthread",
+            &format!("{family}.c"),
+            "-lrt",
+            "-o",
+        ])
         .arg(&program)
         .status();
     assert!(built.expect("a C compiler").success());
@@ -87,9 +114,15 @@ fn build(family: &str) -> (PathBuf, PathBuf) {
 fn compare(family: &str) {
     let _turn = take_turn();
     let (folder, program) = build(family);
-    let cases = Command::new(&program).output().expect("a list of cases").stdout;
+    let cases = Command::new(&program)
+        .output()
+        .expect("a list of cases")
+        .stdout;
     assert!(!cases.is_empty(), "{family}.c lists no cases");
-    let cases: Vec<&str> = str::from_utf8(&cases).expect("names in UTF-8").lines().collect();
+    let cases: Vec<&str> = str::from_utf8(&cases)
+        .expect("names in UTF-8")
+        .lines()
+        .collect();
     let command = |case: &str| {
         let own_folder = folder.join(format!("{case}.d"));
         fs::create_dir_all(&own_folder).expect("a folder");
@@ -99,8 +132,13 @@ fn compare(family: &str) {
     };
     // Natively, the cases mostly sleep, so they all run at once. They have ended before the first simulation starts.
     let expected: Vec<String> = thread::scope(|scope| {
-        let runs: Vec<_> = cases.iter().map(|case| scope.spawn(|| native(command(case)))).collect();
-        runs.into_iter().map(|run| run.join().expect("a case that passes natively")).collect()
+        let runs: Vec<_> = cases
+            .iter()
+            .map(|case| scope.spawn(|| native(command(case))))
+            .collect();
+        runs.into_iter()
+            .map(|run| run.join().expect("a case that passes natively"))
+            .collect()
     });
     let mut report = String::new();
     for (case, native) in cases.iter().zip(expected) {
@@ -109,7 +147,11 @@ fn compare(family: &str) {
             report += &format!("{case}\n{}", differences(&native, &simulated));
         }
     }
-    assert!(report.is_empty(), "cases of {} differ from the kernel:\n{report}", program.display());
+    assert!(
+        report.is_empty(),
+        "cases of {} differ from the kernel:\n{report}",
+        program.display()
+    );
     fs::remove_dir_all(folder).expect("a folder");
 }
 
@@ -158,7 +200,9 @@ fn descriptors_work_under_the_seccomp_profile_of_a_container() {
     let _turn = take_turn();
     let (folder, container) = build("container");
     let mut command = Command::new(container);
-    command.arg(std::env::current_exe().expect("this test")).args(["--exact", "io", "poll", "timer"]);
+    command
+        .arg(std::env::current_exe().expect("this test"))
+        .args(["--exact", "io", "poll", "timer"]);
     let output = command.output().expect("a test that runs");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains("ok. 3 passed"), "{text}");

@@ -17,7 +17,10 @@ const MS: u64 = 1_000_000;
 static WAITS: LazyLock<PathBuf> = LazyLock::new(|| {
     once::built_once("waits", include_str!("waits.c"), |program| {
         let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/waits.c");
-        let built = Command::new("cc").args(["-O2", "-pthread", source, "-o"]).arg(program).status();
+        let built = Command::new("cc")
+            .args(["-O2", "-pthread", source, "-o"])
+            .arg(program)
+            .status();
         assert!(built.expect("a C compiler").success());
     })
 });
@@ -49,10 +52,15 @@ fn run(program: &mut Program, until: u64) -> Result<Vec<Output>, Error> {
 /// The lines of a program's output, with their times in milliseconds.
 fn lines(output: &[Output]) -> Vec<(u64, String)> {
     let text = |output: &Output| String::from_utf8_lossy(&output.bytes).into_owned();
-    let stdout = output.iter().filter(|output| output.stream == Stream::Stdout);
+    let stdout = output
+        .iter()
+        .filter(|output| output.stream == Stream::Stdout);
     stdout
         .flat_map(|output| {
-            text(output).lines().map(|line| (output.at / MS, line.to_owned())).collect::<Vec<_>>()
+            text(output)
+                .lines()
+                .map(|line| (output.at / MS, line.to_owned()))
+                .collect::<Vec<_>>()
         })
         .collect()
 }
@@ -64,17 +72,27 @@ fn every_way_to_wait_takes_simulated_time() {
         let output = run(&mut start(way, 1), 1_000 * MS).expect(way);
         let lines = lines(&output);
         let times = |text: &str| -> Vec<u64> {
-            lines.iter().filter(|(_, line)| line == text).map(|(at, _)| *at).collect()
+            lines
+                .iter()
+                .filter(|(_, line)| line == text)
+                .map(|(at, _)| *at)
+                .collect()
         };
         assert_eq!(times("hello").len(), 4, "{way}: {lines:?}");
         assert!(
-            times("hello").iter().zip([50, 300, 550, 800]).all(|(at, sent)| (sent..sent + 2).contains(at)),
+            times("hello")
+                .iter()
+                .zip([50, 300, 550, 800])
+                .all(|(at, sent)| (sent..sent + 2).contains(at)),
             "{way}"
         );
         let ticks = times("tick");
         assert!((9..=10).contains(&ticks.len()), "{way}: {ticks:?}");
         assert!(
-            ticks.iter().zip(1..).all(|(at, tick)| (tick * 100..tick * 100 + 3).contains(at)),
+            ticks
+                .iter()
+                .zip(1..)
+                .all(|(at, tick)| (tick * 100..tick * 100 + 3).contains(at)),
             "{way}: {ticks:?}"
         );
         println!("{way}: {:?}", began.elapsed());
@@ -85,25 +103,41 @@ fn every_way_to_wait_takes_simulated_time() {
 fn a_bounded_busy_wait_takes_the_time_that_it_waits_for() {
     let output = run(&mut start("busy-wait", 1), 200 * MS).expect("a simulated program");
     let lines = lines(&output);
-    assert!(matches!(&*lines, [(50, _), (54..=56, tick)] if tick == "tick"), "{lines:?}");
+    assert!(
+        matches!(&*lines, [(50, _), (54..=56, tick)] if tick == "tick"),
+        "{lines:?}"
+    );
 }
 
 #[test]
 fn a_program_that_spins_without_a_system_call_is_not_simulated() {
     let error = run(&mut start("flag", 1), 2_000 * MS).expect_err("a spinning thread");
-    assert!(matches!(&error, Error::NotSimulated(text) if text.contains("without waiting")), "{error}");
+    assert!(
+        matches!(&error, Error::NotSimulated(text) if text.contains("without waiting")),
+        "{error}"
+    );
 }
 
 #[test]
 fn a_program_that_polls_gets_its_input_at_once_and_its_ticks_within_a_step() {
     let lines = lines(&run(&mut start("clock", 1), 2_010 * MS).expect("a simulated program"));
     let times = |text: &str| -> Vec<u64> {
-        lines.iter().filter(|(_, line)| line == text).map(|(at, _)| *at).collect()
+        lines
+            .iter()
+            .filter(|(_, line)| line == text)
+            .map(|(at, _)| *at)
+            .collect()
     };
-    assert_eq!(times("hello"), [50, 300, 550, 800, 1_050, 1_300, 1_550, 1_800]);
+    assert_eq!(
+        times("hello"),
+        [50, 300, 550, 800, 1_050, 1_300, 1_550, 1_800]
+    );
     assert_eq!(times("tick").len(), 20, "{lines:?}");
     assert!(
-        times("tick").iter().zip(1..).all(|(at, tick)| (tick * 100..=tick * 100 + 1).contains(at)),
+        times("tick")
+            .iter()
+            .zip(1..)
+            .all(|(at, tick)| (tick * 100..=tick * 100 + 1).contains(at)),
         "{lines:?}"
     );
     let output = run(&mut start("input", 1), 2_000 * MS).expect("a simulated program");
@@ -115,7 +149,10 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
     let machine = Machine::default();
     let mut command = Command::new(&*WAITS);
     command.arg("flag");
-    let options = Options { machine: machine.clone(), ..Options::default() };
+    let options = Options {
+        machine: machine.clone(),
+        ..Options::default()
+    };
     let mut program = Program::with_options(command, options).expect("a simulated program");
     std::thread::spawn(move || machine.cancel());
     let error = program.run(0).expect_err("a cancelled program");
@@ -125,7 +162,10 @@ fn a_cancelled_machine_stops_a_thread_that_computes() {
 #[test]
 fn time_passes_for_a_program_that_is_never_idle() {
     let lines = lines(&run(&mut start("ping-pong", 1), 20 * MS).expect("a simulated program"));
-    assert!(matches!(&*lines, [(5..=7, tick)] if tick == "tick"), "{lines:?}");
+    assert!(
+        matches!(&*lines, [(5..=7, tick)] if tick == "tick"),
+        "{lines:?}"
+    );
 }
 
 #[test]
@@ -136,7 +176,10 @@ fn unsupported_calls_are_named() {
         ("io-uring", "it ends after calling io_uring_setup"),
     ] {
         let error = run(&mut start(way, 1), 100 * MS).expect_err(way);
-        assert!(matches!(&error, Error::NotSimulated(text) if text.starts_with(reason)), "{error}");
+        assert!(
+            matches!(&error, Error::NotSimulated(text) if text.starts_with(reason)),
+            "{error}"
+        );
     }
 }
 
@@ -159,12 +202,16 @@ fn output_may_be_longer_than_a_pipe() {
 fn processes_wait_for_their_children() {
     let output = run(&mut start("children", 1), 400 * MS).expect("a simulated program");
     let lines = lines(&output);
-    assert!(matches!(&*lines, [(50, _), (150, tick), (300, _), (400, _)] if tick == "tick"), "{lines:?}");
+    assert!(
+        matches!(&*lines, [(50, _), (150, tick), (300, _), (400, _)] if tick == "tick"),
+        "{lines:?}"
+    );
 }
 
 #[test]
 fn the_seed_decides_the_order_of_threads() {
-    let order = |seed| lines(&run(&mut start("threads", seed), 100 * MS).expect("a simulated program"));
+    let order =
+        |seed| lines(&run(&mut start("threads", seed), 100 * MS).expect("a simulated program"));
     assert_eq!(order(1).len(), 1 + 12 + 1);
     assert_eq!(order(1), order(1));
     assert!((2..6).any(|seed| order(seed) != order(1)));
@@ -175,44 +222,66 @@ fn killed_after(outputs: u64) -> (String, String) {
     let folder = std::env::temp_dir().join(format!("outputs-{}-{outputs}", std::process::id()));
     std::fs::create_dir_all(&folder).expect("a folder");
     let mut command = Command::new("/bin/sh");
-    command.args(["-c", "read x; echo 1; echo 2 >>log; echo 3; echo 4 >>log; read x"]).current_dir(&folder);
+    command
+        .args([
+            "-c",
+            "read x; echo 1; echo 2 >>log; echo 3; echo 4 >>log; read x",
+        ])
+        .current_dir(&folder);
     let mut program = Program::start(command, 0, 1, true).expect("a simulated program");
     program.run(0).expect("a running program");
     program.kill_after(Some(outputs));
     program.write(b"\n");
     let output = program.run(MS).expect("a program that ends");
-    assert_eq!(program.status().and_then(|status| status.signal()), (outputs < 4).then_some(9), "{outputs}");
+    assert_eq!(
+        program.status().and_then(|status| status.signal()),
+        (outputs < 4).then_some(9),
+        "{outputs}"
+    );
     let log = std::fs::read_to_string(folder.join("log")).unwrap_or_default();
     std::fs::remove_dir_all(folder).expect("a folder");
-    (lines(&output).into_iter().map(|(_, line)| line).collect(), log.replace('\n', ""))
+    (
+        lines(&output).into_iter().map(|(_, line)| line).collect(),
+        log.replace('\n', ""),
+    )
 }
 
 #[test]
 fn a_program_can_be_killed_between_any_two_outputs() {
     let expected = [("", ""), ("1", ""), ("1", "2"), ("13", "2"), ("13", "24")];
     for (outputs, (stdout, log)) in (0..).zip(expected) {
-        assert_eq!(killed_after(outputs), (stdout.to_owned(), log.to_owned()), "after {outputs}");
+        assert_eq!(
+            killed_after(outputs),
+            (stdout.to_owned(), log.to_owned()),
+            "after {outputs}"
+        );
     }
 }
 
 #[test]
 fn a_program_that_cannot_run_is_an_error_of_its_own() {
     let error = Program::start(Command::new("/nowhere/node"), 0, 1, false).expect_err("no program");
-    assert!(matches!(&error, Error::Start(error) if error.kind() == std::io::ErrorKind::NotFound), "{error}");
+    assert!(
+        matches!(&error, Error::Start(error) if error.kind() == std::io::ErrorKind::NotFound),
+        "{error}"
+    );
 }
 
 #[test]
 fn opening_a_named_pipe_waits_for_its_other_end() {
     // A compiler that starts meanwhile would briefly keep the pipe open.
     LazyLock::force(&WAITS);
-    let fifo = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("fifo-{}", std::process::id()));
-    let script =
-        "mkfifo $0; (sleep .1; echo a >$0) & cat $0; wait; (sleep .1; cat $0) & echo b >$0; wait; rm $0";
+    let fifo =
+        PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("fifo-{}", std::process::id()));
+    let script = "mkfifo $0; (sleep .1; echo a >$0) & cat $0; wait; (sleep .1; cat $0) & echo b >$0; wait; rm $0";
     let mut command = Command::new("/bin/sh");
     command.args(["-c", script]).arg(fifo);
     let mut program = Program::start(command, 0, 1, false).expect("a simulated program");
     let output = run(&mut program, 300 * MS).expect("a simulated program");
-    assert_eq!(lines(&output), [(100, "a".to_owned()), (200, "b".to_owned())]);
+    assert_eq!(
+        lines(&output),
+        [(100, "a".to_owned()), (200, "b".to_owned())]
+    );
 }
 
 #[test]

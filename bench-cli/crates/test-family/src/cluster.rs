@@ -66,11 +66,16 @@ pub fn run(
     seed: u64,
     Files { budget, plan }: Files,
 ) -> Recording {
-    let whole = Settings { time_limit: whole, ..settings.clone() };
+    let whole = Settings {
+        time_limit: whole,
+        ..settings.clone()
+    };
     let mut processes = Vec::new();
     for (after, id) in launch::schedule(settings.node_count, seed) {
         let launch = Time::ZERO + after;
-        let next_batch = timers.batcher.map_or(Time::NEVER, |timeout| launch + timeout);
+        let next_batch = timers
+            .batcher
+            .map_or(Time::NEVER, |timeout| launch + timeout);
         processes.push(Process {
             id,
             launch,
@@ -83,14 +88,24 @@ pub fn run(
     let names = node_names(settings.node_count);
     let mut run = Run::new(settings.clone(), names.clone(), seed);
     if let Some(plan) = plan {
-        run.set_plan(Plan::from_text(&plan, &names, settings).expect("a sweep writes a valid plan"));
+        run.set_plan(
+            Plan::from_text(&plan, &names, settings).expect("a sweep writes a valid plan"),
+        );
     }
-    let mut network = Network { run, journal: Journal::default(), now: Time::ZERO };
+    let mut network = Network {
+        run,
+        journal: Journal::default(),
+        now: Time::ZERO,
+    };
     let mut tally = Tally::default();
     while !network.run.is_over() && network.is_within(budget, &mut tally) {
         network.step(&mut processes, timers.batcher);
     }
-    let Network { mut run, mut journal, now } = network;
+    let Network {
+        mut run,
+        mut journal,
+        now,
+    } = network;
     journal.complete(&mut run, now, Body::into_text);
     Recording {
         counts: run.message_counts(),
@@ -114,16 +129,29 @@ impl Network {
     }
 
     fn step(&mut self, processes: &mut [Process], batcher: Option<Duration>) {
-        let next = processes.iter().map(Process::next_deadline).fold(self.run.next_deadline(), Time::min);
+        let next = processes
+            .iter()
+            .map(Process::next_deadline)
+            .fold(self.run.next_deadline(), Time::min);
         self.now = self.now.max(next);
         self.run.handle_timeout(self.now);
-        while let Some(Delivery { src, dest, payload, sent, .. }) = self.run.poll_delivery(self.now) {
+        while let Some(Delivery {
+            src,
+            dest,
+            payload,
+            sent,
+            ..
+        }) = self.run.poll_delivery(self.now)
+        {
             let text = payload.into_text();
             for body in node::batcher::format::bodies(&text).unwrap_or_else(|| vec![&text]) {
                 let message = serde_json::from_str(body).expect("a message of broadcast");
-                processes[dest.index()].member.handle_message(self.now, src, message);
+                processes[dest.index()]
+                    .member
+                    .handle_message(self.now, src, message);
             }
-            self.journal.deliver((src, Address::Node(dest)), (sent, self.now), text, None);
+            self.journal
+                .deliver((src, Address::Node(dest)), (sent, self.now), text, None);
         }
         for process in processes {
             process.advance(self, batcher);
@@ -132,16 +160,25 @@ impl Network {
 
     fn send(&mut self, src: NodeId, dest: Address, body: &str) {
         if let Address::Client(_) = dest {
-            self.journal.deliver((Address::Node(src), dest), (self.now, self.now), body.into(), None);
+            self.journal.deliver(
+                (Address::Node(src), dest),
+                (self.now, self.now),
+                body.into(),
+                None,
+            );
         }
         // A client that has timed out takes no reply.
-        let _ = self.run.handle_message(self.now, Address::Node(src), dest, body.into());
+        let _ = self
+            .run
+            .handle_message(self.now, Address::Node(src), dest, body.into());
     }
 }
 
 impl Process {
     fn next_deadline(&self) -> Time {
-        self.launch.min(self.next_batch).min(self.member.next_deadline())
+        self.launch
+            .min(self.next_batch)
+            .min(self.member.next_deadline())
     }
 
     fn advance(&mut self, network: &mut Network, batcher: Option<Duration>) {
@@ -164,7 +201,10 @@ impl Process {
         {
             self.next_batch = network.now + timeout;
             for (peer, bodies) in std::mem::take(&mut self.held) {
-                let batch = format!(r#"{{"type":"batcher_batch","bodies":[{}]}}"#, bodies.join(","));
+                let batch = format!(
+                    r#"{{"type":"batcher_batch","bodies":[{}]}}"#,
+                    bodies.join(",")
+                );
                 network.send(self.id, Address::Node(peer), &batch);
             }
         }

@@ -107,10 +107,21 @@ impl Design {
                 Sends::WithCap,
                 Sends::AfterDelay,
             ] {
-                for content in [Content::New, Content::Unconfirmed, Content::WholeState, Content::InReplies] {
+                for content in [
+                    Content::New,
+                    Content::Unconfirmed,
+                    Content::WholeState,
+                    Content::InReplies,
+                ] {
                     for replies in [Replies::None, Replies::AtOnce, Replies::WithNextBatch] {
                         let bugs = BUGS.map(Some).into_iter().chain([None]);
-                        designs.extend(bugs.map(|bug| Design { peers, sends, content, replies, bug }));
+                        designs.extend(bugs.map(|bug| Design {
+                            peers,
+                            sends,
+                            content,
+                            replies,
+                            bug,
+                        }));
                     }
                 }
             }
@@ -128,13 +139,17 @@ impl Design {
         let habit = match self.bug {
             Some(Bug::Has(habit)) => habit,
             Some(Bug::Repairs(Repair::WithNextValue)) => return self.resends(),
-            Some(Bug::Repairs(_)) => return self.content == Content::New && self.replies == Replies::AtOnce,
+            Some(Bug::Repairs(_)) => {
+                return self.content == Content::New && self.replies == Replies::AtOnce;
+            }
             _ => return true,
         };
         let sends_new = self.content == Content::New;
         let is_prompt = self.sends == Sends::AtOnce;
         match habit {
-            Habit::ClientWaits => self.replies != Replies::None && self.content != Content::InReplies,
+            Habit::ClientWaits => {
+                self.replies != Replies::None && self.content != Content::InReplies
+            }
             Habit::SendsOneWay => self.content != Content::InReplies,
             Habit::OmitsValue => !self.resends(),
             Habit::ForwardsKnown => sends_new && is_prompt,
@@ -165,7 +180,8 @@ impl Design {
 
     /// Returns whether a value that a partition has dropped is sent again.
     pub fn resends(self) -> bool {
-        matches!(self.content, Content::Unconfirmed | Content::WholeState) || self.retry_ms().is_some()
+        matches!(self.content, Content::Unconfirmed | Content::WholeState)
+            || self.retry_ms().is_some()
     }
 
     /// Returns after how long an unanswered request is repeated. A round trip takes 200 ms.
@@ -173,7 +189,9 @@ impl Design {
         match self.bug? {
             Bug::Has(Habit::RepeatsEarly) => Some(130),
             Bug::Has(Habit::RepeatsBehindBatcher) => Some(230),
-            Bug::Has(Habit::NeverAnswers) | Bug::Repairs(Repair::GivesUp | Repair::AcksPastGap) => Some(1070),
+            Bug::Has(Habit::NeverAnswers) | Bug::Repairs(Repair::GivesUp | Repair::AcksPastGap) => {
+                Some(1070)
+            }
             Bug::Repairs(Repair::DoublesWait) => Some(410),
             _ => None,
         }

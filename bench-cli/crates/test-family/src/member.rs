@@ -61,12 +61,21 @@ pub(crate) struct Member {
 }
 
 impl Member {
-    pub(crate) fn new(design: Design, id: NodeId, timer: Option<Duration>, whole: &Settings) -> Member {
+    pub(crate) fn new(
+        design: Design,
+        id: NodeId,
+        timer: Option<Duration>,
+        whole: &Settings,
+    ) -> Member {
         let mut peers: Vec<usize> = match design.peers {
             _ if design.has(Habit::SendsNothing) => Vec::new(),
-            Peers::Suggested => neighbours(whole.topology, whole.node_count).swap_remove(id.index()),
+            Peers::Suggested => {
+                neighbours(whole.topology, whole.node_count).swap_remove(id.index())
+            }
             Peers::Star if id.index() > 0 => vec![0],
-            _ => (0..whole.node_count).filter(|peer| *peer != id.index()).collect(),
+            _ => (0..whole.node_count)
+                .filter(|peer| *peer != id.index())
+                .collect(),
         };
         peers.retain(|peer| *peer > id.index() || !design.has(Habit::SendsOneWay));
         peers.extend(design.has(Habit::SendsToItself).then_some(id.index()));
@@ -77,7 +86,10 @@ impl Member {
             // Half of the operations are broadcasts.
             first_late_value: (whole.rate * whole.time_limit.as_secs_f64() / 3.0) as u64,
             arrivals: BTreeMap::new(),
-            links: peers.into_iter().map(|peer| (NodeId(peer as u32), Link::default())).collect(),
+            links: peers
+                .into_iter()
+                .map(|peer| (NodeId(peer as u32), Link::default()))
+                .collect(),
             turn: 0,
             last_msg_id: 0,
             next_flush: Time::NEVER,
@@ -89,7 +101,10 @@ impl Member {
     }
 
     pub(crate) fn next_deadline(&self) -> Time {
-        self.retries.front().map_or(Time::NEVER, |(due, ..)| *due).min(self.next_flush)
+        self.retries
+            .front()
+            .map_or(Time::NEVER, |(due, ..)| *due)
+            .min(self.next_flush)
     }
 
     pub(crate) fn handle_timeout(&mut self, now: Time) {
@@ -99,7 +114,10 @@ impl Member {
         }
         for _ in 0..self.retries.partition_point(|(due, ..)| *due <= now) {
             let (_, peer, request, tries) = self.retries.pop_front().expect("a retry is due");
-            if request.msg_id.is_some_and(|msg_id| self.links[&peer].open.contains_key(&msg_id)) {
+            if request
+                .msg_id
+                .is_some_and(|msg_id| self.links[&peer].open.contains_key(&msg_id))
+            {
                 self.transmit(now, peer, request, tries + 1);
             }
         }
@@ -127,10 +145,17 @@ impl Member {
     }
 
     fn handle_peer(&mut self, now: Time, peer: NodeId, message: Message) {
-        self.learn(now, message.messages.as_deref().unwrap_or_default(), Some(peer));
+        self.learn(
+            now,
+            message.messages.as_deref().unwrap_or_default(),
+            Some(peer),
+        );
         match (message.in_reply_to, self.design.replies) {
             (Some(msg_id), _) => {
-                let link = self.links.get_mut(&peer).expect("a reply follows a request");
+                let link = self
+                    .links
+                    .get_mut(&peer)
+                    .expect("a reply follows a request");
                 for value in link.open.remove(&msg_id).unwrap_or_default() {
                     link.unconfirmed.remove(&value);
                 }
@@ -166,8 +191,9 @@ impl Member {
     /// Stores `values`, and queues the new ones for the peers that may lack them.
     fn learn(&mut self, now: Time, values: &[u64], sender: Option<NodeId>) {
         let forwards_known = self.design.has(Habit::ForwardsKnown);
-        let relays =
-            sender.is_none() || forwards_known || matches!(self.design.peers, Peers::Suggested | Peers::Star);
+        let relays = sender.is_none()
+            || forwards_known
+            || matches!(self.design.peers, Peers::Suggested | Peers::Star);
         let mut has_news = false;
         for &value in values {
             if self.drops(value) {
@@ -178,8 +204,10 @@ impl Member {
             if !relays || *arrivals > if forwards_known { MAX_FORWARDINGS } else { 1 } {
                 continue;
             }
-            for (_, link) in
-                self.links.iter_mut().filter(|(peer, _)| forwards_known || Some(**peer) != sender)
+            for (_, link) in self
+                .links
+                .iter_mut()
+                .filter(|(peer, _)| forwards_known || Some(**peer) != sender)
             {
                 link.unsent.push(value);
                 link.unconfirmed.insert(value);
@@ -190,7 +218,12 @@ impl Member {
             _ if !has_news => {}
             Sends::AtOnce => self.flush(now),
             Sends::AfterPause => self.start_timer(now),
-            Sends::AtSizeOrTimeout if self.links.values().any(|link| link.unsent.len() >= FULL_BATCH) => {
+            Sends::AtSizeOrTimeout
+                if self
+                    .links
+                    .values()
+                    .any(|link| link.unsent.len() >= FULL_BATCH) =>
+            {
                 self.start_timer(now);
                 self.flush(now);
             }
@@ -235,14 +268,22 @@ impl Member {
         if values.is_empty() && is_polling {
             self.request(now, peer, &[]);
         }
-        for page in values.chunks(if design.has(Habit::SendsOneByOne) { 1 } else { cap }) {
+        for page in values.chunks(if design.has(Habit::SendsOneByOne) {
+            1
+        } else {
+            cap
+        }) {
             self.request(now, peer, page);
         }
     }
 
     fn request(&mut self, now: Time, peer: NodeId, values: &[u64]) {
         self.last_msg_id += 1;
-        self.links.get_mut(&peer).expect("a peer").open.insert(self.last_msg_id, values.to_vec());
+        self.links
+            .get_mut(&peer)
+            .expect("a peer")
+            .open
+            .insert(self.last_msg_id, values.to_vec());
         let request = Message {
             r#type: "gossip".to_owned(),
             msg_id: Some(self.last_msg_id),
@@ -255,17 +296,26 @@ impl Member {
     fn transmit(&mut self, now: Time, peer: NodeId, request: Message, tries: u32) {
         let gives_up = self.design.repairs(Repair::GivesUp) && tries >= MAX_TRIES;
         if let Some(ms) = self.design.retry_ms().filter(|_| !gives_up) {
-            let doublings = if self.design.repairs(Repair::DoublesWait) { tries - 1 } else { 0 };
+            let doublings = if self.design.repairs(Repair::DoublesWait) {
+                tries - 1
+            } else {
+                0
+            };
             let due = now + Duration::from_millis(ms << doublings);
-            let index = self.retries.partition_point(|(earlier, ..)| *earlier <= due);
-            self.retries.insert(index, (due, peer, request.clone(), tries));
+            let index = self
+                .retries
+                .partition_point(|(earlier, ..)| *earlier <= due);
+            self.retries
+                .insert(index, (due, peer, request.clone(), tries));
         }
         self.outbox.push((Address::Node(peer), request));
     }
 
     fn answer_peer(&mut self, peer: NodeId, request: &Message) {
         let values = match self.links.get_mut(&peer) {
-            Some(link) if self.design.content == Content::InReplies => Some(std::mem::take(&mut link.unsent)),
+            Some(link) if self.design.content == Content::InReplies => {
+                Some(std::mem::take(&mut link.unsent))
+            }
             _ => None,
         };
         self.reply(Address::Node(peer), request, values);
@@ -275,7 +325,10 @@ impl Member {
         for (client, request) in std::mem::take(&mut self.unanswered_clients) {
             let value = request.message.expect("a broadcast has a value");
             if self.design.has(Habit::ClientWaits)
-                && self.links.values().any(|link| link.unconfirmed.contains(&value))
+                && self
+                    .links
+                    .values()
+                    .any(|link| link.unconfirmed.contains(&value))
             {
                 self.unanswered_clients.push((client, request));
             } else {
@@ -286,7 +339,14 @@ impl Member {
 
     fn reply(&mut self, dest: Address, request: &Message, messages: Option<Vec<u64>>) {
         let r#type = format!("{}_ok", request.r#type);
-        self.outbox
-            .push((dest, Message { r#type, in_reply_to: request.msg_id, messages, ..Message::default() }));
+        self.outbox.push((
+            dest,
+            Message {
+                r#type,
+                in_reply_to: request.msg_id,
+                messages,
+                ..Message::default()
+            },
+        ));
     }
 }

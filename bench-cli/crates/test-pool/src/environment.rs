@@ -39,16 +39,23 @@ impl Environment {
 fn without_cargos_folders(builds: &Path) -> Option<OsString> {
     let mut folders: Vec<PathBuf> = env::split_paths(&env::var_os("LD_LIBRARY_PATH")?).collect();
     folders.retain(|folder| {
-        let is_of_rust = folder.join("rustlib").is_dir() || folder.iter().any(|part| part == "rustlib");
+        let is_of_rust =
+            folder.join("rustlib").is_dir() || folder.iter().any(|part| part == "rustlib");
         !is_of_rust && !folder.starts_with(builds)
     });
-    if folders.is_empty() { None } else { env::join_paths(folders).ok() }
+    if folders.is_empty() {
+        None
+    } else {
+        env::join_paths(folders).ok()
+    }
 }
 
 /// Replaces pyenv's shims by the selected version. Each command of bench-cli would otherwise ask pyenv for it.
 fn path_without_pyenv() -> Option<OsString> {
     let mut folders: Vec<PathBuf> = env::split_paths(&env::var_os("PATH")?).collect();
-    let shims = folders.iter().position(|folder| folder.ends_with(".pyenv/shims"))?;
+    let shims = folders
+        .iter()
+        .position(|folder| folder.ends_with(".pyenv/shims"))?;
     let prefix = Command::new("pyenv").arg("prefix").output().ok()?.stdout;
     let version = PathBuf::from(String::from_utf8(prefix).ok()?.trim()).join("bin");
     if !version.is_dir() {

@@ -49,12 +49,18 @@ impl Suite {
             "--quiet",
             "--message-format=json-render-diagnostics",
         ]))?;
-        let binaries = messages.lines().filter_map(|line| serde_json::from_str::<Binary>(line).ok());
+        let binaries = messages
+            .lines()
+            .filter_map(|line| serde_json::from_str::<Binary>(line).ok());
         let mut suite = Suite::default();
         for binary in binaries.filter(|binary| binary.profile.test) {
             let ignored = binary.list(&["--ignored"])?;
             suite.ignored += ignored.len();
-            for path in binary.list(&[])?.iter().filter(|path| !ignored.contains(path)) {
+            for path in binary
+                .list(&[])?
+                .iter()
+                .filter(|path| !ignored.contains(path))
+            {
                 suite.tests.push(binary.test(path, tracer_runner));
             }
         }
@@ -65,29 +71,54 @@ impl Suite {
     pub fn add_documentation(&mut self, cargo_test: &[String]) {
         let mut command = Command::new("nice");
         command.args(cargo_test).arg("--doc");
-        self.tests.push(Test { name: "the examples in the documentation".to_owned(), command });
+        self.tests.push(Test {
+            name: "the examples in the documentation".to_owned(),
+            command,
+        });
     }
 }
 
 impl Binary {
     fn list(&self, flags: &[&str]) -> anyhow::Result<Vec<String>> {
-        let listing =
-            stdout_of(Command::new(&self.executable).args(["--list", "--format=terse"]).args(flags))?;
-        Ok(listing.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+        let listing = stdout_of(
+            Command::new(&self.executable)
+                .args(["--list", "--format=terse"])
+                .args(flags),
+        )?;
+        Ok(listing
+            .lines()
+            .filter_map(|line| line.strip_suffix(": test"))
+            .map(str::to_owned)
+            .collect())
     }
 
     fn test(&self, path: &str, tracer_runner: Option<&Path>) -> Test {
-        let folder = self.manifest_path.parent().expect("a manifest is in a folder");
+        let folder = self
+            .manifest_path
+            .parent()
+            .expect("a manifest is in a folder");
         let package = folder.file_name().unwrap_or_default().to_string_lossy();
         let binary = self.target.name.as_str();
         let mut command = Command::new("nice");
-        command.args(["-n", if REAL_TIME_BINARIES.contains(&binary) { "0" } else { "10" }]);
+        command.args([
+            "-n",
+            if REAL_TIME_BINARIES.contains(&binary) {
+                "0"
+            } else {
+                "10"
+            },
+        ]);
         if package == "simtime" && binary != "simtime" || path.contains("simulated_time::") {
             command.args(tracer_runner);
         }
         command.arg(&self.executable).args(["--exact", path]);
-        command.current_dir(folder).env("CARGO_MANIFEST_DIR", folder);
-        Test { name: format!("{package}/{binary} {path}"), command }
+        command
+            .current_dir(folder)
+            .env("CARGO_MANIFEST_DIR", folder);
+        Test {
+            name: format!("{package}/{binary} {path}"),
+            command,
+        }
     }
 }
 
@@ -98,8 +129,10 @@ fn command(words: &[String]) -> Command {
 }
 
 fn stdout_of(command: &mut Command) -> anyhow::Result<String> {
-    let output =
-        command.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {command:?}"))?;
+    let output = command
+        .stderr(Stdio::inherit())
+        .output()
+        .with_context(|| format!("cannot start {command:?}"))?;
     ensure!(output.status.success(), "{command:?} failed");
     Ok(String::from_utf8(output.stdout)?)
 }

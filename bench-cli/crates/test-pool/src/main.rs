@@ -57,19 +57,30 @@ fn main() -> anyhow::Result<ExitCode> {
         suite.add_documentation(&flags.cargo_test);
     }
     if !flags.only.is_empty() {
-        suite.tests.retain(|test| flags.only.iter().any(|word| test.name.contains(word)));
+        suite
+            .tests
+            .retain(|test| flags.only.iter().any(|word| test.name.contains(word)));
     }
-    ensure!(!suite.tests.is_empty(), "no test has {} in its name", flags.only.join(" or "));
-    let slowest = fs::read_to_string(SLOWEST_FILE).with_context(|| format!("cannot read {SLOWEST_FILE}"))?;
-    suite
-        .tests
-        .sort_by_cached_key(|test| slowest.lines().position(|name| name == test.name).unwrap_or(usize::MAX));
+    ensure!(
+        !suite.tests.is_empty(),
+        "no test has {} in its name",
+        flags.only.join(" or ")
+    );
+    let slowest =
+        fs::read_to_string(SLOWEST_FILE).with_context(|| format!("cannot read {SLOWEST_FILE}"))?;
+    suite.tests.sort_by_cached_key(|test| {
+        slowest
+            .lines()
+            .position(|name| name == test.name)
+            .unwrap_or(usize::MAX)
+    });
 
     let environment = Environment::new()?;
     let in_memory = memory::folder();
     for test in &mut suite.tests {
         environment.apply(&mut test.command);
-        test.command.envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
+        test.command
+            .envs(in_memory.as_ref().map(|folder| ("TMPDIR", folder.path())));
         // Every figure is then checked for labels that cover others, also one that a script draws.
         test.command.env("BENCH_CLI_STRICT_PLOTS", "1");
     }
@@ -77,10 +88,17 @@ fn main() -> anyhow::Result<ExitCode> {
     let began = Instant::now();
     let width = TESTS_PER_CORE * std::thread::available_parallelism()?.get();
     let outcomes = pool::run(suite.tests, width, Duration::from_secs(flags.timeout))?;
-    print!("{}", summary::render(&outcomes, suite.ignored, began.elapsed()));
+    print!(
+        "{}",
+        summary::render(&outcomes, suite.ignored, began.elapsed())
+    );
     if flags.record {
         fs::write(SLOWEST_FILE, summary::slowest_names(&outcomes))?;
     }
     let has_failed = outcomes.iter().any(|outcome| outcome.verdict.is_failure());
-    Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    Ok(if has_failed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
 }

@@ -21,7 +21,10 @@ pub fn folder() -> Option<TempDir> {
     if !is_fit || std::env::var_os("TMPDIR").is_some() {
         return None;
     }
-    let folder = tempfile::Builder::new().prefix("tmp").tempdir_in(MEMORY).ok()?;
+    let folder = tempfile::Builder::new()
+        .prefix("tmp")
+        .tempdir_in(MEMORY)
+        .ok()?;
     // As in /tmp, since some tests run as another user.
     fs::set_permissions(&folder, Permissions::from_mode(0o1777)).ok()?;
     Some(folder)

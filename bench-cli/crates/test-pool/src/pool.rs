@@ -70,9 +70,23 @@ pub fn run(tests: Vec<Test>, width: usize, timeout: Duration) -> anyhow::Result<
 
 fn start(Test { name, mut command }: Test) -> anyhow::Result<(Pid, Running)> {
     let output = tempfile::tempfile()?;
-    command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output.try_clone()?).process_group(0);
-    let child = command.spawn().with_context(|| format!("cannot start {name}"))?;
-    Ok((Pid::from_child(&child), Running { name, output, began: Instant::now(), has_timed_out: false }))
+    command
+        .stdin(Stdio::null())
+        .stdout(output.try_clone()?)
+        .stderr(output.try_clone()?)
+        .process_group(0);
+    let child = command
+        .spawn()
+        .with_context(|| format!("cannot start {name}"))?;
+    Ok((
+        Pid::from_child(&child),
+        Running {
+            name,
+            output,
+            began: Instant::now(),
+            has_timed_out: false,
+        },
+    ))
 }
 
 /// Returns the names of the tests, each on a new line.
@@ -97,8 +111,12 @@ fn kill_overdue(running: &mut HashMap<Pid, Running>, timeout: Duration) {
 /// Returns the outcome of a test that has ended, without waiting for one.
 fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Outcome>> {
     let before = processor_time_of_ended_children()?;
-    let Some((pid, status)) = wait(WaitOptions::NOHANG)? else { return Ok(None) };
-    let Some(mut test) = running.remove(&pid) else { return Ok(None) };
+    let Some((pid, status)) = wait(WaitOptions::NOHANG)? else {
+        return Ok(None);
+    };
+    let Some(mut test) = running.remove(&pid) else {
+        return Ok(None);
+    };
     let mut bytes = Vec::new();
     test.output.rewind()?;
     test.output.read_to_end(&mut bytes)?;
@@ -119,7 +137,11 @@ fn collect_one(running: &mut HashMap<Pid, Running>) -> anyhow::Result<Option<Out
 
 fn print_outcome(outcome: &Outcome, number: usize, total: usize) {
     let seconds = outcome.processor_time.as_secs_f64();
-    println!("{number:4}/{total} {:7} {seconds:5.1} s  {}", outcome.verdict.word(), outcome.name);
+    println!(
+        "{number:4}/{total} {:7} {seconds:5.1} s  {}",
+        outcome.verdict.word(),
+        outcome.name
+    );
     if outcome.verdict.is_failure() {
         println!("{}", outcome.output);
     }
@@ -127,7 +149,11 @@ fn print_outcome(outcome: &Outcome, number: usize, total: usize) {
 
 fn processor_time_of_ended_children() -> anyhow::Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
-    Ok(Duration::from_micros((usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs()))
+    Ok(Duration::from_micros(
+        (usage.user_time() + usage.system_time())
+            .num_microseconds()
+            .unsigned_abs(),
+    ))
 }
 
 #[cfg(test)]
@@ -139,7 +165,10 @@ mod tests {
     fn shell(script: &str) -> Test {
         let mut command = Command::new("sh");
         command.args(["-c", script]);
-        Test { name: script.to_owned(), command }
+        Test {
+            name: script.to_owned(),
+            command,
+        }
     }
 
     /// One test for all cases, since a pool collects every child of its process.
@@ -147,8 +176,10 @@ mod tests {
     fn only_exit_status_zero_passes_and_neither_a_failure_nor_a_hang_stops_another_test() {
         let tests = ["echo wrong >&2; exit 1", "kill -KILL $$", "echo right"].map(shell);
         let outcomes = run(tests.into(), 1, Duration::MAX).unwrap();
-        let seen: Vec<_> =
-            outcomes.iter().map(|outcome| (outcome.verdict.word(), outcome.output.trim())).collect();
+        let seen: Vec<_> = outcomes
+            .iter()
+            .map(|outcome| (outcome.verdict.word(), outcome.output.trim()))
+            .collect();
         assert_eq!(seen, [("FAILED", "wrong"), ("FAILED", ""), ("ok", "right")]);
 
         // The pipe closes only when the child of each test has ended too.
@@ -158,6 +189,9 @@ mod tests {
         let outcomes = run(tests.into(), 1, Duration::from_millis(100)).unwrap();
         drop(writer);
         assert_eq!(reader.read(&mut [0]).unwrap(), 0);
-        assert_eq!(Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict.word())), ["TIMEOUT"; 2]);
+        assert_eq!(
+            Vec::from_iter(outcomes.iter().map(|outcome| outcome.verdict.word())),
+            ["TIMEOUT"; 2]
+        );
     }
 }

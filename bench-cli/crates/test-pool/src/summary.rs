@@ -31,7 +31,10 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
         text += &section("Failed", &failed);
     }
     if !timed_out.is_empty() {
-        text += &section("Ended at the timeout, which POOL_FLAGS='--timeout SECONDS' sets", &timed_out);
+        text += &section(
+            "Ended at the timeout, which POOL_FLAGS='--timeout SECONDS' sets",
+            &timed_out,
+        );
     }
     let failed = failed.len() + timed_out.len();
     let skipped: usize = skipped.values().map(Vec::len).sum();
@@ -51,7 +54,11 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
 pub fn slowest_names(outcomes: &[Outcome]) -> String {
     let mut outcomes = Vec::from_iter(outcomes);
     outcomes.sort_by_key(|outcome| Reverse(outcome.elapsed));
-    outcomes.iter().take(MAX_RECORDED).flat_map(|outcome| [&outcome.name, "\n"]).collect()
+    outcomes
+        .iter()
+        .take(MAX_RECORDED)
+        .flat_map(|outcome| [&outcome.name, "\n"])
+        .collect()
 }
 
 fn slowest(outcomes: &[Outcome]) -> String {
@@ -59,13 +66,20 @@ fn slowest(outcomes: &[Outcome]) -> String {
     outcomes.sort_by_key(|outcome| Reverse(outcome.processor_time));
     let mut text = "\nSlowest, in processor seconds:\n".to_owned();
     for outcome in outcomes.iter().take(MAX_SHOWN) {
-        text += &format!("{:7.1}  {}\n", outcome.processor_time.as_secs_f64(), outcome.name);
+        text += &format!(
+            "{:7.1}  {}\n",
+            outcome.processor_time.as_secs_f64(),
+            outcome.name
+        );
     }
     text
 }
 
 fn section(heading: &str, outcomes: &[&Outcome]) -> String {
-    let names: String = outcomes.iter().flat_map(|outcome| ["  ", &outcome.name, "\n"]).collect();
+    let names: String = outcomes
+        .iter()
+        .flat_map(|outcome| ["  ", &outcome.name, "\n"])
+        .collect();
     format!("\n{heading}:\n{names}")
 }
 
@@ -76,9 +90,17 @@ mod tests {
     #[test]
     fn each_test_that_has_not_passed_is_named_and_counted() {
         let skipped = Verdict::Skipped("Go".to_owned());
-        let outcomes =
-            [("a", Verdict::Passed), ("b", skipped), ("c", Verdict::Failed), ("d", Verdict::TimedOut)]
-                .map(|(name, verdict)| Outcome { name: name.to_owned(), verdict, ..Outcome::default() });
+        let outcomes = [
+            ("a", Verdict::Passed),
+            ("b", skipped),
+            ("c", Verdict::Failed),
+            ("d", Verdict::TimedOut),
+        ]
+        .map(|(name, verdict)| Outcome {
+            name: name.to_owned(),
+            verdict,
+            ..Outcome::default()
+        });
         let text = render(&outcomes, 0, Duration::ZERO);
         assert!(
             text.contains("Skipped for lack of Go:\n  b\n\nFailed:\n  c\n\nEnded at the timeout"),

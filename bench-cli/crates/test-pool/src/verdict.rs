@@ -51,7 +51,10 @@ mod tests {
     fn a_skipped_test_has_not_passed_and_a_failed_one_is_not_skipped() {
         const SKIPS: &str = "test x ... skipped x, which needs Go\n";
         assert_eq!(Verdict::from_exit(true, "test x ... ok\n"), Verdict::Passed);
-        assert_eq!(Verdict::from_exit(true, SKIPS), Verdict::Skipped("Go".to_owned()));
+        assert_eq!(
+            Verdict::from_exit(true, SKIPS),
+            Verdict::Skipped("Go".to_owned())
+        );
         assert_eq!(Verdict::from_exit(false, SKIPS), Verdict::Failed);
     }
 }

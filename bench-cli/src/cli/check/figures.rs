@@ -24,7 +24,11 @@ pub(super) struct Stored {
 impl Stored {
     /// Reads the run that `path` names. Returns `None` if it has no results.
     pub(super) fn read(path: &Path) -> Option<Stored> {
-        let stored = StoredRun::at(&if path.is_dir() { folder_of_run(path) } else { path.to_owned() })?;
+        let stored = StoredRun::at(&if path.is_dir() {
+            folder_of_run(path)
+        } else {
+            path.to_owned()
+        })?;
         let run = stored.spec().ok()?;
         let metrics = results::read(&stored.results(), run.settings.workload).ok()?;
         Some(Stored {
@@ -42,9 +46,13 @@ impl Stored {
 
     /// Prints the cause of a failure or of a missed limit, unless the timeline of a lost value has it.
     fn explain(&self, challenge: Option<&Challenge>) {
-        let goal =
-            challenge.and_then(|challenge| challenge.name.parse::<Limits>().ok()).map(|limits| limits.goal());
-        let cause = self.record.as_ref().and_then(|record| goal.unwrap_or_default().cause_of_miss(record));
+        let goal = challenge
+            .and_then(|challenge| challenge.name.parse::<Limits>().ok())
+            .map(|limits| limits.goal());
+        let cause = self
+            .record
+            .as_ref()
+            .and_then(|record| goal.unwrap_or_default().cause_of_miss(record));
         if let Some(cause) = cause.filter(|cause| !cause.habit.is_in_timeline()) {
             errln!("{}", cause.text);
         }
@@ -65,25 +73,41 @@ impl Stored {
     /// Returns whether the run misses the limits of `challenge` by no more than its lateness can explain.
     fn is_excused(&self, challenge: &Challenge) -> bool {
         let limits = challenge.name.parse::<Limits>().ok();
-        limits.zip(self.record.as_ref()).is_some_and(|(limits, record)| limits.excuse(record))
+        limits
+            .zip(self.record.as_ref())
+            .is_some_and(|(limits, record)| limits.excuse(record))
     }
 
     /// Judges a valid run, and returns whether it meets the limits.
     fn judge(&self, challenge: &'static Challenge) -> bool {
         let Stored { run, metrics, .. } = self;
-        let [median_ms, max_ms] =
-            metrics.stable.map_or([f64::INFINITY; 2], |it| [it.p50, it.max].map(milliseconds));
+        let [median_ms, max_ms] = metrics
+            .stable
+            .map_or([f64::INFINITY; 2], |it| [it.p50, it.max].map(milliseconds));
         let msgs_per_op = metrics.msgs_per_op.unwrap_or(f64::INFINITY);
-        let efficiency = |limits| ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms };
+        let efficiency = |limits| ChallengeOutcome::Efficiency {
+            limits,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+        };
         let verdict = ChallengeVerdict {
             challenge,
-            outcome: challenge.limits.map_or(ChallengeOutcome::Passed, efficiency),
+            outcome: challenge
+                .limits
+                .map_or(ChallengeOutcome::Passed, efficiency),
         };
         let deviations = challenge.last_stage().deviations(&run.settings, None);
         if !verdict.is_passed() || deviations.is_empty() {
             errln!("{verdict}");
         } else if run.has_settings() {
-            errln!("{}", ChallengeVerdict { challenge, outcome: ChallengeOutcome::Deviates(deviations) });
+            errln!(
+                "{}",
+                ChallengeVerdict {
+                    challenge,
+                    outcome: ChallengeOutcome::Deviates(deviations)
+                }
+            );
         } else {
             let (name, flags) = (challenge.name, challenge.last_stage().flags());
             errln!(
@@ -96,22 +120,42 @@ impl Stored {
 
 /// Formats msgs/op, and the median and max of the stable latencies, as far as the run has them.
 pub(in crate::cli) fn figures(metrics: &Metrics) -> String {
-    let messages = metrics.msgs_per_op.map(|messages| format!("{messages:.2} msgs/op"));
-    let latencies =
-        metrics.stable.map(|it| format!("median {} ms, max {} ms", it.p50.as_millis(), it.max.as_millis()));
-    messages.into_iter().chain(latencies).collect::<Vec<_>>().join(", ")
+    let messages = metrics
+        .msgs_per_op
+        .map(|messages| format!("{messages:.2} msgs/op"));
+    let latencies = metrics.stable.map(|it| {
+        format!(
+            "median {} ms, max {} ms",
+            it.p50.as_millis(),
+            it.max.as_millis()
+        )
+    });
+    messages
+        .into_iter()
+        .chain(latencies)
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Prints the figures and the verdict on `challenge`. Returns the exit status, given that of the history's check.
-pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challenge>, status: u8) -> u8 {
-    if let Some(figures) = stored.map(|stored| figures(&stored.metrics)).filter(|text| !text.is_empty()) {
+pub(super) fn report(
+    stored: Option<&Stored>,
+    challenge: Option<&'static Challenge>,
+    status: u8,
+) -> u8 {
+    if let Some(figures) = stored
+        .map(|stored| figures(&stored.metrics))
+        .filter(|text| !text.is_empty())
+    {
         errln!("\n{figures}");
     }
     if let Some(stored) = stored {
         stored.explain(challenge);
         stored.warn();
     }
-    let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else { return status };
+    let Some(challenge) = challenge.filter(|_| status != BAD_ARGUMENTS_STATUS) else {
+        return status;
+    };
     let name = challenge.name;
     match stored {
         _ if status != Validity::Valid.exit_status() => {
@@ -127,7 +171,9 @@ pub(super) fn report(stored: Option<&Stored>, challenge: Option<&'static Challen
         Some(stored) if stored.judge(challenge) => status,
         Some(_) => Validity::Invalid.exit_status(),
         None => {
-            errln!("\nCannot decide challenge {name}: there is no readable results.edn beside the history.");
+            errln!(
+                "\nCannot decide challenge {name}: there is no readable results.edn beside the history."
+            );
             Validity::Unknown.exit_status()
         }
     }

@@ -15,7 +15,9 @@ use bench_harness::settings::{Availability, ConsistencyModels, Settings, Workloa
 use bench_harness::{checker, results, verdict};
 use bench_runner::challenge::Challenge;
 use bench_runner::explain::early_end;
-use bench_runner::judge::{Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge};
+use bench_runner::judge::{
+    Answer, Cause, Circumstance, Evidence, Finding, Findings, Policy, judge,
+};
 use bench_runner::output::terminal;
 use bench_runner::page::{RunPage, Traffic};
 use bench_runner::routes::{self, Routes};
@@ -74,14 +76,21 @@ pub struct CheckArgs {
 /// # Errors
 /// If the results cannot be printed.
 pub fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
-    CheckCommand { args: args.clone(), challenge: None }.run()
+    CheckCommand {
+        args: args.clone(),
+        challenge: None,
+    }
+    .run()
 }
 
 impl CheckCommand {
     pub(super) fn run(&self) -> anyhow::Result<ExitCode> {
         let print = |results: &Value| {
             if std::io::stdout().is_terminal() {
-                let valid = results.get(":valid?").map(Value::to_string).unwrap_or_default();
+                let valid = results
+                    .get(":valid?")
+                    .map(Value::to_string)
+                    .unwrap_or_default();
                 outln!(":valid? {valid} (redirect the output to get all results as EDN)");
                 return Ok(());
             }
@@ -91,12 +100,18 @@ impl CheckCommand {
         let stored = Stored::read(&self.args.history);
         let status = match stored.as_ref().and_then(Stored::validity_without_history) {
             Some(validity) if self.challenge.is_some() => {
-                errln!("Note: the run has no history.edn, so the verdict is that of its results.edn.");
+                errln!(
+                    "Note: the run has no history.edn, so the verdict is that of its results.edn."
+                );
                 validity.exit_status()
             }
             _ => check(&self.args, self.challenge.is_some(), print)?,
         };
-        Ok(ExitCode::from(figures::report(stored.as_ref(), self.challenge, status)))
+        Ok(ExitCode::from(figures::report(
+            stored.as_ref(),
+            self.challenge,
+            status,
+        )))
     }
 }
 
@@ -140,15 +155,31 @@ pub(super) fn check(
             None
         }
     };
-    let has_routes = run.crash.is_none() && report.validity() == Validity::Valid && routes::exist_in(history);
-    let followed = journal.filter(|_| has_routes).map(|journal| routes::follow(history, journal));
+    let has_routes =
+        run.crash.is_none() && report.validity() == Validity::Valid && routes::exist_in(history);
+    let followed = journal
+        .filter(|_| has_routes)
+        .map(|journal| routes::follow(history, journal));
     let write_page = |validity, counterexamples: &[Counterexample], problems: &str| {
-        let Some(path) = &args.page else { return Ok(()) };
+        let Some(path) = &args.page else {
+            return Ok(());
+        };
         let title = format!("{} in {}", history.workload(), args.history.display());
         let traffic = journal.map(|journal| Traffic::of(history, journal));
         let sent = traffic.as_ref();
-        let page = RunPage { title: &title, validity, history, stories: counterexamples, sent, problems };
-        let slowest = followed.iter().flatten().map(|routes| routes.slowest.value).next();
+        let page = RunPage {
+            title: &title,
+            validity,
+            history,
+            stories: counterexamples,
+            sent,
+            problems,
+        };
+        let slowest = followed
+            .iter()
+            .flatten()
+            .map(|routes| routes.slowest.value)
+            .next();
         fs::write(path, page.standalone_html(slowest))
             .with_context(|| format!("cannot write {}", path.display()))
     };
@@ -162,18 +193,33 @@ pub(super) fn check(
         Some(journal) => early_end::explain(history, journal, anomaly),
         None => anomaly,
     };
-    let anomalies: Vec<_> = report.workload.stories.iter().cloned().map(advised).collect();
+    let anomalies: Vec<_> = report
+        .workload
+        .stories
+        .iter()
+        .cloned()
+        .map(advised)
+        .collect();
     let is_as_run = args.availability.is_none() && args.consistency_models.is_none();
-    let findings = Findings::read(&run.folder).filter(|_| is_as_run).unwrap_or_else(|| {
-        let mut findings = Findings::from_history(history, &settings, &report, &anomalies, journal);
-        findings.add_stored(&run.folder, history, journal);
-        findings
-    });
+    let findings = Findings::read(&run.folder)
+        .filter(|_| is_as_run)
+        .unwrap_or_else(|| {
+            let mut findings =
+                Findings::from_history(history, &settings, &report, &anomalies, journal);
+            findings.add_stored(&run.folder, history, journal);
+            findings
+        });
     let is_breach = |finding: &&Finding| finding.cause == Cause::StrayLine;
-    let breaches: Vec<String> = findings.iter().filter(is_breach).filter_map(paragraph).collect();
+    let breaches: Vec<String> = findings
+        .iter()
+        .filter(is_breach)
+        .filter_map(paragraph)
+        .collect();
     breaches.iter().for_each(|breach| errln!("\n{breach}"));
-    let mut counterexamples: Vec<_> =
-        anomalies.into_iter().map(|anomaly| findings.advised(anomaly)).collect();
+    let mut counterexamples: Vec<_> = anomalies
+        .into_iter()
+        .map(|anomaly| findings.advised(anomaly))
+        .collect();
     if counterexamples.is_empty() {
         counterexamples = checker::never_successful(history, &report.stats);
     }
@@ -183,7 +229,10 @@ pub(super) fn check(
     }
     for (index, note) in report.workload.notes.iter().enumerate() {
         let is_reason = index == 0 && report.workload.validity == Validity::Unknown;
-        errln!("\n{}: {note}.", if is_reason { "Cannot decide" } else { "Note" });
+        errln!(
+            "\n{}: {note}.",
+            if is_reason { "Cannot decide" } else { "Note" }
+        );
     }
     if report.stats.invocations == 0 {
         errln!("\nNote: this history has no operations, so nothing was checked.");
@@ -192,13 +241,21 @@ pub(super) fn check(
     let evidence = Evidence::completed(findings, report.validity(), history)
         .under(Circumstance::UnknownNodes, history.nodes().is_empty());
     let judgement = judge(&evidence, Policy::TEST);
-    let others = judgement.findings().iter().filter(|finding| !is_breach(finding));
+    let others = judgement
+        .findings()
+        .iter()
+        .filter(|finding| !is_breach(finding));
     let others = others.filter(|finding| !(judges_limits && finding.cause == Cause::Limits));
     let others: Vec<String> = others.filter_map(paragraph).collect();
     others.iter().for_each(|problem| errln!("\n{problem}"));
     let problems = [breaches, others].concat().join("\n\n");
     if let Some(followed) = &followed {
-        errln!("\n{}", followed.as_ref().map_or_else(|why| routes::unknown(why), Routes::describe));
+        errln!(
+            "\n{}",
+            followed
+                .as_ref()
+                .map_or_else(|why| routes::unknown(why), Routes::describe)
+        );
     }
     write_page(report.validity(), &counterexamples, &problems)?;
     let validity = match judgement.answer() {
@@ -216,7 +273,13 @@ fn paragraph(finding: &Finding) -> Option<String> {
         Cause::WrongValue(_) | Cause::Omission(_) | Cause::Undecided | Cause::NoFinalRead => None,
         Cause::Interrupted | Cause::LivenessUnknown => None,
         Cause::Stuck | Cause::NeverAnswered | Cause::Overlooked => Some(finding.evidence.clone()),
-        Cause::NeverSucceeded | Cause::MissingValues => Some(format!("Note: {}.", finding.sentence)),
-        _ => Some(format!("Note: {}.\n{}", finding.sentence, finding.evidence).trim_end().to_owned()),
+        Cause::NeverSucceeded | Cause::MissingValues => {
+            Some(format!("Note: {}.", finding.sentence))
+        }
+        _ => Some(
+            format!("Note: {}.\n{}", finding.sentence, finding.evidence)
+                .trim_end()
+                .to_owned(),
+        ),
     }
 }

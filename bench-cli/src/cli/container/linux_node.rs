@@ -32,7 +32,10 @@ pub(super) enum Build {
 
 impl LinuxNode {
     pub(super) fn from_source(needs: Needs) -> LinuxNode {
-        let lacking = needs.program.as_deref().filter(|name| interpreter(name).is_none());
+        let lacking = needs
+            .program
+            .as_deref()
+            .filter(|name| interpreter(name).is_none());
         LinuxNode {
             bin: None,
             build: lacking.map_or(Build::None, |name| Build::ByHand(add_to_image(name))),
@@ -47,7 +50,10 @@ impl LinuxNode {
     ) -> LinuxNode {
         LinuxNode {
             bin: Some(bin),
-            needs: Needs { folders: folders.into_iter().collect(), ..Needs::default() },
+            needs: Needs {
+                folders: folders.into_iter().collect(),
+                ..Needs::default()
+            },
             build,
         }
     }
@@ -67,7 +73,8 @@ impl LinuxNode {
             !path.starts_with(here) && bin.parent().is_some_and(|folder| folder.ends_with("bin"));
         let rebuilt = here.join(format!("{name}-linux"));
         let rebuild = Rebuild::new(&content, &path, &rebuilt, here);
-        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && rebuild.is_none()) {
+        if let Some(interpreter) = interpreter(&name).filter(|_| is_installed && rebuild.is_none())
+        {
             return in_image(format!("/usr/bin/{interpreter}"));
         }
         if executable::platform(&content).is_none() {
@@ -90,8 +97,13 @@ impl LinuxNode {
 
 /// Returns the image's interpreter for a program name, which may end in a version.
 fn interpreter(name: &str) -> Option<&'static str> {
-    let is_version = |rest: &str| rest.chars().all(|next| next.is_ascii_digit() || next == '.');
-    INTERPRETERS.into_iter().find(|own| name.strip_prefix(own).is_some_and(is_version))
+    let is_version = |rest: &str| {
+        rest.chars()
+            .all(|next| next.is_ascii_digit() || next == '.')
+    };
+    INTERPRETERS
+        .into_iter()
+        .find(|own| name.strip_prefix(own).is_some_and(is_version))
 }
 
 fn add_to_image(needed: &str) -> String {
@@ -101,17 +113,27 @@ fn add_to_image(needed: &str) -> String {
 /// Says what to do if the image may lack what the script `bin` runs.
 fn script_step(bin: &Path, content: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(content);
-    let line = text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or("sh");
+    let line = text
+        .lines()
+        .next()
+        .and_then(|line| line.strip_prefix("#!"))
+        .unwrap_or("sh");
     let program = line
         .split_whitespace()
         .find(|word| !word.ends_with("/env") && !word.contains('=') && !word.starts_with('-'))?;
     let name = program.rsplit('/').next()?;
     match interpreter(name) {
         Some(own) if program.strip_prefix("/usr/bin/").unwrap_or(program) == own => None,
-        Some(own) => Some(format!("let {} begin with #!/usr/bin/env {own}", shell::path(bin))),
+        Some(own) => Some(format!(
+            "let {} begin with #!/usr/bin/env {own}",
+            shell::path(bin)
+        )),
         None => {
-            let needed =
-                if ["sh", "bash"].contains(&name) { "the programs that the script starts" } else { name };
+            let needed = if ["sh", "bash"].contains(&name) {
+                "the programs that the script starts"
+            } else {
+                name
+            };
             Some(add_to_image(needed))
         }
     }
@@ -151,8 +173,18 @@ mod tests {
             ("node", &go[..], "./node-linux", go_build()),
             ("../go/bin/node", &go, "./node-linux", go_build()),
             ("bin/node", MACH_O, "./node-linux", by_hand),
-            ("../brew/bin/python3.13", MACH_O, "/usr/bin/python3", Build::None),
-            ("../bin/glomers-node", MACH_O, "/usr/local/bin/glomers-node", Build::None),
+            (
+                "../brew/bin/python3.13",
+                MACH_O,
+                "/usr/bin/python3",
+                Build::None,
+            ),
+            (
+                "../bin/glomers-node",
+                MACH_O,
+                "/usr/local/bin/glomers-node",
+                Build::None,
+            ),
         ] {
             assert_eq!(inspect(bin, content), (expected.to_owned(), build), "{bin}");
         }
@@ -160,7 +192,10 @@ mod tests {
 
     #[test]
     fn cargo_builds_the_same_target_with_the_same_profile() {
-        for (built, flags) in [("debug/a", "dev --bin a"), ("release/examples/b", "release --example b")] {
+        for (built, flags) in [
+            ("debug/a", "dev --bin a"),
+            ("release/examples/b", "release --example b"),
+        ] {
             let (bin, build) = inspect(&format!("target/{built}"), MACH_O);
             assert_eq!(bin, format!("./target/linux/{built}"));
             let expected = format!(
@@ -179,7 +214,10 @@ mod tests {
             ("#!/usr/bin/env python3", None),
             ("#!/usr/bin/env -S A=b node --no-warnings", None),
             ("#!/usr/bin/ruby -w", None),
-            ("#!/opt/homebrew/bin/python3.13", Some("let ./a begin with #!/usr/bin/env python3")),
+            (
+                "#!/opt/homebrew/bin/python3.13",
+                Some("let ./a begin with #!/usr/bin/env python3"),
+            ),
             ("#!/usr/bin/env elixir", Some("add elixir to the image")),
             ("#!/bin/sh", Some("add the programs that the script starts")),
         ] {

@@ -29,16 +29,30 @@ pub(super) fn advice(bin: &Path, env: &[(String, String)]) -> Option<String> {
     }
     let repository = Path::new(env!("CARGO_MANIFEST_DIR")).parent();
     let host = Host {
-        engine: if on_path("docker").is_none() && on_path("podman").is_some() { "podman" } else { "docker" },
+        engine: if on_path("docker").is_none() && on_path("podman").is_some() {
+            "podman"
+        } else {
+            "docker"
+        },
         repository: repository.filter(|root| root.join("bench-cli/dist/Containerfile").exists()),
         here: std::env::current_dir().ok()?,
         is_terminal: std::io::stdout().is_terminal(),
     };
     let flags = node_flags(bin, &mut env.to_vec());
-    let flag = |name: &str| flags.chunks_exact(2).find(|pair| pair[0] == name).map(|pair| pair[1].as_str());
+    let flag = |name: &str| {
+        flags
+            .chunks_exact(2)
+            .find(|pair| pair[0] == name)
+            .map(|pair| pair[1].as_str())
+    };
     let node = match flag("--source").map(Path::new) {
         Some(path) => LinuxNode::from_source(
-            Needs::of(Recipe { path, command: flag("--build"), bin: flag("--bin").map(Path::new) }).ok()?,
+            Needs::of(Recipe {
+                path,
+                command: flag("--build"),
+                bin: flag("--bin").map(Path::new),
+            })
+            .ok()?,
         ),
         None => is_executable(bin).then(|| LinuxNode::new(bin, &host.here))?,
     };
@@ -74,11 +88,20 @@ impl Host<'_> {
         }
         match &node.build {
             Build::None => {}
-            Build::Again(Rebuild { command, checks, needs, .. }) => {
+            Build::Again(Rebuild {
+                command,
+                checks,
+                needs,
+                ..
+            }) => {
                 by_hand.extend(checks.iter().cloned());
                 commands.push(match needs.compiler {
                     Some(compiler) => {
-                        format!("{} {compiler} sh -c {}", self.run(needs), shell::quote(command))
+                        format!(
+                            "{} {compiler} sh -c {}",
+                            self.run(needs),
+                            shell::quote(command)
+                        )
                     }
                     None => command.clone(),
                 });
@@ -89,7 +112,12 @@ impl Host<'_> {
             "{}{} --security-opt seccomp=unconfined {image} {}",
             self.run(&node.needs),
             if self.is_terminal { " -it" } else { "" },
-            shell::join(&node.bin.as_ref().map_or(Some(words.to_vec()), |bin| with_bin(words, bin))?)
+            shell::join(
+                &node
+                    .bin
+                    .as_ref()
+                    .map_or(Some(words.to_vec()), |bin| with_bin(words, bin))?
+            )
         ));
         let first = if by_hand.is_empty() {
             String::new()
@@ -97,17 +125,29 @@ impl Host<'_> {
             format!(" First {}. Then", by_hand.join(", and "))
         };
         let end = if first.is_empty() { "" } else { "." };
-        Some(format!("A Linux container has simulated time{end}{first}:\n  {}", commands.join(" && ")))
+        Some(format!(
+            "A Linux container has simulated time{end}{first}:\n  {}",
+            commands.join(" && ")
+        ))
     }
 
     /// Returns the start of a `run` command. It mounts the current folder and the node's at their own paths, so
     /// that paths in flags and in the output are valid on both sides.
     fn run(&self, needs: &Needs) -> String {
-        let folders = needs.folders.iter().filter(|folder| !folder.starts_with(&self.here));
-        let folders = folders.map(|folder| shell::quote(&format!("{0}:{0}", folder.display())).into_owned());
-        let other: String =
-            folders.chain(needs.volumes.clone()).map(|volume| format!(" -v {volume}")).collect();
-        format!("{} run --rm -v \"$PWD:$PWD\" -w \"$PWD\"{other}", self.engine)
+        let folders = needs
+            .folders
+            .iter()
+            .filter(|folder| !folder.starts_with(&self.here));
+        let folders =
+            folders.map(|folder| shell::quote(&format!("{0}:{0}", folder.display())).into_owned());
+        let other: String = folders
+            .chain(needs.volumes.clone())
+            .map(|volume| format!(" -v {volume}"))
+            .collect();
+        format!(
+            "{} run --rm -v \"$PWD:$PWD\" -w \"$PWD\"{other}",
+            self.engine
+        )
     }
 }
 
@@ -115,7 +155,8 @@ impl Host<'_> {
 fn with_bin(words: &[String], bin: &Path) -> Option<Vec<String>> {
     let (mut words, bin) = (words.to_vec(), bin.display().to_string());
     let is_bin = |&index: &usize| {
-        (words[index] == "--bin" || words[index].starts_with("--bin=")) && words[index - 1] != "--node-args"
+        (words[index] == "--bin" || words[index].starts_with("--bin="))
+            && words[index - 1] != "--node-args"
     };
     // If the flag is repeated, the last one counts.
     let index = (1..invocation::end_of_flags(&words)).rfind(is_bin)?;
@@ -141,8 +182,13 @@ mod tests {
     }
 
     fn advice(host: &Host<'_>, bin: &str, folder: &str, build: Build) -> String {
-        let words = shlex::split("bench-cli test --challenge 3b --bin node -- --bin 'a b'").unwrap();
-        host.advice(&words, &LinuxNode::from_bin(bin.into(), [folder.into()], build)).unwrap()
+        let words =
+            shlex::split("bench-cli test --challenge 3b --bin node -- --bin 'a b'").unwrap();
+        host.advice(
+            &words,
+            &LinuxNode::from_bin(bin.into(), [folder.into()], build),
+        )
+        .unwrap()
     }
 
     #[test]
@@ -166,9 +212,19 @@ mod tests {
 
     #[test]
     fn steps_without_a_command_come_first_and_another_folder_is_mounted() {
-        let host = Host { engine: "podman", repository: None, is_terminal: false, ..mac() };
+        let host = Host {
+            engine: "podman",
+            repository: None,
+            is_terminal: false,
+            ..mac()
+        };
         assert_eq!(
-            advice(&host, "/my nodes/a", "/my nodes", Build::ByHand("build it".to_owned())),
+            advice(
+                &host,
+                "/my nodes/a",
+                "/my nodes",
+                Build::ByHand("build it".to_owned())
+            ),
             "A Linux container has simulated time. First run `make image` in a clone of bench-cli, and build it. \
              Then:\n  \
              podman run --rm -v \"$PWD:$PWD\" -w \"$PWD\" -v '/my nodes:/my nodes' --security-opt seccomp=unconfined \
@@ -185,29 +241,57 @@ mod tests {
             program: None,
         };
         let text = mac()
-            .advice(&shlex::split("bench-cli test --source .").unwrap(), &LinuxNode::from_source(needs))
+            .advice(
+                &shlex::split("bench-cli test --source .").unwrap(),
+                &LinuxNode::from_source(needs),
+            )
             .unwrap();
-        assert!(text.contains("/src image-dev ||") && text.contains(" -v /me:/me -v a:/b "), "{text}");
-        assert!(text.ends_with(" localhost/bench-cli-dev bench-cli test --source ."), "{text}");
+        assert!(
+            text.contains("/src image-dev ||") && text.contains(" -v /me:/me -v a:/b "),
+            "{text}"
+        );
+        assert!(
+            text.ends_with(" localhost/bench-cli-dev bench-cli test --source ."),
+            "{text}"
+        );
     }
 
     #[test]
     fn a_build_that_needs_a_compiler_for_linux_runs_in_a_container() {
         let (command, checks) = ("go build -race .".to_owned(), vec!["check it".to_owned()]);
-        let needs = Needs { compiler: Some("golang"), folders: ["/me".into()].into(), ..Needs::default() };
-        let build = Build::Again(Rebuild { command, bin: PathBuf::new(), checks, needs });
+        let needs = Needs {
+            compiler: Some("golang"),
+            folders: ["/me".into()].into(),
+            ..Needs::default()
+        };
+        let build = Build::Again(Rebuild {
+            command,
+            bin: PathBuf::new(),
+            checks,
+            needs,
+        });
         let text = advice(&mac(), "./node-linux", "/me/app", build);
-        assert!(text.contains("First check it. Then:") && text.contains(" -v /me:/me "), "{text}");
-        assert!(text.contains("golang sh -c 'go build -race .' && docker run "), "{text}");
+        assert!(
+            text.contains("First check it. Then:") && text.contains(" -v /me:/me "),
+            "{text}"
+        );
+        assert!(
+            text.contains("golang sh -c 'go build -race .' && docker run "),
+            "{text}"
+        );
     }
 
     #[test]
     fn the_command_runs_offline_if_the_image_exists() {
         let text = advice(&mac(), "./node.py", "/me/app", Build::None);
         for (inspect_status, expected) in [(0, "image\nrun\n"), (1, "image\n")] {
-            let fakes = format!("make() {{ false; }}; docker() {{ echo $1; return {inspect_status}; }}");
+            let fakes =
+                format!("make() {{ false; }}; docker() {{ echo $1; return {inspect_status}; }}");
             let script = format!("{fakes}; {}", text.lines().last().unwrap());
-            let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+            let output = std::process::Command::new("sh")
+                .args(["-c", &script])
+                .output()
+                .unwrap();
             assert_eq!(String::from_utf8(output.stdout).unwrap(), expected);
         }
     }

@@ -12,27 +12,44 @@ use bench_sweep::spec::file::SpecFile;
 pub(crate) fn description(names: &str) -> Result<SpecFile, UsageError> {
     let challenges = Challenge::from_names(names)?;
     let first = challenges[0];
-    if let Some(other) = challenges.iter().find(|other| settings(other) != settings(first)) {
+    if let Some(other) = challenges
+        .iter()
+        .find(|other| settings(other) != settings(first))
+    {
         return Err(UsageError::new(format!(
             "challenges {} and {} have different settings, so one sweep cannot serve both; sweep once for each",
             first.name, other.name
         )));
     }
     let mut limits = Limits::CHALLENGES.to_vec();
-    limits.retain(|limits| challenges.iter().any(|challenge| challenge.name == limits.name));
-    Ok(SpecFile { parameters: settings(first), limits, ..SpecFile::default() })
+    limits.retain(|limits| {
+        challenges
+            .iter()
+            .any(|challenge| challenge.name == limits.name)
+    });
+    Ok(SpecFile {
+        parameters: settings(first),
+        limits,
+        ..SpecFile::default()
+    })
 }
 
 fn settings(challenge: &Challenge) -> BTreeMap<String, ValueList> {
     // A challenge without --latency means 0 ms, whereas a sweep defaults to 100 ms.
-    let settings =
-        std::iter::once(("latency", "0ms".to_owned())).chain(challenge.last_stage().explicit_settings());
-    settings.map(|(name, value)| (name.to_owned(), ValueList(value))).collect()
+    let settings = std::iter::once(("latency", "0ms".to_owned()))
+        .chain(challenge.last_stage().explicit_settings());
+    settings
+        .map(|(name, value)| (name.to_owned(), ValueList(value)))
+        .collect()
 }
 
 /// Returns the last of the challenges in `names`, whose program a repository is searched for.
 pub(crate) fn last(names: &str) -> String {
-    names.split(',').map(|name| name.trim().to_lowercase()).max().unwrap_or_default()
+    names
+        .split(',')
+        .map(|name| name.trim().to_lowercase())
+        .max()
+        .unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -50,7 +67,10 @@ mod tests {
         };
         let resolved = |name: &str| {
             let challenge = description(name).expect("a challenge");
-            file.clone().overlaid(challenge).resolve(EngineKind::Simulated, 1).expect("a sweep")
+            file.clone()
+                .overlaid(challenge)
+                .resolve(EngineKind::Simulated, 1)
+                .expect("a sweep")
         };
         let spec = resolved("3e");
         assert_eq!(spec.runs().expect("runs")[0].settings, Settings::default());
@@ -59,6 +79,9 @@ mod tests {
             assert!(description(name).is_ok(), "{name}");
         }
         let log = description("5c").expect("a challenge").parameters;
-        assert_eq!((log["latency"].0.as_str(), log["workload"].0.as_str()), ("0ms", "kafka"));
+        assert_eq!(
+            (log["latency"].0.as_str(), log["workload"].0.as_str()),
+            ("0ms", "kafka")
+        );
     }
 }

@@ -13,7 +13,9 @@ use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::campaign::sweep::versions::{History, Version};
 use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
-use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile};
+use bench_sweep::spec::file::{
+    DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
+};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
@@ -105,7 +107,8 @@ struct ProgramArgs {
 }
 
 /// The help of `--seed` for a command without `--shard`.
-pub(crate) const SEED_HELP: &str = "Seed from which each run's seed is derived [default: chosen at random]";
+pub(crate) const SEED_HELP: &str =
+    "Seed from which each run's seed is derived [default: chosen at random]";
 
 /// Returns the long help of `--batch-timeout`, with the given default.
 pub(crate) fn timeouts_help(default: &str) -> String {
@@ -129,28 +132,45 @@ impl ProgramArgs {
         let ProgramArgs {
             source,
             bin,
-            launch: LaunchArgs { node_args, node_env },
+            launch: LaunchArgs {
+                node_args,
+                node_env,
+            },
             batcher: BatcherArgs { batcher },
             trailing_args,
         } = self;
-        let invalid =
-            |flag: &str, error: anyhow::Error| UsageError::new(format!("invalid {flag}: {error:#}"));
+        let invalid = |flag: &str, error: anyhow::Error| {
+            UsageError::new(format!("invalid {flag}: {error:#}"))
+        };
         let args = node_args.as_deref().map(ArgsTemplate::from_str).transpose();
         let mut args = args.map_err(|error| invalid("--node-args", error))?;
         if !trailing_args.is_empty() {
             let all = args.unwrap_or_default().extended(trailing_args);
             args = Some(all.map_err(|error| UsageError::caused_by(&error))?);
         }
-        let env = node_env.iter().map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
-        let env = batcher.then(|| Ok(batcher::template())).into_iter().chain(env);
-        let env = env.collect::<Result<_, _>>().map_err(|error| invalid("--node-env", error))?;
-        Ok(NodeTable { bin: source.source.clone().or(bin.clone()), label, args, env })
+        let env = node_env
+            .iter()
+            .map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
+        let env = batcher
+            .then(|| Ok(batcher::template()))
+            .into_iter()
+            .chain(env);
+        let env = env
+            .collect::<Result<_, _>>()
+            .map_err(|error| invalid("--node-env", error))?;
+        Ok(NodeTable {
+            bin: source.source.clone().or(bin.clone()),
+            label,
+            args,
+            env,
+        })
     }
 }
 
 fn timeouts(text: &str) -> Result<ValueList, String> {
     let read = Parameter::BatchTimeout.read(text);
-    read.map(|_| ValueList(text.to_owned())).map_err(|error| error.to_string())
+    read.map(|_| ValueList(text.to_owned()))
+        .map_err(|error| error.to_string())
 }
 
 fn parameter(text: &str) -> Result<(String, ValueList), String> {
@@ -185,11 +205,23 @@ impl Resumed {
         if existing == Existing::Replace {
             return Ok(Resumed::default());
         }
-        let description = folders.iter().find_map(|folder| folder::description_in(folder).transpose());
+        let description = folders
+            .iter()
+            .find_map(|folder| folder::description_in(folder).transpose());
         let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
-        let maelstrom = folders.iter().find_map(|folder| folder::maelstrom_in(folder));
-        let challenge = folders.iter().find_map(|folder| Version::challenge_in(folder));
-        Ok(Resumed { description: description.transpose()?, engine, maelstrom, history: None, challenge })
+        let maelstrom = folders
+            .iter()
+            .find_map(|folder| folder::maelstrom_in(folder));
+        let challenge = folders
+            .iter()
+            .find_map(|folder| Version::challenge_in(folder));
+        Ok(Resumed {
+            description: description.transpose()?,
+            engine,
+            maelstrom,
+            history: None,
+            challenge,
+        })
     }
 }
 
@@ -207,13 +239,19 @@ impl Request {
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
     pub(crate) fn with_own_timeout(mut self) -> Request {
         if let Some(own) = self.node.source().and_then(Source::own_timeout_ms) {
-            let defaults = DEFAULT_BATCH_TIMEOUTS.split(',').filter_map(|ms| ms.parse().ok());
+            let defaults = DEFAULT_BATCH_TIMEOUTS
+                .split(',')
+                .filter_map(|ms| ms.parse().ok());
             // Whole microseconds, since 0.07 s is not exactly 70 ms.
             let mut all: Vec<f64> = defaults.chain([(own * 1e3).round() / 1e3]).collect();
             all.sort_by(f64::total_cmp);
             all.dedup();
             let list = all.iter().map(f64::to_string).collect::<Vec<_>>().join(",");
-            self.description.file.parameters.entry(BATCH_TIMEOUT.to_owned()).or_insert(ValueList(list));
+            self.description
+                .file
+                .parameters
+                .entry(BATCH_TIMEOUT.to_owned())
+                .or_insert(ValueList(list));
         }
         self
     }
@@ -230,27 +268,62 @@ impl DescriptionArgs {
         mode: Mode,
     ) -> anyhow::Result<Request> {
         let mut description = self.merged(settings, limits, build)?;
-        self.engine.recall(resumed.maelstrom.or_else(|| folder::maelstrom_in(&self.spec_folder()?)));
-        let is_rebuilt =
-            build.command.is_none() && resumed.description.is_none() && description.build.source.is_none();
-        let command = description.build.command().filter(|_| is_rebuilt).map(str::to_owned);
+        self.engine.recall(
+            resumed
+                .maelstrom
+                .or_else(|| folder::maelstrom_in(&self.spec_folder()?)),
+        );
+        let is_rebuilt = build.command.is_none()
+            && resumed.description.is_none()
+            && description.build.source.is_none();
+        let command = description
+            .build
+            .command()
+            .filter(|_| is_rebuilt)
+            .map(str::to_owned);
         let is_resumed = resumed.description.is_some();
         if let Some(mut stored) = resumed.description {
-            if self.challenge().zip(resumed.challenge).is_some_and(|(now, before)| now != before) {
-                stored.file.limits.retain(|limits| limits.challenge().is_empty());
+            if self
+                .challenge()
+                .zip(resumed.challenge)
+                .is_some_and(|(now, before)| now != before)
+            {
+                stored
+                    .file
+                    .limits
+                    .retain(|limits| limits.challenge().is_empty());
             }
             description = description.resuming(stored);
         }
-        let node = self.open_node(&mut description, build, is_resumed, resumed.history.as_ref(), mode)?;
+        let node = self.open_node(
+            &mut description,
+            build,
+            is_resumed,
+            resumed.history.as_ref(),
+            mode,
+        )?;
         let file = &description.file;
-        let on_engine = |engine| SpecFile { engine: Some(engine), ..file.clone() }.resolve(engine, 0).ok();
+        let on_engine = |engine| {
+            SpecFile {
+                engine: Some(engine),
+                ..file.clone()
+            }
+            .resolve(engine, 0)
+            .ok()
+        };
         let (engine, engine_reason) =
-            self.engine.choose_for_folder(file.engine, resumed.engine, on_engine)?;
+            self.engine
+                .choose_for_folder(file.engine, resumed.engine, on_engine)?;
         if let Some(spec) = on_engine(engine) {
             self.warn_of_ignored_flags(&spec, settings);
         }
         description.file.engine = Some(engine);
-        Ok(Request { description, node, engine_reason, rebuild: BuildArgs { command } })
+        Ok(Request {
+            description,
+            node,
+            engine_reason,
+            rebuild: BuildArgs { command },
+        })
     }
 
     /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
@@ -280,9 +353,18 @@ impl DescriptionArgs {
     /// Returns `build`, unless it belongs to a source, which is built in copies of the user's folder.
     pub(crate) fn build_in_place(&self, build: &BuildArgs) -> BuildArgs {
         let ProgramArgs { source, bin, .. } = &self.node.program;
-        let is_inherited =
-            || bin.is_none() && self.described().is_ok_and(|described| described.build.source.is_some());
-        BuildArgs { command: build.command.clone().filter(|_| source.source.is_none() && !is_inherited()) }
+        let is_inherited = || {
+            bin.is_none()
+                && self
+                    .described()
+                    .is_ok_and(|described| described.build.source.is_some())
+        };
+        BuildArgs {
+            command: build
+                .command
+                .clone()
+                .filter(|_| source.source.is_none() && !is_inherited()),
+        }
     }
 
     fn described(&self) -> anyhow::Result<Description> {
@@ -303,30 +385,48 @@ impl DescriptionArgs {
         let described = self.described()?;
         let challenge = self.challenge.clone().unwrap_or_default().1.into();
         let flags = self.flags(settings, limits, build)?;
-        let merged = described.clone().overlaid(challenge).overlaid(flags.clone());
+        let merged = described
+            .clone()
+            .overlaid(challenge)
+            .overlaid(flags.clone());
         no_effect::of_respellings(&merged.file);
-        for named in self.challenge.iter().flat_map(|(_, challenge)| &challenge.limits) {
-            if merged.file.limits.iter().all(|limits| limits.challenge().is_empty()) {
+        for named in self
+            .challenge
+            .iter()
+            .flat_map(|(_, challenge)| &challenge.limits)
+        {
+            if merged
+                .file
+                .limits
+                .iter()
+                .all(|limits| limits.challenge().is_empty())
+            {
                 errln!("note: your limits replace those of {}", named.challenge());
             }
         }
         no_effect::of_inherited(&described.file, &flags.file.node, &merged.file.node);
-        if let Some(command) = described.build.command().filter(|_| merged.build.command.is_none()) {
+        if let Some(command) = described
+            .build
+            .command()
+            .filter(|_| merged.build.command.is_none())
+        {
             no_effect::of_build(command, "--bin names another program");
         }
         Ok(merged)
     }
 
     /// Fills in the defaults of `description`, and validates it.
-    pub(crate) fn complete(&self, description: &Description, default_seed: u64) -> anyhow::Result<SweepSpec> {
+    pub(crate) fn complete(
+        &self,
+        description: &Description,
+        default_seed: u64,
+    ) -> anyhow::Result<SweepSpec> {
         // `request` has chosen the engine, so `Embedded` is not used.
         let spec = description.resolve(EngineKind::Embedded, default_seed);
         let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
-        if let Some(described) = self
-            .spec
-            .as_ref()
-            .filter(|_| self.node.program.bin.is_none() && self.node.program.source.source.is_none())
-        {
+        if let Some(described) = self.spec.as_ref().filter(|_| {
+            self.node.program.bin.is_none() && self.node.program.source.source.is_none()
+        }) {
             ensure_same_working_directory(&spec, described)?;
         }
         Ok(spec)
@@ -341,7 +441,8 @@ impl DescriptionArgs {
         is_resumed: bool,
     ) -> Freedom {
         let is_default = |ValueList(timeouts): &ValueList| timeouts == DEFAULT_BATCH_TIMEOUTS;
-        let has_defaults = spec.has_default_timeouts() || node.batcher_timeouts().is_some_and(is_default);
+        let has_defaults =
+            spec.has_default_timeouts() || node.batcher_timeouts().is_some_and(is_default);
         Freedom {
             of_timeouts: self.batch_timeout.is_none() && has_defaults,
             of_runs: self.repetitions.is_none()
@@ -381,7 +482,12 @@ impl DescriptionArgs {
     }
 
     fn warn_of_ignored_flags(&self, spec: &SweepSpec, settings: &SettingsArgs) {
-        let runs: Vec<_> = spec.outline().into_iter().flatten().map(|run| run.settings).collect();
+        let runs: Vec<_> = spec
+            .outline()
+            .into_iter()
+            .flatten()
+            .map(|run| run.settings)
+            .collect();
         no_effect::of_settings(settings, &runs);
         no_effect::of_environment(spec);
         if self.seed.is_some() && !spec.engine.takes_seed() && spec.grid.sample.is_none() {
@@ -408,7 +514,11 @@ impl DescriptionArgs {
             challenge: _,
             engine: _,
         } = self;
-        let NodeArgs { strategy, program, label } = node;
+        let NodeArgs {
+            strategy,
+            program,
+            label,
+        } = node;
         let mut parameters = settings.given.clone();
         parameters.extend(own.iter().cloned());
         if let Some(timeouts) = batch_timeout {
@@ -429,14 +539,17 @@ impl DescriptionArgs {
             ..SpecFile::default()
         };
         let order = own.iter().map(|(name, _)| name.clone()).collect();
-        let source = program
-            .source
-            .source
-            .as_ref()
-            .map(|_| SourceTable { bin: program.bin.clone(), ..SourceTable::default() });
+        let source = program.source.source.as_ref().map(|_| SourceTable {
+            bin: program.bin.clone(),
+            ..SourceTable::default()
+        });
         Ok(Description {
             file,
-            build: Build { command: build.command.clone(), source, start_date: None },
+            build: Build {
+                command: build.command.clone(),
+                source,
+                start_date: None,
+            },
             order,
         })
     }
@@ -452,9 +565,15 @@ pub(crate) fn build(build: &BuildArgs, is_dry_run: bool, is_quiet: bool) -> anyh
 }
 
 /// Fails if the sweep stored at `stored_at` names its node by a path relative to another working directory.
-pub(crate) fn ensure_same_working_directory(spec: &SweepSpec, stored_at: &Path) -> anyhow::Result<()> {
+pub(crate) fn ensure_same_working_directory(
+    spec: &SweepSpec,
+    stored_at: &Path,
+) -> anyhow::Result<()> {
     let here = std::env::current_dir().ok();
-    let Some(start) = spec.start(stored_at).filter(|start| Some(start) != here.as_ref()) else {
+    let Some(start) = spec
+        .start(stored_at)
+        .filter(|start| Some(start) != here.as_ref())
+    else {
         no_effect::of_other_node(spec, stored_at);
         return Ok(());
     };
@@ -463,7 +582,15 @@ pub(crate) fn ensure_same_working_directory(spec: &SweepSpec, stored_at: &Path) 
 }
 
 /// Returns the seed of the sweep in `directory` if one is being resumed, and `default()` otherwise.
-pub(crate) fn seed_in(directory: &Path, resumes: bool, default: impl FnOnce() -> u64) -> anyhow::Result<u64> {
-    let there = if resumes { folder::spec_in(directory)? } else { None };
+pub(crate) fn seed_in(
+    directory: &Path,
+    resumes: bool,
+    default: impl FnOnce() -> u64,
+) -> anyhow::Result<u64> {
+    let there = if resumes {
+        folder::spec_in(directory)?
+    } else {
+        None
+    };
     Ok(there.map_or_else(default, |spec| spec.seed))
 }

@@ -19,7 +19,12 @@ pub struct FormatArgs {
     /// Fit lines only to these batch timeouts, such as 300..800 [default: all]
     ///
     /// With --x, these are values of that parameter. Both ends count, and one may be left out.
-    #[arg(long, value_name = "FROM..TO", allow_hyphen_values = true, hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "FROM..TO",
+        allow_hyphen_values = true,
+        hide_short_help = true
+    )]
     fit_range: Option<FitRange>,
 }
 
@@ -48,7 +53,10 @@ impl FormatArgs {
     /// Returns the arguments that pass these formats on to another `bench-cli` process.
     pub(crate) fn words(&self) -> Vec<String> {
         // CSV and Markdown are always written.
-        let added = [self.has_json().then_some("json"), self.has_benchmark().then_some("benchmark")];
+        let added = [
+            self.has_json().then_some("json"),
+            self.has_benchmark().then_some("benchmark"),
+        ];
         let added = added.into_iter().flatten().collect::<Vec<_>>().join(",");
         (!added.is_empty())
             .then(|| ["--format".to_owned(), added])
@@ -69,7 +77,11 @@ pub struct PlotsArgs {
 
 impl PlotsArgs {
     pub(crate) const fn plots(self) -> Plots {
-        if self.no_plots { Plots::Skipped } else { Plots::Drawn }
+        if self.no_plots {
+            Plots::Skipped
+        } else {
+            Plots::Drawn
+        }
     }
 
     /// Returns the arguments that pass this choice on to another `bench-cli` process.
@@ -105,7 +117,11 @@ impl AxisArgs {
         &self,
         runs: impl IntoIterator<Item = &'a RunSpec>,
     ) -> anyhow::Result<Option<Parameter>> {
-        let axis = self.x.as_deref().map(|name| Parameter::axis(name, runs)).transpose();
+        let axis = self
+            .x
+            .as_deref()
+            .map(|name| Parameter::axis(name, runs))
+            .transpose();
         axis.map_err(|error| UsageError::new(error.to_string()).into())
     }
 }

@@ -88,7 +88,8 @@ impl EngineArgs {
         };
         let (kind, text) = match asked {
             Some(kind @ (EngineKind::Embedded | EngineKind::Simulated)) => {
-                let useless = || format!("--maelstrom has no effect with --engine {kind}; leave it out");
+                let useless =
+                    || format!("--maelstrom has no effect with --engine {kind}; leave it out");
                 ensure!(self.maelstrom.is_none(), UsageError::new(useless()));
                 let why = match source {
                     EngineSource::Flag if self.clock.real_time => "as --real-time says",
@@ -131,11 +132,19 @@ impl EngineArgs {
             _ => probe::simulates_workload(&node, &run.settings)
                 .or_else(|_| probe::simulates_cluster(&node, &run.settings)),
         };
-        let Err(reason) = probed else { return Ok(chosen.text) };
-        ensure!(chosen.source != EngineSource::Flag, UsageError::new(format!("{reason}; use --real-time")));
+        let Err(reason) = probed else {
+            return Ok(chosen.text);
+        };
+        ensure!(
+            chosen.source != EngineSource::Flag,
+            UsageError::new(format!("{reason}; use --real-time"))
+        );
         spec.engine = EngineKind::Embedded;
-        let lacking =
-            || UsageError::new(format!("{reason}; but only simulated time has --noise, so leave it out"));
+        let lacking = || {
+            UsageError::new(format!(
+                "{reason}; but only simulated time has --noise, so leave it out"
+            ))
+        };
         ensure!(spec.ensure_settings_exist().is_ok(), lacking());
         Ok(reason)
     }
@@ -161,21 +170,28 @@ impl EngineArgs {
                 .or(self.clock.engine().map(|_| "your --engine"));
             format!(
                 "faster: {flag}{} {gain}",
-                replaced.map(|own| format!(", in place of {own},")).unwrap_or_default()
+                replaced
+                    .map(|own| format!(", in place of {own},"))
+                    .unwrap_or_default()
             )
         })
     }
 
     /// Returns `--maelstrom` with an absolute path, for a process with another working directory.
     pub(crate) fn maelstrom_args(&self) -> io::Result<Vec<String>> {
-        let absolute = self.maelstrom.as_ref().map(std::path::absolute).transpose()?;
+        let absolute = self
+            .maelstrom
+            .as_ref()
+            .map(std::path::absolute)
+            .transpose()?;
         let words = |path: PathBuf| vec!["--maelstrom".to_owned(), path.display().to_string()];
         Ok(absolute.map(words).unwrap_or_default())
     }
 
     /// Returns the locations of the executables that runs start: `bench-cli` itself and Maelstrom.
     pub(crate) fn programs(&self) -> anyhow::Result<Programs> {
-        Ok(Programs::of_process()?.with_maelstrom(self.maelstrom.as_ref().or(self.recalled.get()).cloned()))
+        Ok(Programs::of_process()?
+            .with_maelstrom(self.maelstrom.as_ref().or(self.recalled.get()).cloned()))
     }
 
     /// Uses the `stored` Maelstrom of an earlier sweep, unless the user names another.
@@ -190,16 +206,24 @@ impl EngineArgs {
 
 /// Returns whether Maelstrom is installed, and can repeat the runs of `spec`, which has another engine.
 pub(crate) fn can_confirm_under_maelstrom(spec: &SweepSpec) -> bool {
-    let on_engine = |engine| Some(SweepSpec { engine, ..spec.clone() });
+    let on_engine = |engine| {
+        Some(SweepSpec {
+            engine,
+            ..spec.clone()
+        })
+    };
     spec.engine != EngineKind::Maelstrom
         && auto(on_engine).is_ok_and(|(engine, _)| engine == EngineKind::Maelstrom)
 }
 
 /// Picks the first engine that is available and supports the sweep, in the order Maelstrom, simulated,
 /// embedded. Also returns the reason.
-fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(EngineKind, String)> {
+fn auto(
+    on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
+) -> anyhow::Result<(EngineKind, String)> {
     let accepted = |engine| {
-        on_engine(engine).filter(|spec| spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok())
+        on_engine(engine)
+            .filter(|spec| spec.ensure_settings_exist().is_ok() && ensure_runnable(spec).is_ok())
     };
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
@@ -215,7 +239,10 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
             None => "Maelstrom lacks a setting of this sweep".to_owned(),
             Some(spec) => {
                 let runs = spec.outline()?;
-                let faults = Faults::of(runs.iter().flat_map(|run| run.settings.nemesis.faults.kinds()));
+                let faults = Faults::of(
+                    runs.iter()
+                        .flat_map(|run| run.settings.nemesis.faults.kinds()),
+                );
                 match maelstrom::lacks(&launcher, faults) {
                     Some(finding) => finding.text,
                     None => return Ok((EngineKind::Maelstrom, launcher.shown)),
@@ -224,13 +251,17 @@ fn auto(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> anyhow::Result<(
         },
     };
     Ok(match (simulated, embedded) {
-        (None, Some(_)) => {
-            (EngineKind::Embedded, format!("{why}, and the simulated engine lacks a setting of this sweep"))
-        }
+        (None, Some(_)) => (
+            EngineKind::Embedded,
+            format!("{why}, and the simulated engine lacks a setting of this sweep"),
+        ),
         (Some(_), None) => (EngineKind::Simulated, why),
         _ => match probe::can_simulate() {
             Ok(()) => (EngineKind::Simulated, why),
-            Err(reason) => (EngineKind::Embedded, format!("{why}, and no simulated time: {reason}")),
+            Err(reason) => (
+                EngineKind::Embedded,
+                format!("{why}, and no simulated time: {reason}"),
+            ),
         },
     })
 }

@@ -31,7 +31,10 @@ pub struct LimitArgs {
 }
 
 fn bytes(text: &str) -> Result<f64, String> {
-    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    let number = text
+        .parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite() && *number > 0.0);
     number.ok_or_else(|| "give bytes/op as a number above 0, such as 500".to_owned())
 }
 
@@ -44,16 +47,34 @@ pub(crate) fn challenges() -> String {
 impl LimitArgs {
     /// Switches all limits off, for a report that must not recommend a configuration.
     pub(crate) fn none() -> LimitArgs {
-        LimitArgs { are_off: true, ..LimitArgs::default() }
+        LimitArgs {
+            are_off: true,
+            ..LimitArgs::default()
+        }
     }
 
     /// Returns the limits given on the command line.
     pub fn given(&self) -> Vec<Limits> {
-        let RunLimits { msgs_per_op, median, max } = self.own.limits();
-        let own = Limits { name: "", msgs_per_op, median, max };
+        let RunLimits {
+            msgs_per_op,
+            median,
+            max,
+        } = self.own.limits();
+        let own = Limits {
+            name: "",
+            msgs_per_op,
+            median,
+            max,
+        };
         let has_own = !own.is_empty() || self.limit.is_empty() && self.max_bytes_per_op.is_some();
         let all = self.limit.iter().chain(has_own.then_some(&own));
-        all.map(|limits| limits.goal().with(MetricDef::BYTES_PER_OP, self.max_bytes_per_op).into()).collect()
+        all.map(|limits| {
+            limits
+                .goal()
+                .with(MetricDef::BYTES_PER_OP, self.max_bytes_per_op)
+                .into()
+        })
+        .collect()
     }
 
     /// Returns the limits to check `records` against. Limits given as flags take precedence over those in
@@ -71,24 +92,37 @@ impl LimitArgs {
     /// Like [`LimitArgs::for_runs`], before any run of `spec` is made.
     pub(crate) fn for_spec(&self, spec: &SweepSpec) -> anyhow::Result<Vec<Limits>> {
         // The outline has each value of each setting, without the million runs that a grid may have.
-        let runs = if spec.grid.sample.is_some() { spec.runs()? } else { spec.outline()? };
+        let runs = if spec.grid.sample.is_some() {
+            spec.runs()?
+        } else {
+            spec.outline()?
+        };
         Ok(self.at(&spec.limits, runs.iter().map(|run| &run.settings)))
     }
 
-    fn at<'a>(&self, stored: &[Limits], settings: impl Iterator<Item = &'a Settings> + Clone) -> Vec<Limits> {
+    fn at<'a>(
+        &self,
+        stored: &[Limits],
+        settings: impl Iterator<Item = &'a Settings> + Clone,
+    ) -> Vec<Limits> {
         let limits = match Goal::overlaid(stored, &self.given()) {
             _ if self.are_off => Vec::new(),
             named if !named.is_empty() => named,
             _ => default_limits_at(settings.clone()).to_vec(),
         };
-        limits.into_iter().map(|limits| limits.at(settings.clone())).collect()
+        limits
+            .into_iter()
+            .map(|limits| limits.at(settings.clone()))
+            .collect()
     }
 }
 
 /// Explains that the challenges' limits were not checked because the runs have other settings. Returns `None`
 /// if the settings match, or the workload has no stable latencies.
 pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
-    let other = records.iter().find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
+    let other = records
+        .iter()
+        .find(|record| Conditions::of(record.settings()) != Conditions::Challenge)?;
     if !other.settings().workload.has_stable_latencies() {
         return None;
     }
@@ -123,7 +157,9 @@ mod tests {
 
     fn try_parse(args: &str) -> Result<LimitArgs, String> {
         let words = std::iter::once("probe").chain(args.split_whitespace());
-        Probe::try_parse_from(words).map(|probe| probe.limits).map_err(|error| error.to_string())
+        Probe::try_parse_from(words)
+            .map(|probe| probe.limits)
+            .map_err(|error| error.to_string())
     }
 
     fn parse(args: &str) -> LimitArgs {
@@ -132,9 +168,17 @@ mod tests {
 
     #[test]
     fn a_limit_that_nothing_can_meet_is_refused() {
-        for args in ["--max-median 0", "--max-latency 0ms", "--max-msgs-per-op 0", "--max-bytes-per-op 0"] {
+        for args in [
+            "--max-median 0",
+            "--max-latency 0ms",
+            "--max-msgs-per-op 0",
+            "--max-bytes-per-op 0",
+        ] {
             let error = try_parse(args).unwrap_err();
-            assert!(error.contains("more than 0") || error.contains("above 0"), "{args}: {error}");
+            assert!(
+                error.contains("more than 0") || error.contains("above 0"),
+                "{args}: {error}"
+            );
         }
     }
 
@@ -145,7 +189,9 @@ mod tests {
         assert_eq!(shown[2], "msgs/op < 2.00, max < 1500 ms");
         assert_eq!(given.len(), 3);
         // The flags in a suggested command parse back to the same limits.
-        let flags = Limits::flags(&given).into_iter().map(|(name, value)| format!("--{name} {value}"));
+        let flags = Limits::flags(&given)
+            .into_iter()
+            .map(|(name, value)| format!("--{name} {value}"));
         assert_eq!(parse(&flags.collect::<Vec<_>>().join(" ")).given(), given);
     }
 
@@ -153,22 +199,27 @@ mod tests {
     fn the_challenges_are_limits_of_their_own_cluster_only() {
         let limits_of = |records: &[RunRecord]| parse("").for_runs(records, None).len();
         assert_eq!(limits_of(&[example(50, 1)]), 2);
-        assert_eq!(limits_of(&[example(50, 1).with(|record| record.run.settings.node_count = 5)]), 0);
         assert_eq!(
-            limits_of(&[
-                example(50, 1).with(|record| record.run.settings.nemesis.faults = Faults::partition())
-            ]),
+            limits_of(&[example(50, 1).with(|record| record.run.settings.node_count = 5)]),
             0
         );
         assert_eq!(
-            limits_of(&[example(50, 1).with(|record| record.run.settings.message_faults.loss = 0.1)]),
+            limits_of(&[example(50, 1)
+                .with(|record| record.run.settings.nemesis.faults = Faults::partition())]),
+            0
+        );
+        assert_eq!(
+            limits_of(&[
+                example(50, 1).with(|record| record.run.settings.message_faults.loss = 0.1)
+            ]),
             0
         );
     }
 
     #[test]
     fn a_sweep_of_another_length_says_why_it_has_no_verdict() {
-        let short = example(50, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(3));
+        let short =
+            example(50, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(3));
         let why = why_no_verdict(&[short]).unwrap();
         assert!(
             why.contains("limits of 3d and 3e were not") && why.contains("has --time-limit 3s;"),

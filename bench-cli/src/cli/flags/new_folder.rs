@@ -19,7 +19,11 @@ impl NewFolder {
         let mut created = Vec::new();
         let mut number = 1_u32;
         loop {
-            let path = parent.join(if number == 1 { name.to_owned() } else { format!("{name}-{number}") });
+            let path = parent.join(if number == 1 {
+                name.to_owned()
+            } else {
+                format!("{name}-{number}")
+            });
             if fs::create_dir(parent).is_ok() {
                 created.push(parent.to_owned());
             }
@@ -58,7 +62,10 @@ mod tests {
         assert!(!results.exists());
         let folders = [(); 3].map(|()| NewFolder::new(&results, "sweep"));
         let paths = ["sweep", "sweep-2", "sweep-3"].map(|name| results.join(name));
-        assert_eq!(folders.each_ref().map(NewFolder::path), paths.each_ref().map(PathBuf::as_path));
+        assert_eq!(
+            folders.each_ref().map(NewFolder::path),
+            paths.each_ref().map(PathBuf::as_path)
+        );
         fs::write(paths[1].join("sweep.csv"), "").unwrap();
         drop(folders);
         assert_eq!(paths.map(|path| path.exists()), [false, true, false]);

@@ -22,16 +22,25 @@ pub(crate) fn warn(flag: &str, why: &str) {
 
 /// Warns about settings on the command line that none of `runs` uses, such as `--key-count` for broadcast.
 pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
-    for setting in SettingDef::ALL.iter().filter(|setting| given.given.contains_key(setting.name)) {
+    for setting in SettingDef::ALL
+        .iter()
+        .filter(|setting| given.given.contains_key(setting.name))
+    {
         if !runs.iter().any(|settings| setting.scope.includes(settings)) {
-            warn(&format!("--{}", setting.flag()), &format!("without {}", setting.scope.remedy()));
+            warn(
+                &format!("--{}", setting.flag()),
+                &format!("without {}", setting.scope.remedy()),
+            );
         }
     }
 }
 
 /// Warns if `--node-env` replaces the variable through which the node gets the swept batch timeout.
 pub(crate) fn of_environment(spec: &SweepSpec) {
-    let fixed = spec.env.iter().find(|one| one.name() == BATCH_TIMEOUT_VARIABLE && !one.uses(BATCH_TIMEOUT));
+    let fixed = spec
+        .env
+        .iter()
+        .find(|one| one.name() == BATCH_TIMEOUT_VARIABLE && !one.uses(BATCH_TIMEOUT));
     if let Some(fixed) = fixed.filter(|_| !spec.grid.values(&Parameter::BatchTimeout).is_empty()) {
         errln!(
             "warning: --node-env {fixed} overrides --batch-timeout, so runs may be labelled with timeouts that \
@@ -44,15 +53,25 @@ pub(crate) fn of_environment(spec: &SweepSpec) {
 /// program, and warns about the file's environment variables that were dropped. `merged` is the node after
 /// `flags` have been applied to `file`.
 pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTable) {
-    let kept = file.node.args.as_ref().filter(|_| flags.bin.is_some() && flags.args.is_none());
+    let kept = file
+        .node
+        .args
+        .as_ref()
+        .filter(|_| flags.bin.is_some() && flags.args.is_none());
     match kept {
         Some(args) if merged.args.is_some() => {
             errln!("note: --bin gets the arguments of --spec: {args}; --node-args '' drops them");
         }
-        Some(args) => errln!("warning: --bin does not get the bundled node's arguments of --spec: {args}"),
+        Some(args) => {
+            errln!("warning: --bin does not get the bundled node's arguments of --spec: {args}")
+        }
         None => {}
     }
-    let own = file.node.env.iter().filter(|old| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&old.name()));
+    let own = file
+        .node
+        .env
+        .iter()
+        .filter(|old| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&old.name()));
     for lost in own.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
         let flag = shell::quote(&lost.to_string()).into_owned();
         errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");
@@ -62,16 +81,28 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
 /// Warns that `command`, the build command of `--spec`, is left out.
 pub(crate) fn of_build(command: &str, why: &str) {
     let command = shell::quote(command);
-    errln!("warning: the build command of --spec is not run, since {why}; to run it, add --build {command}");
+    errln!(
+        "warning: the build command of --spec is not run, since {why}; to run it, add --build {command}"
+    );
 }
 
 /// Warns if a stored sweep names its node by a relative path that is ambiguous: it resolves to one file from
 /// the current directory, and to another from the sweep's folder or one of its parents.
 pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
-    let Node::Program(program) = &spec.node else { return };
-    let (Ok(here), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize()) else { return };
-    let there = stored_at.ancestors().map(|folder| folder.join(program)).find(|file| file.is_file());
-    if let Some(there) = there.and_then(|file| file.canonicalize().ok()).filter(|there| *there != here) {
+    let Node::Program(program) = &spec.node else {
+        return;
+    };
+    let (Ok(here), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize()) else {
+        return;
+    };
+    let there = stored_at
+        .ancestors()
+        .map(|folder| folder.join(program))
+        .find(|file| file.is_file());
+    if let Some(there) = there
+        .and_then(|file| file.canonicalize().ok())
+        .filter(|there| *there != here)
+    {
         errln!(
             "warning: the sweep's node {} is taken from the current folder; for the one next to the sweep, run \
              this command there, or pass --bin {} to sweep",
@@ -85,7 +116,9 @@ pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
 pub(crate) fn of_respellings(file: &SpecFile) {
     for (name, values) in &file.parameters {
         for (first, second) in list::respellings(&values.0) {
-            errln!("warning: {first} and {second} count as one value of {name}; only {first} is run");
+            errln!(
+                "warning: {first} and {second} count as one value of {name}; only {first} is run"
+            );
         }
     }
 }

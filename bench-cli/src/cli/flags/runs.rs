@@ -82,18 +82,31 @@ impl OutputDirArgs {
         }
         let results = Path::new("results");
         let Some(name) = &self.name else {
-            let name = format!("{command}-{}", jiff::Timestamp::now().strftime("%Y%m%d-%H%M%S"));
-            return Ok(self.unnamed.get_or_init(|| NewFolder::new(results, &name)).path().to_owned());
+            let name = format!(
+                "{command}-{}",
+                jiff::Timestamp::now().strftime("%Y%m%d-%H%M%S")
+            );
+            return Ok(self
+                .unnamed
+                .get_or_init(|| NewFolder::new(results, &name))
+                .path()
+                .to_owned());
         };
         if name.is_empty() || name.starts_with('.') || name.contains(['/', '\\']) {
-            bail!(UsageError::new(format!("--name {name:?} is not a plain folder name; --out takes a path")));
+            bail!(UsageError::new(format!(
+                "--name {name:?} is not a plain folder name; --out takes a path"
+            )));
         }
         Ok(results.join(name))
     }
 }
 
 /// The values of `--keep`.
-const KEEP: [(&str, Keep); 3] = [("all", Keep::All), ("failed", Keep::Failed), ("none", Keep::None)];
+const KEEP: [(&str, Keep); 3] = [
+    ("all", Keep::All),
+    ("failed", Keep::Failed),
+    ("none", Keep::None),
+];
 
 impl RunArgs {
     /// Builds the options for a sweep into `directory`, and installs the signal handlers that stop it. The
@@ -151,7 +164,10 @@ impl RunArgs {
             ("--run-timeout", self.run_timeout.is_some()),
             ("--keep", self.keep.is_some_and(|keep| keep != Keep::All)),
         ];
-        for (flag, _) in given.iter().filter(|(_, is_given)| *is_given && !spec.backend().spawns_process()) {
+        for (flag, _) in given
+            .iter()
+            .filter(|(_, is_given)| *is_given && !spec.backend().spawns_process())
+        {
             no_effect::warn(
                 flag,
                 "on simulated runs of the bundled node, which have no process and no files",
@@ -160,7 +176,10 @@ impl RunArgs {
     }
 
     pub(crate) fn mode(&self, is_dry_run: bool) -> Mode {
-        Mode { is_quiet: self.verbosity.quiet, is_dry_run }
+        Mode {
+            is_quiet: self.verbosity.quiet,
+            is_dry_run,
+        }
     }
 
     pub(crate) fn extent(&self) -> Extent {

@@ -39,9 +39,15 @@ pub(super) struct Given<'a> {
 }
 
 /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
-pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode) -> anyhow::Result<KeptNode> {
+pub(super) fn open(
+    description: &mut Description,
+    given: &Given<'_>,
+    mode: Mode,
+) -> anyhow::Result<KeptNode> {
     let Description { file, build, .. } = description;
-    file.node.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
+    file.node
+        .env
+        .retain(|variable| variable.name() != SOURCE_VARIABLE);
     let path = file.node.bin.clone().unwrap_or_default();
     let mut lacked_timeout = restore_timeouts(file, build, given);
     let (Some(recipe), Some(table)) = (build.recipe(&path), &build.source) else {
@@ -52,11 +58,16 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
         return Ok(KeptNode::new(build.clone(), None));
     };
     // The first build shows it otherwise. A stored command may be someone else's, so --quiet does not hide it.
-    if let Some(command) = recipe.command.filter(|_| mode.is_dry_run || mode.is_quiet && !given.has_command) {
+    if let Some(command) = recipe
+        .command
+        .filter(|_| mode.is_dry_run || mode.is_quiet && !given.has_command)
+    {
         errln!("build command: {command}");
     }
     let purpose = Purpose {
-        challenge: given.challenge.or_else(|| file.limits.last()?.goal().challenge),
+        challenge: given
+            .challenge
+            .or_else(|| file.limits.last()?.goal().challenge),
         workload: file
             .parameters
             .get("workload")
@@ -67,7 +78,10 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
     source.set_description(given.spec);
     let path = source.chosen().unwrap_or(&path).to_owned();
-    let recipe = Recipe { path: &path, ..recipe };
+    let recipe = Recipe {
+        path: &path,
+        ..recipe
+    };
     file.node.bin = Some(path.clone());
 
     let mut is_resumed = given.is_resumed;
@@ -84,15 +98,23 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     match_parameters(&mut source, file)?;
 
     // Simulated time has every setting.
-    let mut provisional = SpecFile { engine: Some(EngineKind::Simulated), ..file.clone() };
+    let mut provisional = SpecFile {
+        engine: Some(EngineKind::Simulated),
+        ..file.clone()
+    };
     provisional.node.env.push(recipe.variable(&source.varied()));
-    let spec =
-        provisional.resolve(EngineKind::Simulated, 0).map_err(|error| UsageError::caused_by(&error))?;
+    let spec = provisional
+        .resolve(EngineKind::Simulated, 0)
+        .map_err(|error| UsageError::caused_by(&error))?;
     let run = spec.first_run()?;
     let mut found = Found::default();
     if run.batch_timeout.is_some() && !spec.mentions(BATCH_TIMEOUT) {
         let is_decided = is_resumed && source.mentions_variable();
-        let effort = if mode.is_dry_run || is_decided { Effort::ReadOnly } else { Effort::Experiment };
+        let effort = if mode.is_dry_run || is_decided {
+            Effort::ReadOnly
+        } else {
+            Effort::Experiment
+        };
         if is_resumed && lacked_timeout {
             found.timer = Timer::None;
         } else {
@@ -104,12 +126,16 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
     }
     source.announce(&found);
     file.node.env.push(recipe.variable(&source.varied()));
-    file.node.label.get_or_insert_with(|| source.name().to_owned());
+    file.node
+        .label
+        .get_or_insert_with(|| source.name().to_owned());
     if let Some(table) = &mut build.source {
         table.vary = source.anchors(&run.values());
         if found.timer == Timer::None {
-            let listed =
-                file.parameters.insert(BATCH_TIMEOUT.to_owned(), ValueList(NO_BATCH_TIMEOUT.to_owned()));
+            let listed = file.parameters.insert(
+                BATCH_TIMEOUT.to_owned(),
+                ValueList(NO_BATCH_TIMEOUT.to_owned()),
+            );
             table.batcher_timeouts = listed.or(Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())));
         }
     }
@@ -119,23 +145,54 @@ pub(super) fn open(description: &mut Description, given: &Given<'_>, mode: Mode)
 /// Undoes what an earlier sweep did on finding no batch timeout, since the node may have one by now, or a batcher.
 /// Returns whether that was so.
 fn restore_timeouts(file: &mut SpecFile, build: &mut Build, given: &Given<'_>) -> bool {
-    let stored = build.source.as_mut().and_then(|table| table.batcher_timeouts.take());
-    let is_none = file.parameters.get(BATCH_TIMEOUT).is_some_and(|list| list.0 == NO_BATCH_TIMEOUT);
+    let stored = build
+        .source
+        .as_mut()
+        .and_then(|table| table.batcher_timeouts.take());
+    let is_none = file
+        .parameters
+        .get(BATCH_TIMEOUT)
+        .is_some_and(|list| list.0 == NO_BATCH_TIMEOUT);
     if is_none && !given.has_timeouts && (stored.is_some() || file.node.has_batcher()) {
         file.parameters.remove(BATCH_TIMEOUT);
-        file.parameters.extend(stored.clone().map(|timeouts| (BATCH_TIMEOUT.to_owned(), timeouts)));
+        file.parameters.extend(
+            stored
+                .clone()
+                .map(|timeouts| (BATCH_TIMEOUT.to_owned(), timeouts)),
+        );
     }
     stored.is_some()
 }
 
-fn find_timeout(source: &mut Source, spec: &SweepSpec, path: &Path, effort: Effort) -> anyhow::Result<Found> {
+fn find_timeout(
+    source: &mut Source,
+    spec: &SweepSpec,
+    path: &Path,
+    effort: Effort,
+) -> anyhow::Result<Found> {
     let run = spec.first_run()?;
-    let node = NodeCommand { bin: path.to_owned(), args: run.args.clone(), env: run.env.clone() };
-    source.find_timeout(&Conditions { settings: &run.settings, node: &node, values: &run.values() }, effort)
+    let node = NodeCommand {
+        bin: path.to_owned(),
+        args: run.args.clone(),
+        env: run.env.clone(),
+    };
+    source.find_timeout(
+        &Conditions {
+            settings: &run.settings,
+            node: &node,
+            values: &run.values(),
+        },
+        effort,
+    )
 }
 
 /// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.
-fn match_parameters(source: &mut Source, SpecFile { parameters, node, .. }: &SpecFile) -> anyhow::Result<()> {
+fn match_parameters(
+    source: &mut Source,
+    SpecFile {
+        parameters, node, ..
+    }: &SpecFile,
+) -> anyhow::Result<()> {
     if let Some(vary) = source
         .varied()
         .iter()
@@ -143,7 +200,10 @@ fn match_parameters(source: &mut Source, SpecFile { parameters, node, .. }: &Spe
     {
         bail!(UsageError::new(vary.without_values()));
     }
-    for name in parameters.keys().filter(|name| matches!(Parameter::named(name), Ok(Parameter::User(_)))) {
+    for name in parameters
+        .keys()
+        .filter(|name| matches!(Parameter::named(name), Ok(Parameter::User(_))))
+    {
         let is_passed = node.args.iter().any(|args| args.uses(name))
             || node.env.iter().any(|variable| variable.uses(name));
         if !is_passed && !source.varies(name) {

@@ -18,14 +18,28 @@ use super::{artifacts, invocation, width};
 /// Pairs the name of each recommendation's patch with the stored patch of its configuration.
 fn patches(conclusions: &Conclusions<'_>, folder: &Path) -> Vec<(String, PathBuf)> {
     let mut patches = Vec::new();
-    for best in conclusions.decisions().filter_map(|(_, decision)| decision.recommendation()) {
-        patches
-            .extend(best.patch_names().map(|name| (name.to_owned(), answer::patch_file(folder, best.run()))));
+    for best in conclusions
+        .decisions()
+        .filter_map(|(_, decision)| decision.recommendation())
+    {
+        patches.extend(
+            best.patch_names()
+                .map(|name| (name.to_owned(), answer::patch_file(folder, best.run()))),
+        );
     }
     // `best.patch` is for the last limits, even while only simulated time has an answer to those.
-    for Proposal { patches: names, run, .. } in conclusions.open_proposals() {
+    for Proposal {
+        patches: names,
+        run,
+        ..
+    } in conclusions.open_proposals()
+    {
         patches.retain(|(name, _)| !names.contains(name));
-        patches.extend(names.into_iter().map(|name| (name, answer::patch_file(folder, &run))));
+        patches.extend(
+            names
+                .into_iter()
+                .map(|name| (name, answer::patch_file(folder, &run))),
+        );
     }
     patches
 }
@@ -43,7 +57,10 @@ pub(crate) fn write_patches(conclusions: &Conclusions<'_>, folder: &Path) -> any
                 artifacts::note_written(folder, [name])?;
             }
             Err(error) => {
-                errln!("warning: cannot read {}: {error}; resume the sweep to get {name}", stored.display())
+                errln!(
+                    "warning: cannot read {}: {error}; resume the sweep to get {name}",
+                    stored.display()
+                )
             }
         }
     }
@@ -52,7 +69,11 @@ pub(crate) fn write_patches(conclusions: &Conclusions<'_>, folder: &Path) -> any
 
 /// Removes the patches of an answer that was withdrawn.
 pub(crate) fn remove_patches(conclusions: &Conclusions<'_>, folder: &Path) -> anyhow::Result<()> {
-    if conclusions.runs().patch_base.is_some() { artifacts::remove_patches(folder) } else { Ok(()) }
+    if conclusions.runs().patch_base.is_some() {
+        artifacts::remove_patches(folder)
+    } else {
+        Ok(())
+    }
 }
 
 pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) {
@@ -70,10 +91,13 @@ pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path)
             }
             Line::Command(command) => invocation::as_typed(command, None),
             Line::Patch(name) => apply_command(name, conclusions, folder),
-            Line::Confirm => invocation::as_typed(&confirm_command(Path::new(&argument)), start.as_deref()),
-            Line::Repeat(flags) => {
-                invocation::as_typed(&repeat_command(Path::new(&argument), flags), start.as_deref())
+            Line::Confirm => {
+                invocation::as_typed(&confirm_command(Path::new(&argument)), start.as_deref())
             }
+            Line::Repeat(flags) => invocation::as_typed(
+                &repeat_command(Path::new(&argument), flags),
+                start.as_deref(),
+            ),
             Line::Resume(flags) => invocation::as_typed(
                 &resume_command(conclusions, Path::new(&argument), flags),
                 start.as_deref(),
@@ -93,12 +117,21 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
         .into_iter()
         .find(is_other)
         .map_or_else(|| folder.join(name), |(_, stored)| stored);
-    match conclusions.runs().patch_base.as_ref().map(|base| &base.source) {
+    match conclusions
+        .runs()
+        .patch_base
+        .as_ref()
+        .map(|base| &base.source)
+    {
         Some(source) if is_stale(&file, source) => {
             format!("{name} no longer applies, since that constant has another value by now")
         }
         Some(source) if Path::new(".").canonicalize().ok().as_ref() != Some(source) => {
-            format!("git -C {} apply {}", shell::path(source), shell::quote(&super::absolute(&file)))
+            format!(
+                "git -C {} apply {}",
+                shell::path(source),
+                shell::quote(&super::absolute(&file))
+            )
         }
         _ => format!("git apply {}", shell::path(&file)),
     }
@@ -112,7 +145,9 @@ fn is_stale(patch: &Path, source: &Path) -> bool {
         if let Some(path) = line.strip_prefix("--- a/") {
             file = fs::read(source.join(path)).ok();
         } else if let Some((old, file)) = line.strip_prefix('-').zip(file.as_ref())
-            && !String::from_utf8_lossy(file).lines().any(|line| line == old)
+            && !String::from_utf8_lossy(file)
+                .lines()
+                .any(|line| line == old)
         {
             return true;
         }

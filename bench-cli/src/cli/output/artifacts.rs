@@ -44,8 +44,17 @@ pub(crate) const FIGURES: &str = "figures";
 pub(crate) const FIGURE_FORMATS: [&str; 3] = ["svg", "png", "pdf"];
 
 /// The file names of all artifacts other than a sweep's own plots.
-const OTHERS: [&str; 9] =
-    [REPORT, JSON, SUMMARY, SUMMARY_CSV, FITS_CSV, CONFIRMATION, PARITY_TEXT, PARITY_CSV, COMPARISON];
+const OTHERS: [&str; 9] = [
+    REPORT,
+    JSON,
+    SUMMARY,
+    SUMMARY_CSV,
+    FITS_CSV,
+    CONFIRMATION,
+    PARITY_TEXT,
+    PARITY_CSV,
+    COMPARISON,
+];
 
 /// The file that lists those artifacts of a folder whose names vary. A name alone does not tell them from a copy that
 /// the user has made, such as `best-old.patch`.
@@ -57,7 +66,8 @@ const USUAL_PATCHES: [&str; 3] = ["best.patch", "best-3d.patch", "best-3e.patch"
 /// Returns whether `name` is that of a plot which any sweep may have.
 fn is_plot(name: &str) -> bool {
     name.rsplit_once('.').is_some_and(|(stem, format)| {
-        PICTURE_FORMATS.contains(&format) && plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
+        PICTURE_FORMATS.contains(&format)
+            && plot::PLOTS.iter().any(|(picture, ..)| *picture == stem)
     })
 }
 
@@ -82,37 +92,70 @@ fn is_like_patch(name: &str) -> bool {
 }
 
 fn read_written(folder: &Path) -> BTreeSet<String> {
-    text::read(&folder.join(WRITTEN)).unwrap_or_default().lines().map(str::to_owned).collect()
+    text::read(&folder.join(WRITTEN))
+        .unwrap_or_default()
+        .lines()
+        .map(str::to_owned)
+        .collect()
 }
 
 fn store_written(folder: &Path, names: &BTreeSet<String>) -> anyhow::Result<()> {
     if names.is_empty() {
         return remove_matching(folder, |name| name == WRITTEN);
     }
-    write(folder, [(WRITTEN, names.iter().map(|name| format!("{name}\n")).collect::<String>())])
+    write(
+        folder,
+        [(
+            WRITTEN,
+            names
+                .iter()
+                .map(|name| format!("{name}\n"))
+                .collect::<String>(),
+        )],
+    )
 }
 
 /// Notes that bench-cli has written the files with these `names`, so that it may remove them later.
-pub(super) fn note_written(folder: &Path, names: impl IntoIterator<Item = String>) -> anyhow::Result<()> {
+pub(super) fn note_written(
+    folder: &Path,
+    names: impl IntoIterator<Item = String>,
+) -> anyhow::Result<()> {
     let before = read_written(folder);
     let mut written = before.clone();
-    written.extend(names.into_iter().filter(|name| is_artifact(name) && !has_fixed_name(name)));
-    if written == before { Ok(()) } else { store_written(folder, &written) }
+    written.extend(
+        names
+            .into_iter()
+            .filter(|name| is_artifact(name) && !has_fixed_name(name)),
+    );
+    if written == before {
+        Ok(())
+    } else {
+        store_written(folder, &written)
+    }
 }
 
 /// Removes the artifacts whose names match, and that bench-cli has written.
 fn remove_written(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()> {
     let mut written = read_written(folder);
-    remove_matching(folder, |name| matches(name) && (has_fixed_name(name) || written.contains(name)))?;
+    remove_matching(folder, |name| {
+        matches(name) && (has_fixed_name(name) || written.contains(name))
+    })?;
     written.retain(|name| !matches(name));
     store_written(folder, &written)
 }
 
 /// Removes the reports and the patches if one of those is `patch`, which a run has just refuted.
 pub(crate) fn withdraw(folder: &Path, patch: &Path) -> anyhow::Result<()> {
-    let Ok(refuted) = fs::read(patch) else { return Ok(()) };
-    let patches = found(folder, |name| USUAL_PATCHES.contains(&name) || is_like_patch(name))?;
-    if patches.iter().any(|file| fs::read(file).is_ok_and(|patch| patch == refuted)) {
+    let Ok(refuted) = fs::read(patch) else {
+        return Ok(());
+    };
+    let patches = found(folder, |name| {
+        USUAL_PATCHES.contains(&name) || is_like_patch(name)
+    })?;
+    if patches
+        .iter()
+        .any(|file| fs::read(file).is_ok_and(|patch| patch == refuted))
+    {
         remove(folder)
     } else {
         Ok(())
@@ -120,7 +163,9 @@ pub(crate) fn withdraw(folder: &Path, patch: &Path) -> anyhow::Result<()> {
 }
 
 pub(super) fn remove_patches(folder: &Path) -> anyhow::Result<()> {
-    remove_written(folder, |name| USUAL_PATCHES.contains(&name) || is_like_patch(name))
+    remove_written(folder, |name| {
+        USUAL_PATCHES.contains(&name) || is_like_patch(name)
+    })
 }
 
 /// Returns whether `path` is a [`BENCHMARK`] file that bench-cli wrote. The name alone does not tell, since users'
@@ -132,10 +177,17 @@ pub(crate) fn is_own_benchmark(path: &Path) -> bool {
 /// Returns whether bench-cli has derived `entry` of a sweep's folder from its runs.
 pub(crate) fn is_own(entry: &Path) -> bool {
     let folder = entry.with_file_name("");
-    match entry.file_name().unwrap_or_default().to_string_lossy().as_ref() {
+    match entry
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .as_ref()
+    {
         WRITTEN => true,
         BENCHMARK => is_own_benchmark(entry),
-        FIGURES | COMPARISON_FOLDER => entry.is_dir() && files_in(entry).iter().all(|file| is_figure(file)),
+        FIGURES | COMPARISON_FOLDER => {
+            entry.is_dir() && files_in(entry).iter().all(|file| is_figure(file))
+        }
         name => !entry.is_dir() && (has_fixed_name(name) || read_written(&folder).contains(name)),
     }
 }
@@ -144,7 +196,9 @@ fn is_figure(file: &Path) -> bool {
     let as_svg = file.with_extension("svg");
     let name = as_svg.file_name().unwrap_or_default().to_string_lossy();
     (is_plot(&name) || name == COMPARISON)
-        && FIGURE_FORMATS.iter().any(|format| file.extension() == Some(format.as_ref()))
+        && FIGURE_FORMATS
+            .iter()
+            .any(|format| file.extension() == Some(format.as_ref()))
 }
 
 pub(super) fn has_plots(folder: &Path) -> bool {
@@ -169,11 +223,15 @@ fn found(folder: &Path, matches: impl Fn(&str) -> bool) -> io::Result<Vec<PathBu
 
 /// Fails if `folder` holds no sweep but has files named like artifacts, which a sweep would overwrite.
 pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
-    if [CSV_FILE, SPEC_FILE, VERSION_FILE].iter().any(|name| folder.join(name).exists()) {
+    if [CSV_FILE, SPEC_FILE, VERSION_FILE]
+        .iter()
+        .any(|name| folder.join(name).exists())
+    {
         return Ok(());
     }
-    if let Some(file) =
-        found(folder, is_artifact).with_context(|| format!("cannot read {}", folder.display()))?.first()
+    if let Some(file) = found(folder, is_artifact)
+        .with_context(|| format!("cannot read {}", folder.display()))?
+        .first()
     {
         bail!(
             "{} exists, but there is no {CSV_FILE} next to it, so no sweep wrote it; move it, or give another folder",
@@ -188,7 +246,8 @@ pub(crate) fn write<'a>(
     folder: &Path,
     files: impl IntoIterator<Item = (&'a str, impl AsRef<[u8]>)>,
 ) -> anyhow::Result<()> {
-    fs::create_dir_all(folder).with_context(|| format!("cannot make the folder {}", folder.display()))?;
+    fs::create_dir_all(folder)
+        .with_context(|| format!("cannot make the folder {}", folder.display()))?;
     files.into_iter().try_for_each(|(name, content)| {
         let path = folder.join(name);
         fs::write(&path, content).with_context(|| format!("cannot write {}", path.display()))
@@ -208,7 +267,9 @@ pub(crate) fn remove_plots(folder: &Path) -> anyhow::Result<()> {
 }
 
 fn remove_matching(folder: &Path, matches: impl Fn(&str) -> bool) -> anyhow::Result<()> {
-    for file in found(folder, matches).with_context(|| format!("cannot read {}", folder.display()))? {
+    for file in
+        found(folder, matches).with_context(|| format!("cannot read {}", folder.display()))?
+    {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
     }
     Ok(())
@@ -220,10 +281,22 @@ mod tests {
 
     #[test]
     fn artifacts_are_known_by_their_names() {
-        for name in ["report.html", "frontier.png", "msgs-per-op.svg", "latency-fit-hub-5nodes.svg"] {
+        for name in [
+            "report.html",
+            "frontier.png",
+            "msgs-per-op.svg",
+            "latency-fit-hub-5nodes.svg",
+        ] {
             assert!(is_artifact(name), "{name}");
         }
-        for name in ["sweep.csv", "README.md", "frontier.csv", "my-frontier.png", "latency-fits.svg", "svg"] {
+        for name in [
+            "sweep.csv",
+            "README.md",
+            "frontier.csv",
+            "my-frontier.png",
+            "latency-fits.svg",
+            "svg",
+        ] {
             assert!(!is_artifact(name), "{name}");
         }
     }
@@ -236,7 +309,9 @@ mod tests {
         write("notes.md");
         ensure_no_foreign_files(place.path()).unwrap();
         write("latency-fit-tree.png");
-        let error = ensure_no_foreign_files(place.path()).unwrap_err().to_string();
+        let error = ensure_no_foreign_files(place.path())
+            .unwrap_err()
+            .to_string();
         assert!(
             error.contains("latency-fit-tree.png exists, but there is no sweep.csv next to it"),
             "{error}"
@@ -245,13 +320,26 @@ mod tests {
         write("latency-fit-old.png");
         write("best-old.patch");
         write("best-max-2000-ms.patch");
-        note_written(place.path(), ["latency-fit-tree.png", "best-max-2000-ms.patch"].map(str::to_owned))
-            .unwrap();
+        note_written(
+            place.path(),
+            ["latency-fit-tree.png", "best-max-2000-ms.patch"].map(str::to_owned),
+        )
+        .unwrap();
         ensure_no_foreign_files(place.path()).unwrap();
         remove(place.path()).unwrap();
-        let left = fs::read_dir(place.path()).unwrap().map(|entry| entry.unwrap().file_name());
+        let left = fs::read_dir(place.path())
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name());
         let mut left: Vec<_> = left.collect();
         left.sort();
-        assert_eq!(left, ["best-old.patch", "latency-fit-old.png", "notes.md", "sweep.csv"]);
+        assert_eq!(
+            left,
+            [
+                "best-old.patch",
+                "latency-fit-old.png",
+                "notes.md",
+                "sweep.csv"
+            ]
+        );
     }
 }

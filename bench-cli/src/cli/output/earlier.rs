@@ -38,9 +38,15 @@ impl Earlier {
         const MAX_VERSIONS: usize = 8;
         let mut versions = Vec::new();
         for (index, member) in history.earlier.iter().rev().take(MAX_VERSIONS).enumerate() {
-            let Ok(runs) = SweepRuns::read_so_far(&member.folder) else { continue };
+            let Ok(runs) = SweepRuns::read_so_far(&member.folder) else {
+                continue;
+            };
             versions.push(Version {
-                name: if index == 0 && !replaces { LAST_VERSION.to_owned() } else { folder_name(member) },
+                name: if index == 0 && !replaces {
+                    LAST_VERSION.to_owned()
+                } else {
+                    folder_name(member)
+                },
                 runs,
                 is_alike: member.is_like(spec),
                 lends_answer: member.is_moved_aside || history.series.is_none(),
@@ -53,9 +59,15 @@ impl Earlier {
     pub fn in_simulated_time(&self) -> Earlier {
         let simulated = |version: &Version| {
             let runs = SweepRuns::clone(version.runs.simulated.as_deref()?);
-            Some(Version { name: version.name.clone(), runs, ..*version })
+            Some(Version {
+                name: version.name.clone(),
+                runs,
+                ..*version
+            })
         };
-        Earlier { versions: self.versions.iter().filter_map(simulated).collect() }
+        Earlier {
+            versions: self.versions.iter().filter_map(simulated).collect(),
+        }
     }
 
     fn alike(&self) -> impl Iterator<Item = &Version> {
@@ -64,12 +76,15 @@ impl Earlier {
 
     pub fn answer_ms(&self, limits: &[Limits]) -> Option<u64> {
         let mut lenders = self.alike().filter(|version| version.lends_answer);
-        lenders.find_map(|version| Answer::new(&version.runs, limits.last()?).ok())?.timeout_ms
+        lenders
+            .find_map(|version| Answer::new(&version.runs, limits.last()?).ok())?
+            .timeout_ms
     }
 
     /// Prints the figures of the source as it was written, so that they stand beside the first ones of the new code.
     pub fn announce(&self) {
-        let Some(Version { name, runs, .. }) = self.alike().find(|version| !version.runs.grid().is_empty())
+        let Some(Version { name, runs, .. }) =
+            self.alike().find(|version| !version.runs.grid().is_empty())
         else {
             return;
         };
@@ -82,7 +97,10 @@ impl Earlier {
             );
         }
         if shown.iter().any(|run| run.is_ok()) {
-            let timeout = shown[0].batch_timeout_ms().map(|ms| format!(", at {ms} ms")).unwrap_or_default();
+            let timeout = shown[0]
+                .batch_timeout_ms()
+                .map(|ms| format!(", at {ms} ms"))
+                .unwrap_or_default();
             errln!("{}", answer::medians(&format!("{name}{timeout}"), &shown));
         }
     }
@@ -101,7 +119,9 @@ impl Earlier {
         let mut pairs = Vec::new();
         for version in &self.versions {
             let changes = changes(&version.runs, now.runs(), now.limits());
-            let is_best = changes.as_ref().is_ok_and(|changes| changes[0].basis == Basis::Answers);
+            let is_best = changes
+                .as_ref()
+                .is_ok_and(|changes| changes[0].basis == Basis::Answers);
             // A storm has no pair, but it is what the edit has ended.
             let is_storm = matches!(changes, Err(Unpaired::Before(NoAnswer::Storm(_))));
             pairs.push((version, changes));
@@ -110,18 +130,28 @@ impl Earlier {
                 break;
             }
         }
-        let line = match pairs.iter().find(|(_, changes)| changes.is_ok()).or(pairs.first())? {
+        let line = match pairs
+            .iter()
+            .find(|(_, changes)| changes.is_ok())
+            .or(pairs.first())?
+        {
             (version, Ok(changes)) => {
                 change::line(changes).map(|line| format!("since {}: {line}", version.name))
             }
-            (version, Err(unpaired)) => {
-                Some(format!("no comparison: {}", unpaired.describe([&version.name, "this one"])))
-            }
+            (version, Err(unpaired)) => Some(format!(
+                "no comparison: {}",
+                unpaired.describe([&version.name, "this one"])
+            )),
         };
         line.map(|line| wrapped(&line, super::width()))
     }
 }
 
 fn folder_name(member: &Member) -> String {
-    member.folder.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    member
+        .folder
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
 }

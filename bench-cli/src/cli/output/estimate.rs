@@ -24,7 +24,13 @@ pub(super) struct Estimate {
 
 impl Estimate {
     pub fn new(full: Length) -> Estimate {
-        Estimate { full, of_wave: full, runs_after: 0, wave_has_cuts: false, recent: VecDeque::new() }
+        Estimate {
+            full,
+            of_wave: full,
+            runs_after: 0,
+            wave_has_cuts: false,
+            recent: VecDeque::new(),
+        }
     }
 
     pub fn expect(&mut self, wave: Option<&Wave>, runs_after: usize) {
@@ -47,17 +53,28 @@ impl Estimate {
         if self.wave_has_cuts {
             return;
         }
-        let length = if self.of_wave == self.full { self.full } else { Length::of(record.settings()) };
-        self.recent.push_front((length, record.measured.duration, record.is_simulated()));
+        let length = if self.of_wave == self.full {
+            self.full
+        } else {
+            Length::of(record.settings())
+        };
+        self.recent
+            .push_front((length, record.measured.duration, record.is_simulated()));
         self.recent.truncate(RECENT);
     }
 
     /// Returns how long a run of `length` is expected to take, once any has ended.
     fn duration_of(&self, length: Length) -> Option<Duration> {
-        let longest = self.recent.iter().map(|(measured, ..)| measured.operations).max()?;
+        let longest = self
+            .recent
+            .iter()
+            .map(|(measured, ..)| measured.operations)
+            .max()?;
         let mut durations = Vec::new();
-        for &(measured, took, is_simulated) in
-            self.recent.iter().filter(|(measured, ..)| measured.operations == longest)
+        for &(measured, took, is_simulated) in self
+            .recent
+            .iter()
+            .filter(|(measured, ..)| measured.operations == longest)
         {
             durations.push(if is_simulated {
                 took.mul_f64(length.operations.div_duration_f64(measured.operations))
@@ -78,9 +95,14 @@ impl Estimate {
         each: Option<Duration>,
     ) -> Option<Duration> {
         let is_full = self.of_wave == self.full && !self.wave_has_cuts;
-        let each = self.duration_of(self.of_wave).or(each.filter(|_| is_full))?;
+        let each = self
+            .duration_of(self.of_wave)
+            .or(each.filter(|_| is_full))?;
         let later = self.duration_of(self.full).unwrap_or(each);
-        Some(time_left(each, running, unfinished, jobs) + time_left(later, &[], self.runs_after, jobs))
+        Some(
+            time_left(each, running, unfinished, jobs)
+                + time_left(later, &[], self.runs_after, jobs),
+        )
     }
 }
 
@@ -88,9 +110,19 @@ impl Estimate {
 ///
 /// `running` holds the elapsed times of the runs in progress. The other runs are assumed to start in batches
 /// of `jobs`, and a smaller last batch takes as long as a full one.
-pub(super) fn time_left(each: Duration, running: &[Duration], unfinished: usize, jobs: usize) -> Duration {
-    let waves = unfinished.saturating_sub(running.len()).div_ceil(jobs.max(1));
-    let of_running: Duration = running.iter().map(|elapsed| each.saturating_sub(*elapsed)).sum();
+pub(super) fn time_left(
+    each: Duration,
+    running: &[Duration],
+    unfinished: usize,
+    jobs: usize,
+) -> Duration {
+    let waves = unfinished
+        .saturating_sub(running.len())
+        .div_ceil(jobs.max(1));
+    let of_running: Duration = running
+        .iter()
+        .map(|elapsed| each.saturating_sub(*elapsed))
+        .sum();
     each.mul_f64(waves as f64) + of_running.div_f64(running.len().max(1) as f64)
 }
 
@@ -108,8 +140,14 @@ mod tests {
             let running: Vec<Duration> = running.iter().copied().map(seconds).collect();
             time_left(seconds(30), &running, unfinished, jobs).as_secs()
         };
-        assert_eq!([left(&[], 1, 8), left(&[], 9, 8), left(&[], 3, 1)], [30, 60, 90]);
-        assert_eq!([left(&[10, 20], 2, 8), left(&[40], 1, 8), left(&[], 0, 8)], [15, 0, 0]);
+        assert_eq!(
+            [left(&[], 1, 8), left(&[], 9, 8), left(&[], 3, 1)],
+            [30, 60, 90]
+        );
+        assert_eq!(
+            [left(&[10, 20], 2, 8), left(&[40], 1, 8), left(&[], 0, 8)],
+            [15, 0, 0]
+        );
         assert_eq!(left(&[15, 15], 6, 3), 75);
     }
 
@@ -127,6 +165,12 @@ mod tests {
             estimate.count(&look);
             estimate.time_left(&[], 0, 2, None).unwrap().as_secs()
         };
-        assert_eq!([left(EngineKind::Simulated, 2), left(EngineKind::Embedded, 15)], [4 * 10, 4 * 31]);
+        assert_eq!(
+            [
+                left(EngineKind::Simulated, 2),
+                left(EngineKind::Embedded, 15)
+            ],
+            [4 * 10, 4 * 31]
+        );
     }
 }

@@ -20,7 +20,8 @@ use bench_sweep::record::{ROUTES_FILE, RunRecord};
 use bench_sweep::spec::Node;
 
 use super::artifacts::{
-    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY, SUMMARY_CSV,
+    BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
+    SUMMARY_CSV,
 };
 use super::{absolute, artifacts, width};
 use crate::cli::flags::display::{Extent, FormatArgs};
@@ -44,7 +45,10 @@ pub struct Outputs {
 
 impl Outputs {
     pub fn next_to(csv: &Path) -> Outputs {
-        let folder = csv.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let folder = csv
+            .parent()
+            .filter(|folder| !folder.as_os_str().is_empty())
+            .unwrap_or(Path::new("."));
         let (title, prefix) = match csv.file_stem() {
             Some(stem) if !csv.ends_with(CSV_FILE) => {
                 let stem = stem.to_string_lossy().into_owned();
@@ -52,8 +56,17 @@ impl Outputs {
             }
             _ => (folder_name(folder), String::new()),
         };
-        let csv = csv.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        Outputs { folder: folder.to_owned(), csv, title, prefix }
+        let csv = csv
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
+        Outputs {
+            folder: folder.to_owned(),
+            csv,
+            title,
+            prefix,
+        }
     }
 
     pub(crate) fn absolute_folder(&self) -> String {
@@ -61,7 +74,9 @@ impl Outputs {
     }
 
     fn prefixed(&self, mut pictures: Vec<Picture>) -> Vec<Picture> {
-        pictures.iter_mut().for_each(|picture| picture.name.insert_str(0, &self.prefix));
+        pictures
+            .iter_mut()
+            .for_each(|picture| picture.name.insert_str(0, &self.prefix));
         pictures
     }
 
@@ -73,7 +88,10 @@ impl Outputs {
 /// Returns the folder's name, which serves as the sweep's title.
 fn folder_name(folder: &Path) -> String {
     let folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
-    folder.file_name().map_or_else(|| "Sweep".to_owned(), |name| name.to_string_lossy().into_owned())
+    folder.file_name().map_or_else(
+        || "Sweep".to_owned(),
+        |name| name.to_string_lossy().into_owned(),
+    )
 }
 
 /// Writes the plots, the report and the requested `formats`. An existing
@@ -99,26 +117,44 @@ pub fn write_all(
     if plots != Plots::Skipped {
         shown.extend(draw_versions(sweep, outputs));
     }
-    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &shown, progress: None };
+    let report = SweepReport {
+        title,
+        folder: &folder,
+        csv,
+        sweep,
+        pictures: &shown,
+        progress: None,
+    };
     write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
     let names = pictures
         .iter()
         .flat_map(|picture| PICTURE_FORMATS.map(|format| format!("{}.{format}", picture.name)));
     artifacts::note_written(&outputs.folder, names)?;
     let written = write_texts(&report, conclusions, outputs, formats)?;
-    let has_latencies = records.iter().any(|record| record.stable_distribution().is_some());
+    let has_latencies = records
+        .iter()
+        .any(|record| record.stable_distribution().is_some());
     let of_runs = [LATENCIES_FILE, ROUTES_FILE]
         .into_iter()
         .filter(|name| has_latencies && outputs.folder.join(name).exists());
     Ok(Written {
         folder: outputs.folder.clone(),
-        files: written.into_iter().chain([csv.clone()]).chain(of_runs.map(str::to_owned)).collect(),
+        files: written
+            .into_iter()
+            .chain([csv.clone()])
+            .chain(of_runs.map(str::to_owned))
+            .collect(),
         pictures,
     })
 }
 
 fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
-    if !conclusions.records().iter().chain(conclusions.with_lines().records()).any(RunRecord::is_ok) {
+    if !conclusions
+        .records()
+        .iter()
+        .chain(conclusions.with_lines().records())
+        .any(RunRecord::is_ok)
+    {
         return Ok(Vec::new());
     }
     let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
@@ -162,7 +198,14 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
     }
     let Outputs { title, csv, .. } = &outputs;
     let folder = outputs.absolute_folder();
-    let report = SweepReport { title, folder: &folder, csv, sweep, pictures: &pictures, progress: None };
+    let report = SweepReport {
+        title,
+        folder: &folder,
+        csv,
+        sweep,
+        pictures: &pictures,
+        progress: None,
+    };
     write_texts(&report, &conclusions, &outputs, &FormatArgs::default()).map(drop)
 }
 
@@ -184,7 +227,10 @@ impl Written {
         if !self.pictures.is_empty() {
             out!(
                 "{}",
-                wrap::wrapped(&format!("plots: {}", listed(&self.pictures, &PICTURE_FORMATS)), width())
+                wrap::wrapped(
+                    &format!("plots: {}", listed(&self.pictures, &PICTURE_FORMATS)),
+                    width()
+                )
             );
         }
     }
@@ -216,7 +262,10 @@ fn write_texts(
     for (name, text) in &files {
         replace_file(&outputs.file(name), text)?;
     }
-    Ok(files.iter().map(|(name, _)| format!("{}{name}", outputs.prefix)).collect())
+    Ok(files
+        .iter()
+        .map(|(name, _)| format!("{}{name}", outputs.prefix))
+        .collect())
 }
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
@@ -224,7 +273,11 @@ pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyh
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
-    outln!("\nin {}: {}", folder.display(), listed(&pictures, &FIGURE_FORMATS));
+    outln!(
+        "\nin {}: {}",
+        folder.display(),
+        listed(&pictures, &FIGURE_FORMATS)
+    );
     Ok(())
 }
 
@@ -246,7 +299,10 @@ pub(crate) fn draw_combined(
     artifacts::remove_plots(&folder)?;
     let pictures = figures.draw_all(warn_left_out);
     write_pictures(&pictures, &folder, formats)?;
-    Ok(wrap::wrapped(&format!("in {}: {}", folder.display(), listed(&pictures, formats)), width()))
+    Ok(wrap::wrapped(
+        &format!("in {}: {}", folder.display(), listed(&pictures, formats)),
+        width(),
+    ))
 }
 
 /// Creates the subfolder for publication figures, and returns its path.
@@ -259,7 +315,10 @@ pub(crate) fn figures_folder(outputs: &Outputs) -> anyhow::Result<PathBuf> {
 
 /// Formats the plots' names and extensions as `a, b (.svg, .png)`.
 fn listed(pictures: &[Picture], formats: &[&str]) -> String {
-    let names: Vec<&str> = pictures.iter().map(|picture| picture.name.as_str()).collect();
+    let names: Vec<&str> = pictures
+        .iter()
+        .map(|picture| picture.name.as_str())
+        .collect();
     format!("{} (.{})", names.join(", "), formats.join(", ."))
 }
 
@@ -270,7 +329,10 @@ fn warn_left_out(name: &str, reason: anyhow::Error) {
 /// Writes one plot to a file that the user has named.
 pub(crate) fn write_picture(svg: &str, file: &Path) -> anyhow::Result<()> {
     // A viewer draws an SVG with its own fonts.
-    if !file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("svg")) {
+    if !file
+        .extension()
+        .is_some_and(|extension| extension.eq_ignore_ascii_case("svg"))
+    {
         warn_of_font([svg]);
     }
     plot::write(svg, file)
@@ -287,10 +349,17 @@ fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyh
     warn_of_font(pictures.iter().map(|picture| picture.svg.as_str()));
     let write = |picture: &Picture| {
         let file = |format| folder.join(format!("{}.{format}", picture.name));
-        formats.iter().try_for_each(|format| plot::write(&picture.svg, &file(format)))
+        formats
+            .iter()
+            .try_for_each(|format| plot::write(&picture.svg, &file(format)))
     };
     std::thread::scope(|scope| {
-        let threads: Vec<_> = pictures.iter().map(|picture| scope.spawn(move || write(picture))).collect();
-        threads.into_iter().try_for_each(|thread| thread.join().expect("drawing does not panic"))
+        let threads: Vec<_> = pictures
+            .iter()
+            .map(|picture| scope.spawn(move || write(picture)))
+            .collect();
+        threads
+            .into_iter()
+            .try_for_each(|thread| thread.join().expect("drawing does not panic"))
     })
 }

@@ -14,7 +14,10 @@ use bench_sweep::spec::command;
 /// This is for terminal output only. Stored files say `bench-cli`, since they may be read on other machines.
 pub(crate) fn program() -> String {
     let first = std::env::args_os().next();
-    let given = first.map_or_else(|| PROGRAM.to_owned(), |program| program.to_string_lossy().into_owned());
+    let given = first.map_or_else(
+        || PROGRAM.to_owned(),
+        |program| program.to_string_lossy().into_owned(),
+    );
     shell::quote(&given).into_owned()
 }
 
@@ -22,11 +25,18 @@ pub(crate) fn program() -> String {
 /// `start` is given, the returned command first changes to that directory.
 pub(crate) fn as_typed(text: &str, start: Option<&Path>) -> String {
     let text = &with_kept_flags(text);
-    let Some(start) = start else { return with_program(text, &program()) };
+    let Some(start) = start else {
+        return with_program(text, &program());
+    };
     // A relative path would break after the `cd`. A bare name is still found on `PATH`.
-    let program = std::env::args_os().next().map_or_else(|| PROGRAM.into(), PathBuf::from);
+    let program = std::env::args_os()
+        .next()
+        .map_or_else(|| PROGRAM.into(), PathBuf::from);
     let is_path = program.components().count() > 1;
-    let whole = std::path::absolute(&program).ok().filter(|_| is_path).unwrap_or(program);
+    let whole = std::path::absolute(&program)
+        .ok()
+        .filter(|_| is_path)
+        .unwrap_or(program);
     command::from(start, &with_program(text, &shell::path(&whole)))
 }
 
@@ -40,7 +50,10 @@ pub(crate) fn keep_flags(words: &[String]) {
 
 fn with_kept_flags(command: &str) -> String {
     let mut command = command.to_owned();
-    if !["sweep", "tune", "confirm"].iter().any(|name| command.starts_with(&format!("{PROGRAM} {name} "))) {
+    if !["sweep", "tune", "confirm"]
+        .iter()
+        .any(|name| command.starts_with(&format!("{PROGRAM} {name} ")))
+    {
         return command;
     }
     for pair in KEPT_FLAGS.get().into_iter().flatten() {
@@ -54,7 +67,10 @@ fn with_kept_flags(command: &str) -> String {
 /// Replaces `bench-cli` in a message with the path by which the user started the program.
 pub(crate) fn within(text: &str) -> String {
     ["", "("].iter().fold(text.to_owned(), |text, before| {
-        text.replace(&format!(" {before}{PROGRAM} "), &format!(" {before}{} ", program()))
+        text.replace(
+            &format!(" {before}{PROGRAM} "),
+            &format!(" {before}{} ", program()),
+        )
     })
 }
 
@@ -76,7 +92,10 @@ pub(crate) struct Commands {
 impl Commands {
     /// Derives both commands from the command line `words`, whose output folder is `directory`.
     pub fn new(words: impl IntoIterator<Item = OsString>, directory: &Path) -> Commands {
-        let words = words.into_iter().map(|word| word.to_string_lossy().into_owned()).collect::<Vec<_>>();
+        let words = words
+            .into_iter()
+            .map(|word| word.to_string_lossy().into_owned())
+            .collect::<Vec<_>>();
         let restart = without_output_dir(without_flags(&words, &["--force", "--retry-failed"]));
         Commands {
             resume: resume(&words, directory),
@@ -88,12 +107,17 @@ impl Commands {
 /// Returns the command that resumes `words`: drops `--force`, and adds `--out DIRECTORY` unless the command
 /// already names an output folder.
 pub(crate) fn resume(words: &[String], directory: &Path) -> String {
-    shell::join(&with_output_dir(without_flags(words, &["--force"]), directory))
+    shell::join(&with_output_dir(
+        without_flags(words, &["--force"]),
+        directory,
+    ))
 }
 
 /// Returns this process's command line, with `bench-cli` in place of the program's path.
 pub(crate) fn command_line() -> Vec<String> {
-    let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    let words = std::env::args_os()
+        .skip(1)
+        .map(|word| word.to_string_lossy().into_owned());
     std::iter::once(PROGRAM.to_owned()).chain(words).collect()
 }
 
@@ -102,8 +126,9 @@ fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
     // The value of --node-args may look like one of the flags.
     let is_value = |index: usize| index > 0 && words[index - 1] == "--node-args";
     let end = end_of_flags(words);
-    let indices = (0..words.len())
-        .filter(|&index| index >= end || is_value(index) || !flags.contains(&words[index].as_str()));
+    let indices = (0..words.len()).filter(|&index| {
+        index >= end || is_value(index) || !flags.contains(&words[index].as_str())
+    });
     indices.map(|index| words[index].clone()).collect()
 }
 
@@ -122,7 +147,9 @@ fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -
 
 /// Returns this process's command line, changed to resume the sweep in `directory` and with `flag` added.
 pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
-    let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
+    let words = std::env::args_os()
+        .map(|word| word.to_string_lossy().into_owned())
+        .collect();
     resume(&with_flags(words, [flag.to_owned()]), directory)
 }
 
@@ -139,7 +166,9 @@ fn without_output_dir(mut words: Vec<String>) -> Vec<String> {
 
 fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
     let names_output_dir = |word: &String| {
-        ["--out", "--name"].iter().any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
+        ["--out", "--name"]
+            .iter()
+            .any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
     };
     if words[..end_of_flags(&words)].iter().any(names_output_dir) {
         return words;
@@ -169,13 +198,22 @@ mod tests {
     fn the_command_can_be_typed_as_it_is() {
         let command = |line: &str| resume(&words(line), Path::new("results/sweep 1"));
         assert_eq!(command("b sweep --out x --force"), "b sweep --out x");
-        assert_eq!(command("b sweep --name=x --rate 5"), "b sweep --name=x --rate 5");
-        assert_eq!(command("b sweep --force"), "b sweep --out 'results/sweep 1'");
+        assert_eq!(
+            command("b sweep --name=x --rate 5"),
+            "b sweep --name=x --rate 5"
+        );
+        assert_eq!(
+            command("b sweep --force"),
+            "b sweep --out 'results/sweep 1'"
+        );
         assert_eq!(
             command("'my b' sweep --node-args --force --out x"),
             "'my b' sweep --node-args --force --out x"
         );
-        assert_eq!(command("b sweep --node-args '-x {a}' --out x"), "b sweep --node-args '-x {a}' --out x");
+        assert_eq!(
+            command("b sweep --node-args '-x {a}' --out x"),
+            "b sweep --node-args '-x {a}' --out x"
+        );
     }
 
     #[test]
@@ -184,8 +222,14 @@ mod tests {
             let words = words(line).into_iter().map(OsString::from);
             Commands::new(words, Path::new("x")).restart
         };
-        assert_eq!(restart("b sweep --retry-failed --rate 5"), "b sweep --rate 5 --out x-2");
-        assert_eq!(restart("b sweep -- --force --out y"), "b sweep --out x-2 -- --force --out y");
+        assert_eq!(
+            restart("b sweep --retry-failed --rate 5"),
+            "b sweep --rate 5 --out x-2"
+        );
+        assert_eq!(
+            restart("b sweep -- --force --out y"),
+            "b sweep --out x-2 -- --force --out y"
+        );
         assert_eq!(restart("b sweep --force --out y"), "b sweep --out x-2");
     }
 }

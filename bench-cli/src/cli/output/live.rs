@@ -32,7 +32,12 @@ pub(crate) struct LiveReport {
 
 impl LiveReport {
     pub(crate) fn new(directory: &Path, limits: &LimitArgs, planned: usize) -> LiveReport {
-        LiveReport { directory: directory.to_owned(), limits: limits.clone(), planned, next: None }
+        LiveReport {
+            directory: directory.to_owned(),
+            limits: limits.clone(),
+            planned,
+            next: None,
+        }
     }
 
     /// Rewrites the report after a run has finished, unless the last update was too recent.
@@ -42,13 +47,20 @@ impl LiveReport {
             return Ok(());
         }
         // The runs for the answer may precede the first row.
-        if self.directory.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() == 0) {
+        if self
+            .directory
+            .join(CSV_FILE)
+            .metadata()
+            .is_ok_and(|csv| csv.len() == 0)
+        {
             return Ok(());
         }
         self.next = Some(began + MIN_INTERVAL);
         let stored = StoredSweep::rows(&self.directory.join(CSV_FILE))?;
         let runs = SweepRuns::read_folder(&self.directory, stored.spec.as_ref(), &stored.records);
-        let StoredSweep { csv, records, spec, .. } = stored;
+        let StoredSweep {
+            csv, records, spec, ..
+        } = stored;
         let outputs = Outputs::next_to(&csv);
         let spec = spec.as_ref();
         let limits = self.limits.for_runs(&records, spec);
@@ -63,9 +75,16 @@ impl LiveReport {
                 limits: &limits,
             },
             pictures: &[],
-            progress: Some(RunsDone { done: records.len(), planned: self.planned.max(records.len()) }),
+            progress: Some(RunsDone {
+                done: records.len(),
+                planned: self.planned.max(records.len()),
+            }),
         };
-        let page = html::report::render(&report, &conclude(&runs, report.sweep.view(FitRange::ALL)), None);
+        let page = html::report::render(
+            &report,
+            &conclude(&runs, report.sweep.view(FitRange::ALL)),
+            None,
+        );
         self.next = Some(began + MIN_INTERVAL.max(MIN_INTERVAL_FACTOR * began.elapsed()));
         replace_file(&self.directory.join(REPORT), &page)
     }

@@ -36,7 +36,10 @@ use super::signals;
 
 /// Formats `folder` as an absolute path.
 fn absolute(folder: &Path) -> String {
-    std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()).display().to_string()
+    std::path::absolute(folder)
+        .unwrap_or_else(|_| folder.to_owned())
+        .display()
+        .to_string()
 }
 
 /// How the results of a sweep are shown and written.
@@ -67,7 +70,9 @@ impl Reports<'_> {
         self.conclude(ended, |conclusions, write| {
             print_tables(conclusions, self.directory, self.extent);
             let written = write().map(|written| written.print(self.extent));
-            options.iter().for_each(|options| print_size(&ended.records, options));
+            options
+                .iter()
+                .for_each(|options| print_size(&ended.records, options));
             if let Some(earlier) = earlier
                 && !ended.stopped
             {
@@ -99,23 +104,37 @@ impl Reports<'_> {
             return Ok(());
         }
         let limits = self.limits.for_runs(records, Some(spec));
-        let runs =
-            SweepRuns::read_folder(self.directory, Some(spec), records).with_changed_files(self.directory);
-        let sweep = Sweep { records, spec: Some(spec), axis: spec.axis.as_ref(), limits: &limits };
+        let runs = SweepRuns::read_folder(self.directory, Some(spec), records)
+            .with_changed_files(self.directory);
+        let sweep = Sweep {
+            records,
+            spec: Some(spec),
+            axis: spec.axis.as_ref(),
+            limits: &limits,
+        };
         let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
         let outputs = Outputs::next_to(&self.directory.join(CSV_FILE));
         answer::write_patches(&conclusions, self.directory)?;
-        show(&conclusions, &|| write_all(sweep, &conclusions, &outputs, self.formats, self.plots))
+        show(&conclusions, &|| {
+            write_all(sweep, &conclusions, &outputs, self.formats, self.plots)
+        })
     }
 }
 
 /// Prints how much disk space a large sweep takes.
 pub(super) fn print_size(records: &[RunRecord], options: &Options) {
-    size_note(records, options).iter().for_each(|note| outln!("{note}"));
+    size_note(records, options)
+        .iter()
+        .for_each(|note| outln!("{note}"));
 }
 
 /// Prints the tables of a sweep, and which configurations meet the limits.
-pub fn print(conclusions: &Conclusions<'_>, spec: Option<&SweepSpec>, folder: &Path, extent: Extent) {
+pub fn print(
+    conclusions: &Conclusions<'_>,
+    spec: Option<&SweepSpec>,
+    folder: &Path,
+    extent: Extent,
+) {
     print_tables(conclusions, folder, extent);
     print_advice(conclusions, spec, folder, extent);
 }
@@ -124,13 +143,20 @@ pub(crate) fn print_tables(conclusions: &Conclusions<'_>, folder: &Path, extent:
     match extent {
         Extent::Files => {}
         Extent::Brief => out!("{}", short::measurements(conclusions, folder, width())),
-        Extent::Full => outln!("{}", full::render(conclusions, folder, prose_width()).trim_end()),
+        Extent::Full => outln!(
+            "{}",
+            full::render(conclusions, folder, prose_width()).trim_end()
+        ),
     }
 }
 
 /// Prints the failed attempts, for a command that prints no tables.
 pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
-    let detail = if extent == Extent::Full { failures::Detail::Full } else { failures::Detail::Short };
+    let detail = if extent == Extent::Full {
+        failures::Detail::Full
+    } else {
+        failures::Detail::Short
+    };
     out!("{}", failures::render(conclusions, folder, width(), detail));
 }
 
@@ -148,9 +174,14 @@ pub(crate) fn print_advice(
     }
     let directory = folder;
     let (folder, start) = as_argument(folder, spec);
-    let described = spec.map(|spec| Described { spec, folder: Some(&folder) });
+    let described = spec.map(|spec| Described {
+        spec,
+        folder: Some(&folder),
+    });
     let has_answer = conclusions.scenarios().len() == 1
-        && conclusions.decisions().any(|(_, one)| one.recommendation().is_some());
+        && conclusions
+            .decisions()
+            .any(|(_, one)| one.recommendation().is_some());
     if has_answer
         && conclusions.runs().changed_files.is_empty()
         && spec.is_some_and(can_confirm_under_maelstrom)
@@ -159,16 +190,27 @@ pub(crate) fn print_advice(
             .iter()
             .map(|(name, value)| format!(" --{name} {value}"))
             .collect();
-        let command =
-            format!("bench-cli confirm {} --engine maelstrom --runs 3{limits}", shell::quote(&folder));
-        outln!("to confirm the answer under Maelstrom: {}", invocation::as_typed(&command, start.as_deref()));
+        let command = format!(
+            "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
+            shell::quote(&folder)
+        );
+        outln!(
+            "to confirm the answer under Maelstrom: {}",
+            invocation::as_typed(&command, start.as_deref())
+        );
     }
     if extent == Extent::Brief {
-        answer::print(&bench_report::sentences::answer::all(conclusions), conclusions, directory);
+        answer::print(
+            &bench_report::sentences::answer::all(conclusions),
+            conclusions,
+            directory,
+        );
         if let Some(command) = next_steps::most_useful(conclusions, described) {
             outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
         }
-        return why_no_verdict.iter().for_each(|why| out!("{}", wrap::wrapped(why, width())));
+        return why_no_verdict
+            .iter()
+            .for_each(|why| out!("{}", wrap::wrapped(why, width())));
     }
     for answer in findings::all(conclusions, described) {
         outln!("\n{}", format_advice(answer, start.as_deref()));
@@ -180,10 +222,18 @@ pub(crate) fn print_advice(
 /// Returns `folder` as a suggested command names it, and the directory in which to run that, unless it is this one.
 fn as_argument(folder: &Path, spec: Option<&SweepSpec>) -> (String, Option<PathBuf>) {
     let here = std::env::current_dir().ok();
-    let start = spec.and_then(|spec| spec.start(folder)).filter(|start| Some(start) != here.as_ref());
+    let start = spec
+        .and_then(|spec| spec.start(folder))
+        .filter(|start| Some(start) != here.as_ref());
     // A relative path such as `.` could refer to another folder when the command is run.
-    let is_named = folder.components().any(|part| matches!(part, Component::Normal(_)));
-    let folder = if start.is_some() || !is_named { absolute(folder) } else { folder.display().to_string() };
+    let is_named = folder
+        .components()
+        .any(|part| matches!(part, Component::Normal(_)));
+    let folder = if start.is_some() || !is_named {
+        absolute(folder)
+    } else {
+        folder.display().to_string()
+    };
     (folder, start)
 }
 
@@ -207,5 +257,11 @@ pub(super) fn format_advice(mut answer: Answer, start: Option<&Path>) -> String 
         Some(_) => format!("{line}\n"),
         None => wrap::wrapped(line, prose_width()),
     };
-    answer.to_string().lines().map(lines).collect::<String>().trim_end().to_owned()
+    answer
+        .to_string()
+        .lines()
+        .map(lines)
+        .collect::<String>()
+        .trim_end()
+        .to_owned()
 }

@@ -79,18 +79,26 @@ impl Screen {
 
     /// Also keeps `report.html` up to date as runs finish.
     pub(crate) fn with_report(self, live: LiveReport) -> Screen {
-        Screen { live: Some(live), ..self }
+        Screen {
+            live: Some(live),
+            ..self
+        }
     }
 
     /// On a terminal, lets the notes of each round replace those of the last, unless `--verbose` was given.
     pub(crate) fn in_rounds(self) -> Screen {
         let has_ticker = self.hides_runs();
-        Screen { ticker: has_ticker.then(Ticker::new), ..self }
+        Screen {
+            ticker: has_ticker.then(Ticker::new),
+            ..self
+        }
     }
 
     /// Makes the next wave a part of one plan, which has a single bar. `runs_after` of the `full` length are to follow.
     pub(crate) fn expect(&mut self, wave: Option<&Wave>, runs_after: usize, full: Length) {
-        self.whole.get_or_insert_with(|| Estimate::new(full)).expect(wave, runs_after);
+        self.whole
+            .get_or_insert_with(|| Estimate::new(full))
+            .expect(wave, runs_after);
         let note = wave.map(|wave| wave.note.as_str()).unwrap_or_default();
         if self.has_bars() {
             self.stage = note.to_owned();
@@ -158,9 +166,14 @@ impl Screen {
             }
         }
         // On one line with the bar, the stage would not fit 80 columns.
-        let stage = if self.stage.is_empty() { String::new() } else { format!("{}\n", self.stage) };
+        let stage = if self.stage.is_empty() {
+            String::new()
+        } else {
+            format!("{}\n", self.stage)
+        };
         self.sweep.set_prefix(stage);
-        self.sweep.set_length(self.sweep.position() + (plan.runs + self.runs_after()) as u64);
+        self.sweep
+            .set_length(self.sweep.position() + (plan.runs + self.runs_after()) as u64);
         let modelled = (!self.needs_measurement || plan.done > 0).then_some(plan.expected);
         let left = match &self.whole {
             Some(whole) => whole.time_left(&[], plan.runs, self.jobs, modelled),
@@ -181,25 +194,44 @@ impl Screen {
 
     /// Prints how many runs are about to start, and their estimated duration.
     fn announce(&self, plan: &Plan<'_>) {
-        let Plan { runs, done, jobs, .. } = *plan;
+        let Plan {
+            runs, done, jobs, ..
+        } = *plan;
         let directory = plan.directory.display();
         if runs == 0 {
-            let all = if done == 1 { "the runs are".to_owned() } else { format!("all {done} runs are") };
-            self.note(&format!("nothing has changed: {all} done already, in {directory}"));
+            let all = if done == 1 {
+                "the runs are".to_owned()
+            } else {
+                format!("all {done} runs are")
+            };
+            self.note(&format!(
+                "nothing has changed: {all} done already, in {directory}"
+            ));
             return;
         }
         let after = self.runs_after();
         if after > 0 && self.whole.as_ref().is_some_and(Estimate::wave_has_cuts) {
-            return self.note(&format!("first {} with partitions; into {directory}", count(runs, "run")));
+            return self.note(&format!(
+                "first {} with partitions; into {directory}",
+                count(runs, "run")
+            ));
         }
         if after > 0 {
             let jobs = describe_parallelism(jobs, runs + after);
-            return self.note(&format!("about {}, {jobs}; into {directory}", count(runs + after, "run")));
+            return self.note(&format!(
+                "about {}, {jobs}; into {directory}",
+                count(runs + after, "run")
+            ));
         }
         if done > 0 {
-            self.note(&format!("{done} of {} runs {} done already", done + runs, are(done)));
+            self.note(&format!(
+                "{done} of {} runs {} done already",
+                done + runs,
+                are(done)
+            ));
         }
-        let is_worth_saying = (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
+        let is_worth_saying =
+            (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
         let all = self.estimate(plan).filter(|_| is_worth_saying);
         let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
         self.note(&format!(
@@ -213,9 +245,15 @@ impl Screen {
     pub(crate) fn started(&mut self, index: usize, name: &str) {
         self.sweep.inc_length(self.finished.remove(&index).into());
         if self.runs.len() - self.overlapped.len() >= self.jobs {
-            self.overlapped = self.runs.iter().map(|(index, bar)| (*index, bar.elapsed())).collect();
+            self.overlapped = self
+                .runs
+                .iter()
+                .map(|(index, bar)| (*index, bar.elapsed()))
+                .collect();
         }
-        let mut bar = ProgressBar::hidden().with_style(run_style()).with_prefix(name.to_owned());
+        let mut bar = ProgressBar::hidden()
+            .with_style(run_style())
+            .with_prefix(name.to_owned());
         if self.has_bars() {
             bar = terminal::bars().insert_before(&self.sweep, bar);
             bar.set_message(Phase::Starting.to_string());
@@ -235,9 +273,16 @@ impl Screen {
 
     /// Prints a finished run's result, and updates the time estimate and the live report.
     pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
-        self.spent += self.overlapped.get(&index).copied().unwrap_or(record.measured.duration);
+        self.spent += self
+            .overlapped
+            .get(&index)
+            .copied()
+            .unwrap_or(record.measured.duration);
         self.finished.insert(index);
-        let name = self.remove(index).map(|bar| bar.prefix()).unwrap_or_default();
+        let name = self
+            .remove(index)
+            .map(|bar| bar.prefix())
+            .unwrap_or_default();
         self.sweep.inc(1);
         let (done, all) = (self.finished.len(), self.wave_size);
         let seconds = record.measured.duration.as_secs_f64();
@@ -248,18 +293,30 @@ impl Screen {
         let left = match &mut self.whole {
             Some(whole) => {
                 whole.count(record);
-                whole.time_left(&running, unfinished, self.jobs, Some(each)).unwrap_or_default()
+                whole
+                    .time_left(&running, unfinished, self.jobs, Some(each))
+                    .unwrap_or_default()
             }
             None => time_left(each, &running, unfinished, self.jobs),
         };
         self.set_time_left(Some(left));
         // Omit the estimate if it is under a second, or if the bar already shows it.
         let left = Some(left).filter(|left| *left >= Duration::from_secs(1) && !self.has_bars());
-        let left = left.map(|left| format!("; about {} left", rounded(left))).unwrap_or_default();
-        let (start, timing) = (format!("[{done}/{all}] {name}"), format!(" ({seconds:.0} s{left})"));
+        let left = left
+            .map(|left| format!("; about {} left", rounded(left)))
+            .unwrap_or_default();
+        let (start, timing) = (
+            format!("[{done}/{all}] {name}"),
+            format!(" ({seconds:.0} s{left})"),
+        );
         let line = match record.storm() {
             Some(tally) => format!("{start}: stopped after {} messages", tally.messages),
-            None => result_line(&start, record, &timing, terminal::columns().unwrap_or(usize::MAX)),
+            None => result_line(
+                &start,
+                record,
+                &timing,
+                terminal::columns().unwrap_or(usize::MAX),
+            ),
         };
         let is_on_bar = self.hides_runs();
         match &mut self.ticker {
@@ -298,12 +355,16 @@ impl Observer for Screen {
             Event::Paced(jobs, why) => {
                 self.jobs = jobs.get();
                 let note = match why {
-                    Pace::Cost(_) if std::mem::replace(&mut self.has_shown_cost, true) => return Ok(()),
+                    Pace::Cost(_) if std::mem::replace(&mut self.has_shown_cost, true) => {
+                        return Ok(());
+                    }
                     Pace::Cost(cores) => format!(
                         "a run takes {cores:.2} cores: {jobs} at a time for now; --jobs sets another number"
                     ),
                     Pace::Repeated(_) => {
-                        format!("this machine was too busy: {jobs} at a time; late runs are repeated")
+                        format!(
+                            "this machine was too busy: {jobs} at a time; late runs are repeated"
+                        )
                     }
                 };
                 if self.wave_size > 1 {
@@ -341,10 +402,19 @@ fn run_style() -> ProgressStyle {
 
 /// Formats a finished run, leaving out the least important metrics until the line fits `width`.
 fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> String {
-    let line = |metrics: &[Metric], timing: &str| format!("{start}: {}{timing}", describe(record, metrics));
+    let line = |metrics: &[Metric], timing: &str| {
+        format!("{start}: {}{timing}", describe(record, metrics))
+    };
     let shortest = line(&[Metric::MsgsPerOp, Metric::Max], "");
-    let longer = [line(&Metric::ALL, timing), line(&Metric::LIMITED, timing), line(&Metric::LIMITED, "")];
-    longer.into_iter().find(|line| line.chars().count() <= width).unwrap_or(shortest)
+    let longer = [
+        line(&Metric::ALL, timing),
+        line(&Metric::LIMITED, timing),
+        line(&Metric::LIMITED, ""),
+    ];
+    longer
+        .into_iter()
+        .find(|line| line.chars().count() <= width)
+        .unwrap_or(shortest)
 }
 
 /// Summarizes a run's result in one line.
@@ -370,7 +440,11 @@ pub(crate) fn describe_parallelism(jobs: Jobs, runs: usize) -> String {
 /// Formats a duration, rounded to seconds, or rounded up to half minutes above two minutes.
 pub fn rounded(duration: Duration) -> String {
     let seconds = duration.as_secs_f64().round() as u64;
-    let seconds = if seconds > 120 { seconds.next_multiple_of(30) } else { seconds };
+    let seconds = if seconds > 120 {
+        seconds.next_multiple_of(30)
+    } else {
+        seconds
+    };
     humantime::format_duration(Duration::from_secs(seconds)).to_string()
 }
 
@@ -381,8 +455,19 @@ mod tests {
     #[test]
     fn a_result_fits_80_columns() {
         let record = bench_sweep::examples::example(100, 1);
-        let line = |width| result_line("[12/36] node, fanout 24 100 ms #1", &record, " (14 s)", width);
-        assert!(line(80).len() <= 80 && line(80).contains("max"), "{}", line(80));
+        let line = |width| {
+            result_line(
+                "[12/36] node, fanout 24 100 ms #1",
+                &record,
+                " (14 s)",
+                width,
+            )
+        };
+        assert!(
+            line(80).len() <= 80 && line(80).contains("max"),
+            "{}",
+            line(80)
+        );
         assert!(line(usize::MAX).contains("p95"));
     }
 

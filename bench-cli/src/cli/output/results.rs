@@ -27,7 +27,8 @@ impl Results {
         let mut groups: Vec<Group> = Vec::new();
         for (batch, run) in wave.runs() {
             match groups.iter_mut().find(|group| {
-                group.purpose == batch.purpose && group.planned[0].configuration() == run.configuration()
+                group.purpose == batch.purpose
+                    && group.planned[0].configuration() == run.configuration()
             }) {
                 Some(group) => group.planned.push(run.clone()),
                 None => groups.push(Group {
@@ -45,12 +46,16 @@ impl Results {
 
     /// Leaves out the short run of the source as it is written.
     pub fn skip_first_look(&mut self) {
-        self.groups.retain(|group| !(group.is_as_written && group.purpose == Purpose::Probe));
+        self.groups
+            .retain(|group| !(group.is_as_written && group.purpose == Purpose::Probe));
     }
 
     /// Counts a run. Returns the line of its configuration if that was its last.
     pub fn add(&mut self, record: &RunRecord, goals: &[Goal]) -> Option<String> {
-        let index = self.groups.iter().position(|group| group.planned.contains(&record.run))?;
+        let index = self
+            .groups
+            .iter()
+            .position(|group| group.planned.contains(&record.run))?;
         let group = &mut self.groups[index];
         group.records.retain(|earlier| earlier.run != record.run);
         group.records.push(record.clone());
@@ -62,24 +67,40 @@ impl Results {
 
     /// Returns the lines of the configurations whose other runs were not needed.
     pub fn finish(&mut self, goals: &[Goal]) -> Vec<String> {
-        self.groups.drain(..).filter_map(|group| group.line(goals)).collect()
+        self.groups
+            .drain(..)
+            .filter_map(|group| group.line(goals))
+            .collect()
     }
 }
 
 impl Group {
     /// Returns `None` if no run has anything to show. A failed one has a line of its own.
     fn line(&self, goals: &[Goal]) -> Option<String> {
-        let correct: Vec<&RunRecord> = self.records.iter().filter(|record| record.is_ok()).collect();
+        let correct: Vec<&RunRecord> = self
+            .records
+            .iter()
+            .filter(|record| record.is_ok())
+            .collect();
         let first = self.records.first()?;
         let name = self.name(&first.run);
         match self.purpose {
             _ if correct.is_empty() => None,
-            Purpose::Partitions => Some(format!("{name}, with {}: correct", Cuts::describe(&first.run))),
+            Purpose::Partitions => Some(format!(
+                "{name}, with {}: correct",
+                Cuts::describe(&first.run)
+            )),
             Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goals))),
-            Purpose::Check => {
-                Some(format!("{name}, {}: {}", count(correct.len(), "fresh run"), figures(&correct, goals)))
-            }
-            _ => Some(format!("{name}, {}: {}", count(correct.len(), "run"), figures(&correct, goals))),
+            Purpose::Check => Some(format!(
+                "{name}, {}: {}",
+                count(correct.len(), "fresh run"),
+                figures(&correct, goals)
+            )),
+            _ => Some(format!(
+                "{name}, {}: {}",
+                count(correct.len(), "run"),
+                figures(&correct, goals)
+            )),
         }
     }
 
@@ -97,11 +118,19 @@ impl Group {
 fn figures(runs: &[&RunRecord], goals: &[Goal]) -> String {
     let mut figures = Vec::new();
     for metric in [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX] {
-        let Some(spread) = metric.spread(runs.iter().copied()) else { continue };
-        let limits = goals.iter().filter_map(|goal| Some((goal.challenge, goal.bound(metric)?)));
-        let missed = limits.filter(|(_, limit)| spread.median >= *limit).max_by(|a, b| a.1.total_cmp(&b.1));
+        let Some(spread) = metric.spread(runs.iter().copied()) else {
+            continue;
+        };
+        let limits = goals
+            .iter()
+            .filter_map(|goal| Some((goal.challenge, goal.bound(metric)?)));
+        let missed = limits
+            .filter(|(_, limit)| spread.median >= *limit)
+            .max_by(|a, b| a.1.total_cmp(&b.1));
         let limit = match missed {
-            Some((Some(challenge), limit)) if goals.len() > 1 => format!(" (limit {limit} of {challenge})"),
+            Some((Some(challenge), limit)) if goals.len() > 1 => {
+                format!(" (limit {limit} of {challenge})")
+            }
             Some((_, limit)) => format!(" (limit {limit})"),
             None => String::new(),
         };
@@ -125,7 +154,11 @@ mod tests {
     fn a_figure_names_the_challenge_whose_limit_it_misses() {
         let goals = Limits::CHALLENGES.map(|limits| limits.goal());
         let max = |ms, goals: &[Goal]| {
-            figures(&[&with_max(350, 1, ms)], goals).split("max ").last().unwrap().to_owned()
+            figures(&[&with_max(350, 1, ms)], goals)
+                .split("max ")
+                .last()
+                .unwrap()
+                .to_owned()
         };
         assert_eq!(max(500, &goals), "500 ms");
         assert_eq!(max(700, &goals), "700 ms (limit 600 of 3d)");

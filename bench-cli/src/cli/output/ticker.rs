@@ -21,14 +21,20 @@ impl Ticker {
     pub(super) fn new() -> Ticker {
         let style = ProgressStyle::with_template("{msg}").expect("the template is well-formed");
         let bar = terminal::bars().add(ProgressBar::hidden().with_style(style));
-        Ticker { bar, last: String::new(), kept_rows: 0, warnings: BTreeSet::new() }
+        Ticker {
+            bar,
+            last: String::new(),
+            kept_rows: 0,
+            warnings: BTreeSet::new(),
+        }
     }
 
     /// Shows a note until later ones replace it.
     pub(super) fn show(&mut self, text: &str) {
         let text = terminal::plain(text.lines().next().unwrap_or_default());
         let line: String = text.chars().take(columns() - 1).collect();
-        self.bar.set_message(format!("{}\n{line}", self.last).trim_start().to_owned());
+        self.bar
+            .set_message(format!("{}\n{line}", self.last).trim_start().to_owned());
         self.last = line;
     }
 
@@ -37,7 +43,10 @@ impl Ticker {
         if self.kept_rows >= MAX_KEPT_ROWS {
             return self.show(text);
         }
-        self.kept_rows += text.lines().map(|line| line.chars().count().div_ceil(columns())).sum::<usize>();
+        self.kept_rows += text
+            .lines()
+            .map(|line| line.chars().count().div_ceil(columns()))
+            .sum::<usize>();
         errln!("{text}");
     }
 

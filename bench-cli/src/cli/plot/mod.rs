@@ -28,7 +28,9 @@ use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
 use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
-use super::output::files::{Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture};
+use super::output::files::{
+    Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture,
+};
 use super::sweeps::Sweeps;
 use super::{compare, latest, output};
 
@@ -122,9 +124,15 @@ impl PaperArgs {
     fn page(&self) -> Result<Page, UsageError> {
         let page = match self.width {
             None => Page::screen(!self.no_title),
-            Some(width) => Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?,
+            Some(width) => {
+                Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?
+            }
         };
-        Ok(if self.no_others { page.without_others() } else { page })
+        Ok(if self.no_others {
+            page.without_others()
+        } else {
+            page
+        })
     }
 }
 
@@ -139,7 +147,11 @@ impl PlotArgs {
     }
 
     fn format(&self) -> DifferencesFormat {
-        if self.formats.has_markdown() { DifferencesFormat::Markdown } else { DifferencesFormat::Text }
+        if self.formats.has_markdown() {
+            DifferencesFormat::Markdown
+        } else {
+            DifferencesFormat::Text
+        }
     }
 
     /// Returns whether a gate or a file for programs is wanted. These take only the rows of `sweep.csv`.
@@ -156,10 +168,18 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         named.iter().for_each(|sweep| versions.add(sweep));
     }
     let figure = versions.draw(args)?;
-    let sweeps = if versions.with_rows.is_empty() { &named } else { &versions.with_rows };
-    let [sweep] = sweeps.as_slice() else { return compare_all(args, sweeps, figure) };
+    let sweeps = if versions.with_rows.is_empty() {
+        &named
+    } else {
+        &versions.with_rows
+    };
+    let [sweep] = sweeps.as_slice() else {
+        return compare_all(args, sweeps, figure);
+    };
     ensure_flags_suit_one_sweep(args)?;
-    let Some(figure) = figure else { return plot_one(args, sweep, OutputFile::Unwritten) };
+    let Some(figure) = figure else {
+        return plot_one(args, sweep, OutputFile::Unwritten);
+    };
 
     // The figure comes first, since it also shows versions that have failed or have no rows.
     write_comparison(args, &figure.svg, &csv_of(&figure.latest))?;
@@ -167,7 +187,10 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         Some(simulated) if !args.needs_rows() => {
             if args.formats.has_markdown() {
                 let combined = simulated.combine(View::new(&simulated.limits()));
-                out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
+                out!(
+                    "{}",
+                    markdown::comparison::designs(&combined, &args.paper.rename)
+                );
             }
             Ok(ExitCode::SUCCESS)
         }
@@ -185,12 +208,16 @@ enum OutputFile {
 fn ensure_flags_suit_one_sweep(args: &PlotArgs) -> anyhow::Result<()> {
     ensure!(
         !args.fail_on_regression && !args.subset.subset,
-        UsageError::new("--fail-on-regression and --subset compare sweeps; give the CSV of a second one")
+        UsageError::new(
+            "--fail-on-regression and --subset compare sweeps; give the CSV of a second one"
+        )
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     ensure!(
         args.output.is_none() || !args.formats.has_json() && !args.formats.has_benchmark(),
-        UsageError::new("-o draws only one file, and cannot be used with --format json or benchmark")
+        UsageError::new(
+            "-o draws only one file, and cannot be used with --format json or benchmark"
+        )
     );
     Ok(())
 }
@@ -198,15 +225,21 @@ fn ensure_flags_suit_one_sweep(args: &PlotArgs) -> anyhow::Result<()> {
 fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Result<ExitCode> {
     let page = args.paper.page()?;
     if args.paper.given() && args.formats.given() {
-        errln!("warning: --format has no effect on figures for a paper; give it in a command of its own");
+        errln!(
+            "warning: --format has no effect on figures for a paper; give it in a command of its own"
+        );
     }
     if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let runs = SweepRuns::read(&stored);
-    let Some(answer) = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| sweep) else {
-        return redraw(args, &stored, &runs, own_axis, page, output_file).map(|()| ExitCode::SUCCESS);
+    let Some(answer) = args
+        .fail_if
+        .evaluate(&stored, &runs, &args.limits, |sweep| sweep)
+    else {
+        return redraw(args, &stored, &runs, own_axis, page, output_file)
+            .map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
         redraw(args, &stored, &runs, own_axis, page, output_file)?;
@@ -222,16 +255,26 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
 /// Prints the tables of one sweep, and writes its plots.
 fn redraw(
     args: &PlotArgs,
-    StoredSweep { csv, records, spec, .. }: &StoredSweep,
+    StoredSweep {
+        csv, records, spec, ..
+    }: &StoredSweep,
     runs: &SweepRuns,
     own_axis: Option<Parameter>,
     page: Page,
     output_file: OutputFile,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
-    let axis = args.axis.resolve(records.iter().map(|record| &record.run))?.or(own_axis);
+    let axis = args
+        .axis
+        .resolve(records.iter().map(|record| &record.run))?
+        .or(own_axis);
     let limits = args.limits.for_runs(records, spec.as_ref());
-    let sweep = Sweep { records, spec: spec.as_ref(), axis: axis.as_ref(), limits: &limits };
+    let sweep = Sweep {
+        records,
+        spec: spec.as_ref(),
+        axis: axis.as_ref(),
+        limits: &limits,
+    };
     let conclusions = conclude(runs, sweep.view(args.formats.fit_range()));
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
@@ -253,14 +296,20 @@ fn redraw(
         output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
     }
     ensure!(
-        records.iter().chain(conclusions.with_lines().records()).any(RunRecord::is_ok),
+        records
+            .iter()
+            .chain(conclusions.with_lines().records())
+            .any(RunRecord::is_ok),
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );
     match &args.output {
         Some(_) if output_file == OutputFile::HasVersions => {}
         Some(file) => {
-            write_picture(&figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?, file)?;
+            write_picture(
+                &figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?,
+                file,
+            )?;
             if !is_table {
                 outln!("drew {}", file.display());
             }
@@ -279,14 +328,22 @@ fn redraw(
 
 /// Draws several sweeps together, names the best configuration of each, and compares those that have pairs. The
 /// figure `of_versions` replaces their curves.
-fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<Figure>) -> anyhow::Result<ExitCode> {
+fn compare_all(
+    args: &PlotArgs,
+    csvs: &[PathBuf],
+    of_versions: Option<Figure>,
+) -> anyhow::Result<ExitCode> {
     ensure!(
         !args.fail_if.given(),
-        UsageError::new("--fail-if applies to one sweep; to gate several, use --fail-on-regression")
+        UsageError::new(
+            "--fail-if applies to one sweep; to gate several, use --fail-on-regression"
+        )
     );
     ensure!(
         !args.formats.given()
-            || args.formats.has_markdown() && !args.formats.has_json() && !args.formats.has_benchmark(),
+            || args.formats.has_markdown()
+                && !args.formats.has_json()
+                && !args.formats.has_benchmark(),
         UsageError::new(
             "several sweeps have only --format markdown; for JSON, use bench-cli compare --format json"
         )
@@ -295,12 +352,22 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<Figure>) -
     let page = args.paper.page()?;
     let sweeps = Sweeps::read(csvs, args.limits.given())?;
     // A sweep that lacks the parameter keeps its own axis.
-    let axis = args.axis.resolve(sweeps.records().map(|record| &record.run)).or_else(|error| {
-        let own =
-            |sweep: &StoredSweep| args.axis.resolve(sweep.records.iter().map(|record| &record.run)).ok();
-        sweeps.stored.iter().find_map(own).ok_or(error)
-    })?;
-    let view = View { axis: axis.as_ref(), fit_range: args.formats.fit_range(), limits: &sweeps.limits() };
+    let axis = args
+        .axis
+        .resolve(sweeps.records().map(|record| &record.run))
+        .or_else(|error| {
+            let own = |sweep: &StoredSweep| {
+                args.axis
+                    .resolve(sweep.records.iter().map(|record| &record.run))
+                    .ok()
+            };
+            sweeps.stored.iter().find_map(own).ok_or(error)
+        })?;
+    let view = View {
+        axis: axis.as_ref(),
+        fit_range: args.formats.fit_range(),
+        limits: &sweeps.limits(),
+    };
     let combined = sweeps.combine(view);
     let figures = Figures::from_combined(&combined, page, &args.paper.rename)?;
     let format = args.format();
@@ -315,8 +382,13 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<Figure>) -
         begins_with_designs: true,
     };
     let outcome = if args.formats.has_markdown() && !args.verbose && !args.fail_on_regression {
-        out!("{}", markdown::comparison::designs(&combined, &args.paper.rename));
-        compare::caveats(&sweeps, view.limits).iter().for_each(|caveat| errln!("warning: {caveat}"));
+        out!(
+            "{}",
+            markdown::comparison::designs(&combined, &args.paper.rename)
+        );
+        compare::caveats(&sweeps, view.limits)
+            .iter()
+            .for_each(|caveat| errln!("warning: {caveat}"));
         None
     } else {
         Some(compare::report(&compared, &sweeps, Some(&combined))?)
@@ -334,7 +406,11 @@ fn compare_all(args: &PlotArgs, csvs: &[PathBuf], of_versions: Option<Figure>) -
             let folder = figures_folder(&Outputs::next_to(&last))?;
             format.note(&draw_combined(&figures, &folder, &FIGURE_FORMATS)?);
         }
-        None => format.note(&draw_combined(&figures, &last.with_file_name(""), &PICTURE_FORMATS)?),
+        None => format.note(&draw_combined(
+            &figures,
+            &last.with_file_name(""),
+            &PICTURE_FORMATS,
+        )?),
     }
     Ok(outcome.map_or(ExitCode::SUCCESS, compare::Outcome::finish))
 }
@@ -345,7 +421,10 @@ fn write_comparison(args: &PlotArgs, svg: &str, last_csv: &Path) -> anyhow::Resu
         Some(file) => vec![file.clone()],
         None if args.paper.given() => {
             let file = figures_folder(&Outputs::next_to(last_csv))?.join(COMPARISON);
-            FIGURE_FORMATS.iter().map(|format| file.with_extension(format)).collect()
+            FIGURE_FORMATS
+                .iter()
+                .map(|format| file.with_extension(format))
+                .collect()
         }
         None => vec![last_csv.with_file_name(COMPARISON)],
     };

@@ -35,14 +35,20 @@ impl Versions {
     pub fn add(&mut self, sweep: &Path) {
         let folders = History::read(&csv_of(sweep).with_file_name(""), true, None).distinct();
         if folders.len() == 1 {
-            errln!("note: {} has no other version; edit the node, and repeat its sweep", sweep.display());
+            errln!(
+                "note: {} has no other version; edit the node, and repeat its sweep",
+                sweep.display()
+            );
             self.with_rows.push(sweep.to_owned());
         } else {
             for folder in &folders {
                 if has_rows(folder) {
                     self.with_rows.push(folder.clone());
                 } else if has_rows(&folder.join(Design::SIMULATED_FOLDER)) {
-                    errln!("note: {} has only simulated figures, and none of Maelstrom", folder.display());
+                    errln!(
+                        "note: {} has only simulated figures, and none of Maelstrom",
+                        folder.display()
+                    );
                     self.only_simulated.push(folder.clone());
                 } else if let Err(error) = StoredSweep::rows(folder) {
                     errln!("note: {error}");
@@ -54,7 +60,9 @@ impl Versions {
 
     /// Draws the figure, unless there is only one version, or `--plot` names another figure.
     pub fn draw(&self, args: &PlotArgs) -> anyhow::Result<Option<Figure>> {
-        let ([_, .., latest], None) = (self.all.as_slice(), &args.plot) else { return Ok(None) };
+        let ([_, .., latest], None) = (self.all.as_slice(), &args.plot) else {
+            return Ok(None);
+        };
         let named = read_named(&self.all);
         let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
         let given = args.limits.given();
@@ -63,7 +71,10 @@ impl Versions {
             _ => given,
         };
         let svg = plot::versions::draw(&named, &limits, &args.paper.rename, args.paper.page()?);
-        Ok(Some(Figure { svg, latest: latest.clone() }))
+        Ok(Some(Figure {
+            svg,
+            latest: latest.clone(),
+        }))
     }
 
     /// Reads the simulated parts under the names of their versions, if a run has passed there. Returns `None` once any
@@ -72,9 +83,16 @@ impl Versions {
         if !self.with_rows.is_empty() || self.only_simulated.is_empty() {
             return Ok(None);
         }
-        let parts: Vec<PathBuf> =
-            self.only_simulated.iter().map(|folder| folder.join(Design::SIMULATED_FOLDER)).collect();
-        let csvs: Vec<PathBuf> = self.only_simulated.iter().map(|folder| csv_of(folder)).collect();
+        let parts: Vec<PathBuf> = self
+            .only_simulated
+            .iter()
+            .map(|folder| folder.join(Design::SIMULATED_FOLDER))
+            .collect();
+        let csvs: Vec<PathBuf> = self
+            .only_simulated
+            .iter()
+            .map(|folder| csv_of(folder))
+            .collect();
         let mut sweeps = Sweeps::read(&parts, args.limits.given())?;
         sweeps.labels = labels(&csvs);
         let has_passed = sweeps.records().any(RunRecord::is_ok);

@@ -14,9 +14,15 @@ pub(super) const TEXT: &str = "text/plain; charset=utf-8";
 /// Returns a file's content type, and whether the file must be sandboxed because a node may have put scripts
 /// into it. bench-cli's own pages carry their own content security policy.
 pub(super) fn content_type(path: &Path) -> (&'static str, bool) {
-    let extension = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
+    let extension = path
+        .extension()
+        .and_then(|extension| extension.to_str())
+        .unwrap_or_default();
     match extension.to_ascii_lowercase().as_str() {
-        "html" => (PAGE, !path.ends_with("report.html") && !path.ends_with(FILE)),
+        "html" => (
+            PAGE,
+            !path.ends_with("report.html") && !path.ends_with(FILE),
+        ),
         "svg" => ("image/svg+xml", true),
         "png" => ("image/png", false),
         "pdf" => ("application/pdf", false),
@@ -31,7 +37,10 @@ pub(super) fn content_type(path: &Path) -> (&'static str, bool) {
 /// missing or must not be served.
 pub(super) fn find(root: &Path, url_path: &str) -> Option<PathBuf> {
     let mut path = root.to_owned();
-    for part in percent_decode(url_path)?.split('/').filter(|part| !part.is_empty() && *part != ".") {
+    for part in percent_decode(url_path)?
+        .split('/')
+        .filter(|part| !part.is_empty() && *part != ".")
+    {
         // Hidden files are private, and `..` would leave the folder.
         if part.starts_with('.') || part.contains(['\0', '\\']) {
             return None;
@@ -67,11 +76,19 @@ pub(super) fn listing(root: &Path, folder: &Path, url_path: &str) -> io::Result<
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         if !name.starts_with('.') && !is_file_manager_metadata(&entry.file_name()) {
-            names.push(if entry.path().is_dir() { name + "/" } else { name });
+            names.push(if entry.path().is_dir() {
+                name + "/"
+            } else {
+                name
+            });
         }
     }
     names.sort();
-    let shown = folder.strip_prefix(root).unwrap_or(folder).display().to_string();
+    let shown = folder
+        .strip_prefix(root)
+        .unwrap_or(folder)
+        .display()
+        .to_string();
     Ok(index::folder(&shown, url_path, &names))
 }
 
@@ -121,7 +138,10 @@ mod tests {
     #[test]
     fn files_that_a_node_may_have_written_cannot_run_scripts() {
         let of = |name: &str| content_type(Path::new(name));
-        assert_eq!((of("report.html"), of("timeline.html")), ((PAGE, false), (PAGE, true)));
+        assert_eq!(
+            (of("report.html"), of("timeline.html")),
+            ((PAGE, false), (PAGE, true))
+        );
         assert_eq!(of("run.html"), (PAGE, false));
         assert_eq!(
             (of("messages.svg").1, of("history.edn"), of("log.txt")),

@@ -64,9 +64,9 @@ fn address(text: &str) -> Result<SocketAddr, String> {
     let port = text.strip_prefix("localhost:").unwrap_or(text);
     match port.parse() {
         Ok(port) => Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port))),
-        Err(_) => {
-            text.parse().map_err(|_| "write it as 127.0.0.1:9000, or give a port, such as 9000".to_owned())
-        }
+        Err(_) => text
+            .parse()
+            .map_err(|_| "write it as 127.0.0.1:9000, or give a port, such as 9000".to_owned()),
     }
 }
 
@@ -74,16 +74,34 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 pub fn run(args: &ServeArgs) -> anyhow::Result<ExitCode> {
     let folder = args.folder.clone().unwrap_or_else(|| {
         let results = PathBuf::from("results");
-        if results.is_dir() { results } else { PathBuf::from(".") }
+        if results.is_dir() {
+            results
+        } else {
+            PathBuf::from(".")
+        }
     });
     ensure!(
         folder.is_dir(),
-        UsageError::new(format!("{} is not a folder; name the one that holds the sweeps", folder.display()))
+        UsageError::new(format!(
+            "{} is not a folder; name the one that holds the sweeps",
+            folder.display()
+        ))
     );
-    let root = folder.canonicalize().with_context(|| format!("cannot read {}", folder.display()))?;
-    let store = Path::new(STORE).canonicalize().ok().filter(|store| args.folder.is_none() && store.is_dir());
-    let site = Site { shown: folder.display().to_string(), root, store };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let root = folder
+        .canonicalize()
+        .with_context(|| format!("cannot read {}", folder.display()))?;
+    let store = Path::new(STORE)
+        .canonicalize()
+        .ok()
+        .filter(|store| args.folder.is_none() && store.is_dir());
+    let site = Site {
+        shown: folder.display().to_string(),
+        root,
+        store,
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
     runtime.block_on(serve(args.bind, Arc::new(site)))?;
     Ok(ExitCode::SUCCESS)
 }
@@ -107,8 +125,15 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
         format!("cannot listen on {bind}; choose another port with --bind, or any free one with --bind 0")
     })?;
     let address = listener.local_addr()?;
-    let store = if site.store.is_some() { " and store" } else { "" };
-    outln!("serving {}{store} on http://{address}/ (Ctrl-C ends it)", site.shown);
+    let store = if site.store.is_some() {
+        " and store"
+    } else {
+        ""
+    };
+    outln!(
+        "serving {}{store} on http://{address}/ (Ctrl-C ends it)",
+        site.shown
+    );
     loop {
         let stream = tokio::select! {
             _ = interrupt.recv() => return Ok(()),
@@ -130,8 +155,13 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
                 async move { Ok::<_, Infallible>(site.answer(&request, address).await) }
             });
             let mut connection = http1::Builder::new();
-            connection.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
-            if let Err(error) = connection.serve_connection(TokioIo::new(stream), service).await {
+            connection
+                .timer(TokioTimer::new())
+                .header_read_timeout(HEADER_TIMEOUT);
+            if let Err(error) = connection
+                .serve_connection(TokioIo::new(stream), service)
+                .await
+            {
                 log::info!("a connection ended: {error}");
             }
         });
@@ -141,39 +171,66 @@ async fn serve(bind: SocketAddr, site: Arc<Site>) -> anyhow::Result<()> {
 type HttpResponse = Response<Full<Bytes>>;
 
 impl Site {
-    async fn answer(self: Arc<Self>, request: &Request<Incoming>, address: SocketAddr) -> HttpResponse {
+    async fn answer(
+        self: Arc<Self>,
+        request: &Request<Incoming>,
+        address: SocketAddr,
+    ) -> HttpResponse {
         if ![Method::GET, Method::HEAD].contains(request.method()) {
             let mut answer = text(StatusCode::METHOD_NOT_ALLOWED, "this server only reads");
-            answer.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
+            answer
+                .headers_mut()
+                .insert(header::ALLOW, HeaderValue::from_static("GET, HEAD"));
             return answer;
         }
         // Prevent DNS rebinding, by which another site could reach this server under its own host name.
-        let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+        let host = request
+            .headers()
+            .get(header::HOST)
+            .and_then(|host| host.to_str().ok());
         if address.ip().is_loopback() && !host.is_some_and(is_local) {
-            return text(StatusCode::FORBIDDEN, "this server answers to localhost only");
+            return text(
+                StatusCode::FORBIDDEN,
+                "this server answers to localhost only",
+            );
         }
         let path = request.uri().path().to_owned();
         // File I/O blocks, so keep it off the async runtime's thread.
         let read = tokio::task::spawn_blocking(move || self.read(&path)).await;
-        read.unwrap_or_else(|_| text(StatusCode::INTERNAL_SERVER_ERROR, "this page could not be created"))
+        read.unwrap_or_else(|_| {
+            text(
+                StatusCode::INTERNAL_SERVER_ERROR,
+                "this page could not be created",
+            )
+        })
     }
 
     fn read(&self, path: &str) -> HttpResponse {
         if path == "/" {
-            let store = self.store.clone().or_else(|| files::find(&self.root, STORE));
+            let store = self
+                .store
+                .clone()
+                .or_else(|| files::find(&self.root, STORE));
             // The served folder may itself be a store.
-            let stores = store.map(|store| ("store/", store)).into_iter().chain([("", self.root.clone())]);
+            let stores = store
+                .map(|store| ("store/", store))
+                .into_iter()
+                .chain([("", self.root.clone())]);
             let tests = stored_runs::newest(&stores.collect::<Vec<_>>());
             let page = index::page_with(&self.shown, sweeps::below(&self.root), &tests);
             return respond(StatusCode::OK, (PAGE, false), page.into_bytes());
         }
         let in_store = || {
-            let below =
-                path.strip_prefix("/store").filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+            let below = path
+                .strip_prefix("/store")
+                .filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
             let store = self.store.as_ref()?;
             Some((store.parent()?, files::find(store, below)?))
         };
-        match files::find(&self.root, path).map(|found| (self.root.as_path(), found)).or_else(in_store) {
+        match files::find(&self.root, path)
+            .map(|found| (self.root.as_path(), found))
+            .or_else(in_store)
+        {
             Some((root, folder)) if folder.is_dir() => match files::listing(root, &folder, path) {
                 Ok(page) => respond(StatusCode::OK, (PAGE, false), page.into_bytes()),
                 Err(_) => text(StatusCode::NOT_FOUND, "this folder cannot be read"),
@@ -194,7 +251,10 @@ fn is_local(host: &str) -> bool {
         _ => host,
     };
     name == "localhost"
-        || name.trim_matches(['[', ']']).parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback())
+        || name
+            .trim_matches(['[', ']'])
+            .parse::<std::net::IpAddr>()
+            .is_ok_and(|ip| ip.is_loopback())
 }
 
 fn text(status: StatusCode, text: &str) -> HttpResponse {
@@ -202,7 +262,11 @@ fn text(status: StatusCode, text: &str) -> HttpResponse {
 }
 
 /// Builds a response. Untrusted content, which may contain a node's scripts, gets a sandboxing policy.
-fn respond(status: StatusCode, (kind, is_untrusted): (&'static str, bool), bytes: Vec<u8>) -> HttpResponse {
+fn respond(
+    status: StatusCode,
+    (kind, is_untrusted): (&'static str, bool),
+    bytes: Vec<u8>,
+) -> HttpResponse {
     let mut answer = Response::new(Full::new(Bytes::from(bytes)));
     *answer.status_mut() = status;
     let headers = answer.headers_mut();
@@ -226,7 +290,11 @@ mod tests {
     #[test]
     fn an_address_may_be_a_port_of_this_machine() {
         for text in ["9000", "localhost:9000", "127.0.0.1:9000"] {
-            assert_eq!(address(text).unwrap().to_string(), "127.0.0.1:9000", "{text}");
+            assert_eq!(
+                address(text).unwrap().to_string(),
+                "127.0.0.1:9000",
+                "{text}"
+            );
         }
         assert_eq!(address("[::1]:80").unwrap().to_string(), "[::1]:80");
         for text in ["", "example.org:80", "70000", "127.0.0.1"] {
@@ -236,11 +304,22 @@ mod tests {
 
     #[test]
     fn only_this_machine_s_names_are_local() {
-        for host in ["localhost", "localhost:8080", "127.0.0.1:8080", "127.1.2.3", "[::1]:8080"] {
+        for host in [
+            "localhost",
+            "localhost:8080",
+            "127.0.0.1:8080",
+            "127.1.2.3",
+            "[::1]:8080",
+        ] {
             assert!(is_local(host), "{host}");
         }
-        for host in ["example.org", "localhost.example.org:80", "127.0.0.1.example.org", "192.0.2.1:8080", ""]
-        {
+        for host in [
+            "example.org",
+            "localhost.example.org:80",
+            "127.0.0.1.example.org",
+            "192.0.2.1:8080",
+            "",
+        ] {
             assert!(!is_local(host), "{host}");
         }
     }

@@ -9,15 +9,24 @@ use bench_runner::{listing, page};
 /// The most runs that are listed. The page reads them again every few seconds.
 const MAX_LISTED: usize = 100;
 /// The files that a run links to, most useful first. Maelstrom writes no `run.html`.
-const FILES: [&str; 5] = [page::FILE, "timeline.html", "results.edn", "jepsen.log", "node-logs/"];
+const FILES: [&str; 5] = [
+    page::FILE,
+    "timeline.html",
+    "results.edn",
+    "jepsen.log",
+    "node-logs/",
+];
 
 /// Lists the newest runs, `WORKLOAD/TIME`, of `stores`. Each store comes with the prefix of its URLs.
 pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
     let mut runs = Vec::new();
     for (prefix, store) in stores {
         let all = folders(store).flat_map(|workload| folders(&workload));
-        let is_run =
-            |run: &PathBuf| ["jepsen.log", "history.edn"].iter().any(|file| run.join(file).is_file());
+        let is_run = |run: &PathBuf| {
+            ["jepsen.log", "history.edn"]
+                .iter()
+                .any(|file| run.join(file).is_file())
+        };
         runs.extend(all.filter(is_run).map(|run| (*prefix, run)));
     }
     // Folders are named by their start time.
@@ -27,17 +36,27 @@ pub(super) fn newest(stores: &[(&str, PathBuf)]) -> Tests {
         workload: name(run.parent().unwrap_or(run)),
         started: name(run),
         verdict: StoredVerdict::read(run),
-        files: FILES.into_iter().filter(|file| run.join(file).exists()).collect(),
+        files: FILES
+            .into_iter()
+            .filter(|file| run.join(file).exists())
+            .collect(),
     };
-    Tests { newest: runs.iter().take(MAX_LISTED).map(listed).collect(), all: runs.len() }
+    Tests {
+        newest: runs.iter().take(MAX_LISTED).map(listed).collect(),
+        all: runs.len(),
+    }
 }
 
 fn name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Lists the folders in `folder`, without hidden ones and links such as `latest`.
 fn folders(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    let is_listed = |path: &PathBuf| path.is_dir() && !path.is_symlink() && !name(path).starts_with('.');
+    let is_listed =
+        |path: &PathBuf| path.is_dir() && !path.is_symlink() && !name(path).starts_with('.');
     listing::paths(folder).into_iter().filter(is_listed)
 }

@@ -30,12 +30,15 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
         let is_running = csv_file::is_being_written(&csv);
         // The CSV stays empty until the first run has finished.
         let has_none = is_running && fs::metadata(&csv).is_ok_and(|file| file.len() == 0);
-        let records =
-            if has_none { Ok(Vec::new()) } else { StoredSweep::rows(&csv).map(|sweep| sweep.records) };
+        let records = if has_none {
+            Ok(Vec::new())
+        } else {
+            StoredSweep::rows(&csv).map(|sweep| sweep.records)
+        };
         let planned = match (extension::read(&folder), &records) {
-            (Ok(Some(asked)), Ok(records)) => {
-                extension::missing_runs(&asked, records).ok().map(|missing| records.len() + missing)
-            }
+            (Ok(Some(asked)), Ok(records)) => extension::missing_runs(&asked, records)
+                .ok()
+                .map(|missing| records.len() + missing),
             _ => spec_in(&folder).ok().flatten().map(|spec| spec.run_count()),
         };
         // The files that the index page links to.
@@ -45,10 +48,16 @@ fn search(root: &Path, relative: &Path, depth: usize, entries: &mut Vec<Listed>)
             records: records.map_err(|error| format!("{error:#}")),
             planned,
             is_running,
-            files: files.into_iter().filter(|name| folder.join(name).is_file()).map(str::to_owned).collect(),
+            files: files
+                .into_iter()
+                .filter(|name| folder.join(name).is_file())
+                .map(str::to_owned)
+                .collect(),
         });
     }
-    let Some(depth) = depth.checked_sub(1) else { return };
+    let Some(depth) = depth.checked_sub(1) else {
+        return;
+    };
     let folders = fs::read_dir(&folder).into_iter().flatten().flatten();
     let mut folders: Vec<_> = folders
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
@@ -77,15 +86,22 @@ mod tests {
         }
         let csv = place.path().join("b/c").join(CSV_FILE);
         fs::remove_file(&csv).unwrap();
-        let open = csv_file::CsvFile::open(&csv, ParameterColumns::default(), false, false).unwrap();
+        let open =
+            csv_file::CsvFile::open(&csv, ParameterColumns::default(), false, false).unwrap();
         let found = || -> Vec<(String, bool)> {
-            below(place.path()).into_iter().map(|entry| (entry.folder, entry.is_running)).collect()
+            below(place.path())
+                .into_iter()
+                .map(|entry| (entry.folder, entry.is_running))
+                .collect()
         };
         assert_eq!(found(), [("a".into(), false), ("b/c".into(), true)]);
         let begun = below(place.path()).remove(1).records.unwrap();
         assert!(begun.is_empty(), "a sweep whose first run has not ended");
         drop(open);
         assert_eq!(found()[1], ("b/c".into(), false));
-        assert!(below(place.path())[0].records.is_err(), "an empty file is not a sweep");
+        assert!(
+            below(place.path())[0].records.is_err(),
+            "an empty file is not a sweep"
+        );
     }
 }

@@ -56,7 +56,11 @@ pub struct SoakArgs {
 /// # Errors
 /// If the flags are wrong, or the node cannot run in simulated time.
 pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
-    let strategies = if args.strategy.is_empty() { &StrategyKind::ALL[..] } else { &args.strategy };
+    let strategies = if args.strategy.is_empty() {
+        &StrategyKind::ALL[..]
+    } else {
+        &args.strategy
+    };
     args.search.prepare()?;
     match &args.search.bin {
         Some(bin) => search::run(&args.search, bin),
@@ -67,7 +71,11 @@ pub fn run(args: &SoakArgs) -> anyhow::Result<ExitCode> {
 
 fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode {
     let started = Instant::now();
-    let runs = args.runs.unwrap_or(if args.time.is_some() { u64::MAX } else { 10_000 });
+    let runs = args.runs.unwrap_or(if args.time.is_some() {
+        u64::MAX
+    } else {
+        10_000
+    });
     let numbers = args.seed..args.seed.saturating_add(runs);
     let style = ProgressStyle::with_template(match args.time {
         Some(_) => "runs: {pos}, {elapsed}",
@@ -94,15 +102,28 @@ fn soak_bundled_node(args: &SearchArgs, strategies: &[StrategyKind]) -> ExitCode
         report(&case, &failure);
         return ExitCode::FAILURE;
     }
-    outln!("{} passed in {:.1} s", count(passed.len(), "run"), started.elapsed().as_secs_f64());
+    outln!(
+        "{} passed in {:.1} s",
+        count(passed.len(), "run"),
+        started.elapsed().as_secs_f64()
+    );
     ExitCode::SUCCESS
 }
 
 fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
-    let mut table =
-        Sheet::new(&["strategy", "passed runs", "msgs/op (median, range)", "silent after (median, longest)"]);
+    let mut table = Sheet::new(&[
+        "strategy",
+        "passed runs",
+        "msgs/op (median, range)",
+        "silent after (median, longest)",
+    ]);
     for strategy in StrategyKind::ALL {
-        let of_strategy = || passed.iter().filter(|(of, _)| *of == strategy).map(|(_, result)| result);
+        let of_strategy = || {
+            passed
+                .iter()
+                .filter(|(of, _)| *of == strategy)
+                .map(|(_, result)| result)
+        };
         let messages = Spread::of(of_strategy().map(|result| result.msgs_per_op));
         let silence = Spread::of(of_strategy().map(|result| result.silent_after.as_secs_f64()));
         if let Some(silence) = silence {
@@ -119,12 +140,18 @@ fn table(passed: &[(StrategyKind, Passed)]) -> Sheet {
 
 fn report(case: &Case, failure: &CaseFailure) {
     outln!("run {} failed: {failure}", case.seed);
-    outln!("  to repeat it: {}", invocation::as_typed(&case.command(), None));
+    outln!(
+        "  to repeat it: {}",
+        invocation::as_typed(&case.command(), None)
+    );
     let began = Instant::now();
     let (reduced, failure) = bundled_soak::reduce(case, failure);
     if reduced != *case {
         let took = Duration::from_secs(began.elapsed().as_secs());
         outln!("reduced in {}: {failure}", humantime::format_duration(took));
-        outln!("  to repeat it: {}", invocation::as_typed(&reduced.command(), None));
+        outln!(
+            "  to repeat it: {}",
+            invocation::as_typed(&reduced.command(), None)
+        );
     }
 }

@@ -16,8 +16,8 @@ use bench_runner::runner::ExecutedRun;
 use bench_runner::{errln, out, outln};
 use bench_test::flags::search_args::SearchArgs;
 use bench_test::search::{
-    Exploration, Explorer, FailedTrial, FirstFailure, Progress, SearchAnswer, SearchStage, ShrunkFailure,
-    Tally,
+    Exploration, Explorer, FailedTrial, FirstFailure, Progress, SearchAnswer, SearchStage,
+    ShrunkFailure, Tally,
 };
 use bench_test::suite::{Observer, RunReport};
 use indicatif::{ProgressBar, ProgressStyle};
@@ -35,35 +35,56 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
     let (search, bin) = (&explorer.search, &explorer.search.node.bin);
     if let Some(problem) = Unrunnable::of_file(bin) {
         let advice = usage::advice(&bin.to_string_lossy(), &search.node.args);
-        let plain = || format!("--bin {} {problem}. To fix it: {}", bin.display(), problem.remedy);
+        let plain = || {
+            format!(
+                "--bin {} {problem}. To fix it: {}",
+                bin.display(),
+                problem.remedy
+            )
+        };
         return Err(UsageError::new(advice.unwrap_or_else(plain)).into());
     }
-    args.warnings(search).iter().for_each(|warning| errln!("warning: {warning}"));
+    args.warnings(search)
+        .iter()
+        .for_each(|warning| errln!("warning: {warning}"));
     let is_quiet = args.verbosity.quiet;
     if !is_quiet {
         print_subject(&explorer);
     }
     let style = ProgressStyle::with_template("runs: {pos}, {elapsed}{wide_msg}");
-    let bar = if is_quiet { ProgressBar::hidden() } else { ProgressBar::no_length() };
+    let bar = if is_quiet {
+        ProgressBar::hidden()
+    } else {
+        ProgressBar::no_length()
+    };
     let bar = bar.with_style(style.expect("the template is well-formed"));
     bar.enable_steady_tick(Duration::from_millis(500));
     let started = Instant::now();
-    let took = || humantime::format_duration(Duration::from_secs(started.elapsed().as_secs())).to_string();
+    let took =
+        || humantime::format_duration(Duration::from_secs(started.elapsed().as_secs())).to_string();
     let ended = explorer.run(Path::new("."), &mut |progress| match progress {
         Progress::Stage(SearchStage::Search) => bar.inc(1),
         Progress::Stage(SearchStage::Reduce(failing)) => {
             bar.set_message(format!("; shrinking a failure: {}", size(failing)))
         }
         Progress::Failed(number, report, tactics) => bar.suspend(|| {
-            let lead = report.judgement.lead().map(Finding::headline).unwrap_or_default();
+            let lead = report
+                .judgement
+                .lead()
+                .map(Finding::headline)
+                .unwrap_or_default();
             outln!("Run {number} failed after {}: {lead}", took());
-            args.without.iter().for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
+            args.without
+                .iter()
+                .for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
             outln!("Its command: {}", report.command(&invocation::program()));
         }),
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
             outln!("That is slower, has no stalls or aimed faults, and a failure may not repeat.");
-            container::advice(bin, &search.node.env).iter().for_each(|advice| out!("{advice}\n"));
+            container::advice(bin, &search.node.env)
+                .iter()
+                .for_each(|advice| out!("{advice}\n"));
         }),
     });
     bar.finish_and_clear();
@@ -95,35 +116,62 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
 
 fn print_subject(explorer: &Explorer) {
     let settings = &explorer.search.settings;
-    outln!("Searching runs of {} with {}.", settings.workload, faults(explorer));
+    outln!(
+        "Searching runs of {} with {}.",
+        settings.workload,
+        faults(explorer)
+    );
     // The default is that of the challenges, which may be weaker than the default of `test`.
-    if SettingDef::named("consistency_models").is_some_and(|setting| setting.scope.includes(settings)) {
-        outln!("They must be {}; --consistency-models demands another model.", settings.consistency_models);
+    if SettingDef::named("consistency_models")
+        .is_some_and(|setting| setting.scope.includes(settings))
+    {
+        outln!(
+            "They must be {}; --consistency-models demands another model.",
+            settings.consistency_models
+        );
     }
 }
 
 /// Says what a search without a failure has covered, and what it has not.
 fn print_account(
     explorer: &Explorer,
-    Exploration { ledger, coverage, untried, .. }: &Exploration,
+    Exploration {
+        ledger,
+        coverage,
+        untried,
+        ..
+    }: &Exploration,
     took: &str,
     is_quiet: bool,
 ) {
-    outln!("{} passed in {took}: {}.", count(ledger.passed as usize, "run"), tried(explorer));
+    outln!(
+        "{} passed in {took}: {}.",
+        count(ledger.passed as usize, "run"),
+        tried(explorer)
+    );
     let print = |tally: &Tally, sentence: &dyn Fn(String, String) -> String| {
         let Some(first) = tally.finding() else { return };
-        outln!("{}", sentence(count(tally.runs as usize, "run"), first.with_doubt()));
-        tally
-            .report
-            .iter()
-            .for_each(|report| outln!("  To repeat the first: {}", report.command(&invocation::program())));
+        outln!(
+            "{}",
+            sentence(count(tally.runs as usize, "run"), first.with_doubt())
+        );
+        tally.report.iter().for_each(|report| {
+            outln!(
+                "  To repeat the first: {}",
+                report.command(&invocation::program())
+            )
+        });
     };
-    print(&ledger.warned, &|runs, first| format!("But in {runs}, {first}."));
+    print(&ledger.warned, &|runs, first| {
+        format!("But in {runs}, {first}.")
+    });
     print(&ledger.partial, &|runs, first| {
         format!("{runs} could be judged only in part. In the first, {first}.")
     });
     for tally in [&ledger.doubted, &ledger.unresolved] {
-        print(tally, &|runs, first| format!("{runs} could not be judged. In the first, {first}."));
+        print(tally, &|runs, first| {
+            format!("{runs} could not be judged. In the first, {first}.")
+        });
     }
     if is_quiet {
         return;
@@ -140,23 +188,39 @@ fn print_first(first: &FirstFailure) {
     print_explanation(&first.report);
     if first.has_recurred == Some(false) {
         outln!("\nWARN This failure did not repeat: the node depends on more than the seed.");
-        outln!("To run this test again: {}", first.report.command(&invocation::program()));
+        outln!(
+            "To run this test again: {}",
+            first.report.command(&invocation::program())
+        );
     } else {
         outln!("\n{}", first.report.repeat_advice(&invocation::program()));
     }
 }
 
 /// Executes the smallest failing run again for its files, and explains it. Returns whether a signal ended that.
-fn print_smallest(explorer: &Explorer, first: &RunReport, found: &ShrunkFailure, took: &str) -> bool {
+fn print_smallest(
+    explorer: &Explorer,
+    first: &RunReport,
+    found: &ShrunkFailure,
+    took: &str,
+) -> bool {
     let search = &explorer.search;
     if found.first.failure.can_shrink() && explorer.shrink_runs != Some(0) {
         outln!("\nThe smallest run found that fails in the same way, after {took}:");
-        outln!("{} (at first {})\n", size(&found.smallest), size(&found.first));
+        outln!(
+            "{} (at first {})\n",
+            size(&found.smallest),
+            size(&found.first)
+        );
     } else {
         outln!("\n{}\n", size(&found.first));
     }
-    let mut printer = FailurePrinter { spinner: ProgressBar::hidden() };
-    let report = search.suite(&found.smallest, Path::new(".")).run(&mut printer);
+    let mut printer = FailurePrinter {
+        spinner: ProgressBar::hidden(),
+    };
+    let report = search
+        .suite(&found.smallest, Path::new("."))
+        .run(&mut printer);
     let run = &report.runs[0];
     if !has_failed(run) {
         print_explanation(first);
@@ -189,7 +253,8 @@ fn print_repetition(run: &RunReport) {
             out!("\nSave this plan as plan.txt:\n\n{plan}");
             outln!(
                 "\nTo repeat this run: {}",
-                run.case.replay_command(&invocation::program(), Path::new("plan.txt"))
+                run.case
+                    .replay_command(&invocation::program(), Path::new("plan.txt"))
             );
         }
         plan => {
@@ -204,11 +269,23 @@ fn print_repetition(run: &RunReport) {
 
 fn print_explanation(report: &RunReport) {
     // Most explanations begin with their headline.
-    let is_headless =
-        !report.explanation.split_whitespace().take(4).eq(report.headline.split_whitespace().take(4));
+    let is_headless = !report
+        .explanation
+        .split_whitespace()
+        .take(4)
+        .eq(report.headline.split_whitespace().take(4));
     let verdict = (report.case.challenge.is_some() || is_headless).then(|| report.sentence());
-    let paragraphs = verdict.iter().chain([&report.explanation]).filter(|text| !text.is_empty());
-    outln!("{}", paragraphs.map(String::as_str).collect::<Vec<_>>().join("\n\n"));
+    let paragraphs = verdict
+        .iter()
+        .chain([&report.explanation])
+        .filter(|text| !text.is_empty());
+    outln!(
+        "{}",
+        paragraphs
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .join("\n\n")
+    );
     print_page(report);
 }
 
@@ -246,7 +323,10 @@ fn slower(run: &Settings, challenge: &Settings) -> Option<String> {
 fn faults(explorer: &Explorer) -> String {
     let settings = &explorer.search.settings;
     let faults = Some(settings.nemesis.faults).filter(|faults| !faults.is_empty());
-    let mut kinds: Vec<String> = faults.map(|faults| faults.cell().replace('+', ", ")).into_iter().collect();
+    let mut kinds: Vec<String> = faults
+        .map(|faults| faults.cell().replace('+', ", "))
+        .into_iter()
+        .collect();
     kinds.extend(explorer.has_clock_faults.then(|| "clock".to_owned()));
     let messages = settings.message_faults;
     for (part, name) in [(messages.loss, "lost"), (messages.duplication, "repeated")] {
@@ -261,7 +341,11 @@ fn faults(explorer: &Explorer) -> String {
 }
 
 fn tried(explorer: &Explorer) -> String {
-    format!("up to {}, with {}", count(explorer.search.settings.node_count, "node"), faults(explorer))
+    format!(
+        "up to {}, with {}",
+        count(explorer.search.settings.node_count, "node"),
+        faults(explorer)
+    )
 }
 
 fn size(FailedTrial { trial, failure }: &FailedTrial) -> String {
@@ -269,7 +353,10 @@ fn size(FailedTrial { trial, failure }: &FailedTrial) -> String {
     // If the node crashed before the run's operations were counted, omit the counts instead of printing
     // zeros.
     if !failure.is_crash() || failure.operations > 0 {
-        parts.extend([count(failure.operations, "operation"), count(failure.faults, "fault")]);
+        parts.extend([
+            count(failure.operations, "operation"),
+            count(failure.faults, "fault"),
+        ]);
     }
     parts.extend((failure.stalls() > 0).then(|| count(failure.stalls(), "stall")));
     parts.extend(failure.is_crash().then(|| "a crash".to_owned()));
@@ -285,12 +372,21 @@ mod tests {
     #[test]
     fn a_network_that_the_challenge_does_not_have_is_named() {
         let with = |ms, distribution| {
-            let latency = Latency { mean: Duration::from_millis(ms), distribution };
-            Settings { latency, ..Settings::default() }
+            let latency = Latency {
+                mean: Duration::from_millis(ms),
+                distribution,
+            };
+            Settings {
+                latency,
+                ..Settings::default()
+            }
         };
         let [constant, uniform] = [LatencyDistribution::Constant, LatencyDistribution::Uniform];
         let none = "a constant latency of 0 ms";
-        assert_eq!(slower(&with(10, uniform), &with(0, constant)).as_deref(), Some(none));
+        assert_eq!(
+            slower(&with(10, uniform), &with(0, constant)).as_deref(),
+            Some(none)
+        );
         assert_eq!(slower(&with(0, constant), &with(100, constant)), None);
         assert!(slower(&with(10, uniform), &with(100, constant)).is_some());
     }

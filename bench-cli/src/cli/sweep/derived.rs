@@ -32,7 +32,11 @@ pub(crate) fn measure_derived(
 ) -> anyhow::Result<Option<Vec<RunRecord>>> {
     let temporary = tempfile::tempdir().context("cannot make a temporary folder")?;
     let directory = out.unwrap_or(temporary.path());
-    let existing = if force { Existing::Replace } else { Existing::Resume };
+    let existing = if force {
+        Existing::Replace
+    } else {
+        Existing::Resume
+    };
     let options = runs.options(
         directory,
         existing,
@@ -42,13 +46,19 @@ pub(crate) fn measure_derived(
     )?;
     runs.warn_if_in_process(spec);
     let commands = Commands::new(std::env::args_os(), directory);
-    let ended = measure(spec, &options, &mut Screen::new(runs.detail()), &commands, |screen| {
-        sweep::run_chosen(spec, chosen, &options, screen)
-    })?;
+    let ended = measure(
+        spec,
+        &options,
+        &mut Screen::new(runs.detail()),
+        &commands,
+        |screen| sweep::run_chosen(spec, chosen, &options, screen),
+    )?;
     if ended.stopped {
         match out {
             Some(_) => errln!("interrupted; to resume:\n  {}", commands.resume),
-            None => errln!("interrupted; with --out DIR finished runs are saved, and can be resumed"),
+            None => {
+                errln!("interrupted; with --out DIR finished runs are saved, and can be resumed")
+            }
         }
         return Ok(None);
     }
@@ -57,9 +67,18 @@ pub(crate) fn measure_derived(
 
 /// Fails if `directory` is the folder of `csv`, the sweep that the new runs are compared with. `sweep`
 /// describes that sweep in the error message.
-pub(crate) fn ensure_separate_folder(csv: &Path, directory: &Path, sweep: &str) -> anyhow::Result<()> {
+pub(crate) fn ensure_separate_folder(
+    csv: &Path,
+    directory: &Path,
+    sweep: &str,
+) -> anyhow::Result<()> {
     let same = directory.join(CSV_FILE).canonicalize().ok() == csv.canonicalize().ok();
     let out = directory.display();
-    ensure!(!same, UsageError::new(format!("--out {out} is the folder of {sweep}; give another folder")));
+    ensure!(
+        !same,
+        UsageError::new(format!(
+            "--out {out} is the folder of {sweep}; give another folder"
+        ))
+    );
     Ok(())
 }

@@ -22,7 +22,12 @@ use crate::cli::output::progress::{describe_parallelism, rounded};
 
 /// Prints what the sweep would execute, and fails where the sweep would refuse to start.
 pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCode> {
-    let LocalSweep { spec, options, commands, .. } = sweep;
+    let LocalSweep {
+        spec,
+        options,
+        commands,
+        ..
+    } = sweep;
     sweep::validate(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
@@ -37,7 +42,12 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
         );
     }
     let skips_listed = plan.abridged.is_some() || args.answer_only && question.may_skip_runs();
-    print_plan(spec, if skips_listed { Some(Vec::new()) } else { left }, Some(&plan), options)
+    print_plan(
+        spec,
+        if skips_listed { Some(Vec::new()) } else { left },
+        Some(&plan),
+        options,
+    )
 }
 
 /// Prints the command for each run in `left`, the runs that remain to be done. If `left` is `None`, prints
@@ -56,17 +66,25 @@ fn print_plan(
         return Ok(ExitCode::SUCCESS);
     }
     let (runs, listed) = match (left, options.shard) {
-        (Some(left), _) => (left.iter().take(MAX_LISTED_RUNS).cloned().collect(), left.len()),
+        (Some(left), _) => (
+            left.iter().take(MAX_LISTED_RUNS).cloned().collect(),
+            left.len(),
+        ),
         (None, None) => (spec.first_runs(MAX_LISTED_RUNS)?, spec.run_count()),
         (None, shard) => spec.runs_of(shard).map(|runs| (runs.clone(), runs.len()))?,
     };
     let all = planned.max(listed);
-    runs.iter().try_for_each(|run| ensure_valid_settings(&run.settings))?;
+    runs.iter()
+        .try_for_each(|run| ensure_valid_settings(&run.settings))?;
     let commands = sweep::commands(spec, &runs, options)?;
     let engine = Engine::new(spec.engine, &options.programs)?;
     let jobs = options.jobs_of(&engine, &spec.node);
-    let stored = (options.existing != Existing::Replace).then(|| StoredSweep::read(&options.directory).ok());
-    let records = stored.flatten().map(|sweep| sweep.records).unwrap_or_default();
+    let stored =
+        (options.existing != Existing::Replace).then(|| StoredSweep::read(&options.directory).ok());
+    let records = stored
+        .flatten()
+        .map(|sweep| sweep.records)
+        .unwrap_or_default();
     let each = if runs.len() < all {
         // The first runs cover only the first parameter values, so estimate from an even sample instead.
         let mut some = spec.clone();
@@ -76,7 +94,9 @@ fn print_plan(
         sweep::measured_duration(&engine, &runs, &records)
     };
     // Until a run has been measured, assume that a core takes two.
-    let most = jobs.now.unwrap_or(jobs.most.min(cores().saturating_add(cores().get())));
+    let most = jobs
+        .now
+        .unwrap_or(jobs.most.min(cores().saturating_add(cores().get())));
     let duration = Jobs { most, ..jobs }.duration(all, options.interval(&engine, &runs, each));
     if let Some(warning) = sweep::disk_warning(&runs, options) {
         errln!("{warning}");
@@ -88,7 +108,9 @@ fn print_plan(
         errln!("these are the first {} runs", runs.len());
     }
     // In simulated time, programs differ in speed by a factor of ten.
-    let is_measured = records.iter().any(|record| record.is_ok() && record.run.engine == spec.engine);
+    let is_measured = records
+        .iter()
+        .any(|record| record.is_ok() && record.run.engine == spec.engine);
     let time = match spec.backend() {
         Backend::Runner(ClockKind::Simulated) if !is_measured => {
             "; the time depends on the node's speed".to_owned()
@@ -96,14 +118,24 @@ fn print_plan(
         _ => format!(", would take about {}", rounded(duration)),
     };
     let about = if all > listed { "about " } else { "" };
-    errln!("{about}{}, {}{time}; nothing was done", count(all, "run"), describe_parallelism(jobs, all));
+    errln!(
+        "{about}{}, {}{time}; nothing was done",
+        count(all, "run"),
+        describe_parallelism(jobs, all)
+    );
     if all > listed {
-        errln!("{} of them find and check the answer; their values depend on the results", all - listed);
+        errln!(
+            "{} of them find and check the answer; their values depend on the results",
+            all - listed
+        );
     }
     for ((name, command), run) in commands.iter().zip(&runs) {
         match command {
             Some(command) => outln!("{command}"),
-            None => outln!("{name}: inside bench-cli, with the seed {}", run.seed.unwrap_or_default()),
+            None => outln!(
+                "{name}: inside bench-cli, with the seed {}",
+                run.seed.unwrap_or_default()
+            ),
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -7,9 +7,36 @@ const FIRST: [&str; 4] = ["source", "challenge", "name", "answer-only"];
 
 /// The headings of the flags that `sweep` shares with other commands, where they have none.
 const GROUPS: [(&str, &[&str]); 4] = [
-    ("Node", &["strategy", "vary", "bin", "build", "node-args", "node-env", "batcher", "label"]),
-    ("Values", &["spec", "batch-timeout", "param", "runs", "sample", "x"]),
-    ("Output", &["out", "format", "fit-range", "no-plots", "keep", "fail-if", "quiet", "verbose"]),
+    (
+        "Node",
+        &[
+            "strategy",
+            "vary",
+            "bin",
+            "build",
+            "node-args",
+            "node-env",
+            "batcher",
+            "label",
+        ],
+    ),
+    (
+        "Values",
+        &["spec", "batch-timeout", "param", "runs", "sample", "x"],
+    ),
+    (
+        "Output",
+        &[
+            "out",
+            "format",
+            "fit-range",
+            "no-plots",
+            "keep",
+            "fail-if",
+            "quiet",
+            "verbose",
+        ],
+    ),
     (
         "Execution",
         &[

@@ -51,9 +51,14 @@ impl LocalSweep {
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
         let shard = args.shard.map(ShardChoice::resolve).transpose()?;
         let whole = args.directory()?;
-        let directory = shard.map_or_else(|| whole.clone(), |shard| folder::shard_folder(&whole, shard));
+        let directory = shard.map_or_else(
+            || whole.clone(),
+            |shard| folder::shard_folder(&whole, shard),
+        );
         let existing = args.existing();
-        let lock = (shard.is_none() && !args.dry_run).then(|| Lock::take(&whole)).transpose()?;
+        let lock = (shard.is_none() && !args.dry_run)
+            .then(|| Lock::take(&whole))
+            .transpose()?;
         if lock.is_some() {
             Relocation::complete(&whole)?;
         }
@@ -62,16 +67,32 @@ impl LocalSweep {
             args.dry_run,
             args.runs.verbosity.quiet,
         )?;
-        let has_versions = existing == Existing::Resume && shard.is_none() && !args.description.has_spec();
+        let has_versions =
+            existing == Existing::Resume && shard.is_none() && !args.description.has_spec();
         let history = has_versions.then(|| History::read(&whole, args.place.given(), None));
         let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
         resumed.history.clone_from(&history);
         let is_resumed = resumed.description.is_some();
-        let Request { description, node, engine_reason, rebuild } = args
+        let Request {
+            description,
+            node,
+            engine_reason,
+            rebuild,
+        } = args
             .description
-            .request(&args.settings, &args.limits, &args.build, resumed, args.runs.mode(args.dry_run))?
+            .request(
+                &args.settings,
+                &args.limits,
+                &args.build,
+                resumed,
+                args.runs.mode(args.dry_run),
+            )?
             .with_own_timeout();
-        let default_seed = if shard.is_some() { SHARD_SEED } else { random_seed() };
+        let default_seed = if shard.is_some() {
+            SHARD_SEED
+        } else {
+            random_seed()
+        };
         let mut spec = args.description.complete(&description, default_seed)?;
         match &rebuild.command {
             Some(command) if shard.is_some() => {
@@ -81,7 +102,9 @@ impl LocalSweep {
         }
         let engine = &args.description.engine;
         let engine_reason = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
-        let mut options = args.runs.options(&directory, existing, engine, node, signals::STOPPING)?;
+        let mut options =
+            args.runs
+                .options(&directory, existing, engine, node, signals::STOPPING)?;
         args.runs.warn_if_in_process(&spec);
         if shard.is_some() && args.formats.given() {
             no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
@@ -91,8 +114,11 @@ impl LocalSweep {
         }
         let is_of_user = spec.node != Node::Bundled && shard.is_none();
         let history = is_of_user.then(|| History::read(&whole, args.place.given(), Some(&spec)));
-        let version = history.as_ref().map(|history| versions::version(history, args, &options));
-        let earlier = history.map(|history| Earlier::read(&history, &spec, existing == Existing::Replace));
+        let version = history
+            .as_ref()
+            .map(|history| versions::version(history, args, &options));
+        let earlier =
+            history.map(|history| Earlier::read(&history, &spec, existing == Existing::Replace));
         let commands = Commands::new(std::env::args_os(), &whole);
         Ok(LocalSweep {
             spec,
@@ -122,7 +148,10 @@ impl LocalSweep {
         {
             earlier.announce();
         }
-        screen.note(&format!("engine: {} ({})", self.spec.engine, self.engine_reason));
+        screen.note(&format!(
+            "engine: {} ({})",
+            self.spec.engine, self.engine_reason
+        ));
 
         if let Some(sampled) = self.spec.sampled() {
             screen.note(&format!("sample: {sampled}"));
@@ -140,15 +169,18 @@ impl LocalSweep {
 
     pub fn question(&self, args: &SweepArgs) -> anyhow::Result<Question> {
         let LocalSweep { spec, options, .. } = self;
-        let mut freedom = args.description.freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
+        let mut freedom =
+            args.description
+                .freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
         freedom.skips_rest = args.answer_only;
         freedom.of_runs &= !args.fail_if.given();
         let mut question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
         {
-            question.earlier_answer_ms =
-                question.earlier_answer_ms.or_else(|| earlier.answer_ms(&question.limits));
+            question.earlier_answer_ms = question
+                .earlier_answer_ms
+                .or_else(|| earlier.answer_ms(&question.limits));
         }
         Ok(question)
     }
@@ -168,13 +200,18 @@ impl LocalSweep {
         let question = self.question(args)?;
         let mut may_simulate = true;
         if let Some(simulation) = Simulation::before(&question, options)? {
-            let Err(reason) = simulation.probe()? else { return Ok(Some((simulation, question))) };
+            let Err(reason) = simulation.probe()? else {
+                return Ok(Some((simulation, question)));
+            };
             screen.note(&format!("Maelstrom searches by itself, since {reason}"));
             may_simulate = false;
         }
         if folder::engine_in(&options.directory).is_none() {
             let runs = plan(&question, &SweepRuns::default())?.runs_left();
-            let hint = args.description.engine.faster_than_maelstrom(spec, runs, may_simulate);
+            let hint = args
+                .description
+                .engine
+                .faster_than_maelstrom(spec, runs, may_simulate);
             hint.iter().for_each(|note| screen.note(note));
         }
         Ok(None)
@@ -185,15 +222,25 @@ impl LocalSweep {
     }
 
     pub fn store_version(&self) -> anyhow::Result<()> {
-        self.version.iter().try_for_each(|version| version.store_as_latest(&self.options.directory))
+        self.version
+            .iter()
+            .try_for_each(|version| version.store_as_latest(&self.options.directory))
     }
 
     /// Makes the runs. Also returns the last plan.
-    pub fn execute(&self, args: &SweepArgs, screen: &mut Screen) -> anyhow::Result<(Ended, Agenda)> {
+    pub fn execute(
+        &self,
+        args: &SweepArgs,
+        screen: &mut Screen,
+    ) -> anyhow::Result<(Ended, Agenda)> {
         let LocalSweep { spec, options, .. } = self;
         if options.shard.is_some() {
             let sweep = sweep::run(spec, options, screen)?;
-            let end = if sweep.stopped { End::Interrupted } else { End::Finished };
+            let end = if sweep.stopped {
+                End::Interrupted
+            } else {
+                End::Finished
+            };
             return Ok((Ended { sweep, end }, Agenda::default()));
         }
         sweep::validate(spec, options)?;
@@ -228,12 +275,16 @@ impl LocalSweep {
                 shell::path(&self.whole)
             ));
         } else if self.options.stop.current() != Stop::Now && !sweep.records.is_empty() {
-            let limits = if let End::Futile(_) = end { &LimitArgs::none() } else { &args.limits };
-            Reports { limits, ..args.reports(directory) }.publish_with_size(
-                sweep,
-                Some(&self.options),
-                self.earlier.as_ref(),
-            )?;
+            let limits = if let End::Futile(_) = end {
+                &LimitArgs::none()
+            } else {
+                &args.limits
+            };
+            Reports {
+                limits,
+                ..args.reports(directory)
+            }
+            .publish_with_size(sweep, Some(&self.options), self.earlier.as_ref())?;
         }
         Ok(())
     }

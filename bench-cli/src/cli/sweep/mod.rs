@@ -157,14 +157,21 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
         sweep.options = after_opening(&sweep.options);
     }
-    let LocalSweep { spec, options, commands, .. } = &sweep;
+    let LocalSweep {
+        spec,
+        options,
+        commands,
+        ..
+    } = &sweep;
     let directory = &options.directory;
     if options.shard.is_some()
         && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen)
     {
         return Ok(ExitCode::from(INTERRUPTED));
     }
-    let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| sweep.execute(args, screen))?;
+    let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| {
+        sweep.execute(args, screen)
+    })?;
     sweep.report(args, &ended, &screen)?;
     if plan.abridged == Some(Abridged::Storm) && ended.sweep.records.is_empty() {
         return report_storm(&ended.sweep, args, directory);
@@ -177,12 +184,18 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     }
     let resume = match ended.end {
         End::Finished => None,
-        End::Interrupted if plan.has_follow_up || ended.sweep.records.len() >= ended.sweep.planned => {
+        End::Interrupted
+            if plan.has_follow_up || ended.sweep.records.len() >= ended.sweep.planned =>
+        {
             return Ok(report_interruption(&plan, commands));
         }
         End::Interrupted => {
             let (done, csv) = (done(&ended.sweep), directory.join(CSV_FILE));
-            errln!("interrupted: {done} in {}; to resume:\n  {}", csv.display(), commands.resume);
+            errln!(
+                "interrupted: {done} in {}; to resume:\n  {}",
+                csv.display(),
+                commands.resume
+            );
             return Ok(ExitCode::from(INTERRUPTED));
         }
         // Stopping early is not a failure, but it leaves a gate undecided.
@@ -190,7 +203,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             let resume = invocation::resume_with("--skip-preflight", directory);
             let runs = count(ended.sweep.records.len(), "run");
             errln!("warning: {why}");
-            errln!("stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {resume}");
+            errln!(
+                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {resume}"
+            );
             Some(resume)
         }
     };
@@ -201,44 +216,80 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
 fn report_interruption(plan: &Agenda, commands: &Commands) -> ExitCode {
     match plan.runs_left() {
         left if left > 0 && plan.has_follow_up => {
-            errln!("interrupted, with about {} left; to resume:\n  {}", count(left, "run"), commands.resume);
+            errln!(
+                "interrupted, with about {} left; to resume:\n  {}",
+                count(left, "run"),
+                commands.resume
+            );
         }
-        _ => errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume),
+        _ => errln!(
+            "interrupted; finished runs are saved; to resume:\n  {}",
+            commands.resume
+        ),
     }
     ExitCode::from(INTERRUPTED)
 }
 
 /// Prints the verdict of a sweep that a storm has ended before its first row, and returns the exit status.
-fn report_storm(sweep: &SweepResult, args: &SweepArgs, directory: &Path) -> anyhow::Result<ExitCode> {
+fn report_storm(
+    sweep: &SweepResult,
+    args: &SweepArgs,
+    directory: &Path,
+) -> anyhow::Result<ExitCode> {
     let runs = SweepRuns::read_folder(directory, Some(&sweep.spec), &[]);
-    if let Some(verdict) =
-        args.limits.for_spec(&sweep.spec)?.last().and_then(|limits| storm::verdict(&runs, limits))
+    if let Some(verdict) = args
+        .limits
+        .for_spec(&sweep.spec)?
+        .last()
+        .and_then(|limits| storm::verdict(&runs, limits))
     {
         outln!("{}", wrapped(&verdict, super::output::width()).trim_end());
     }
     // A whole run would have failed in the same storm. After a budget, nobody knows.
-    let would_fail =
-        runs.storm().and_then(RunRecord::storm).is_some_and(|tally| tally.ending == Ending::Storm);
-    Ok(if would_fail { ExitCode::FAILURE } else { ExitCode::from(gate::UNDECIDED) })
+    let would_fail = runs
+        .storm()
+        .and_then(RunRecord::storm)
+        .is_some_and(|tally| tally.ending == Ending::Storm);
+    Ok(if would_fail {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::from(gate::UNDECIDED)
+    })
 }
 
 /// Formats progress as the start of a sentence: `1 of 3 runs is`.
-fn done(SweepResult { records, planned, .. }: &SweepResult) -> String {
-    format!("{} of {} {}", records.len(), count(*planned, "run"), are(records.len()))
+fn done(
+    SweepResult {
+        records, planned, ..
+    }: &SweepResult,
+) -> String {
+    format!(
+        "{} of {} {}",
+        records.len(),
+        count(*planned, "run"),
+        are(records.len())
+    )
 }
 
 /// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted. `resume` is the
 /// command that finishes a sweep which ended early.
-fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: Option<String>) -> ExitCode {
+fn exit_status(
+    args: &SweepArgs,
+    ended: SweepResult,
+    directory: &Path,
+    resume: Option<String>,
+) -> ExitCode {
     let is_stopped = ended.stopped;
     let stored = gate::stored(ended, directory);
     let runs = SweepRuns::read(&stored);
     let has_failed = is_stopped || gate::has_failed_or_no_result(&runs);
-    let answer = args.fail_if.evaluate(&stored, &runs, &args.limits, |sweep| match resume {
-        Some(resume) => sweep.finished_by(resume),
-        None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
-        None => sweep,
-    });
+    let answer = args
+        .fail_if
+        .evaluate(&stored, &runs, &args.limits, |sweep| match resume {
+            Some(resume) => sweep.finished_by(resume),
+            None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
+            None => sweep,
+        });
     answer.iter().for_each(gate::print);
     if has_failed {
         return ExitCode::FAILURE;
@@ -253,8 +304,9 @@ fn exit_status(args: &SweepArgs, ended: SweepResult, directory: &Path, resume: O
         && let Some(spec) = &stored.spec
         && let Some(condition) = unmet(&conclude(&runs, View::new(&spec.limits)))
     {
-        Screen::new(args.runs.detail())
-            .note(&format!("to exit with status 3 if the limits are not met, add --fail-if {condition}"));
+        Screen::new(args.runs.detail()).note(&format!(
+            "to exit with status 3 if the limits are not met, add --fail-if {condition}"
+        ));
     }
     status
 }
@@ -280,7 +332,10 @@ pub(super) fn measure<T>(
     }
     execute(screen).map_err(|error| {
         if screen.has_begun() && !error.is::<CannotResume>() {
-            error.context(format!("the sweep has ended early; to resume it: {}", commands.resume))
+            error.context(format!(
+                "the sweep has ended early; to resume it: {}",
+                commands.resume
+            ))
         } else {
             with_restart(error, commands)
         }
@@ -291,7 +346,10 @@ pub(super) fn measure<T>(
 /// does not help if `make` hides the command line.
 fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
     if error.is::<CannotResume>() {
-        anyhow!("{error:#}\nTo keep it, and start in a new folder:\n  {}", commands.restart)
+        anyhow!(
+            "{error:#}\nTo keep it, and start in a new folder:\n  {}",
+            commands.restart
+        )
     } else {
         error
     }

@@ -50,7 +50,10 @@ impl<'a> Narration<'a> {
             screen,
             question,
             directory: &options.directory,
-            has_shown_first_look: options.kept_node.source().is_some_and(Source::has_shown_figures),
+            has_shown_first_look: options
+                .kept_node
+                .source()
+                .is_some_and(Source::has_shown_figures),
             version,
             results: Results::default(),
             announced: Vec::new(),
@@ -78,15 +81,27 @@ impl<'a> Narration<'a> {
     }
 
     /// Says of each simulated answer that Maelstrom has judged whether it stands.
-    fn judge_proposals(&mut self, plan: &Agenda, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
-        let judged = self.proposals.extract_if(.., |proposal| !proposal.is_open(conclusions.runs()));
-        for Proposal { title, run, design, .. } in judged.collect::<Vec<_>>() {
+    fn judge_proposals(
+        &mut self,
+        plan: &Agenda,
+        conclusions: &Conclusions<'_>,
+    ) -> anyhow::Result<()> {
+        let judged = self
+            .proposals
+            .extract_if(.., |proposal| !proposal.is_open(conclusions.runs()));
+        for Proposal {
+            title, run, design, ..
+        } in judged.collect::<Vec<_>>()
+        {
             let value = sentences::answer::values(&run);
             let mut confirmed = decisions(conclusions).filter_map(confirmed_answer);
-            if confirmed
-                .any(|(other, answer)| other == title && answer.configuration() == run.configuration())
-            {
-                self.screen.note(&format!("{title}: Maelstrom confirms {value}{}", design.suffix()));
+            if confirmed.any(|(other, answer)| {
+                other == title && answer.configuration() == run.configuration()
+            }) {
+                self.screen.note(&format!(
+                    "{title}: Maelstrom confirms {value}{}",
+                    design.suffix()
+                ));
                 continue;
             }
             let why = why_withdrawn(conclusions, &title, &run);
@@ -95,34 +110,50 @@ impl<'a> Narration<'a> {
             } else {
                 ""
             };
-            self.screen
-                .note(&format!("{title}: Maelstrom disagrees, and {value} is withdrawn, since {why}{next}"));
+            self.screen.note(&format!(
+                "{title}: Maelstrom disagrees, and {value} is withdrawn, since {why}{next}"
+            ));
             answer::write_patches(conclusions, self.directory)?;
         }
         Ok(())
     }
 
     fn goals(&self) -> Vec<Goal> {
-        self.question.limits.iter().map(|limits| limits.goal()).collect()
+        self.question
+            .limits
+            .iter()
+            .map(|limits| limits.goal())
+            .collect()
     }
 
     /// Returns whether `record` rules out its value for the node itself, within all limits.
     fn refutes_its_value(&self, record: &RunRecord) -> bool {
-        let Question { spec, limits, can_search, .. } = self.question;
+        let Question {
+            spec,
+            limits,
+            can_search,
+            ..
+        } = self.question;
         *can_search
             && (record.has_failed()
                 || !record.is_late() && limits.iter().all(|limits| limits.are_exceeded_by(record)))
-            && spec.first_run().is_ok_and(|listed| record.run.is_on_line_of(&listed))
+            && spec
+                .first_run()
+                .is_ok_and(|listed| record.run.is_on_line_of(&listed))
     }
 
     /// Says at once that the node, as it is written, fails with partitions. The rest of the sweep cannot change that.
     fn tell_loss(&mut self, conclusions: &Conclusions<'_>) {
-        let loss =
-            conclusions.decisions().find_map(|(_, decision)| Some((decision.unfitness()?, decision.title())));
-        let Some((loss, title)) = loss.filter(|_| !self.has_told_loss) else { return };
+        let loss = conclusions
+            .decisions()
+            .find_map(|(_, decision)| Some((decision.unfitness()?, decision.title())));
+        let Some((loss, title)) = loss.filter(|_| !self.has_told_loss) else {
+            return;
+        };
         if self.question.is_as_written(&loss.record.run) || self.question.written.is_empty() {
             let lines = sentences::answer::failure_with_partitions(loss, title);
-            self.screen.note(answer::text(&lines, conclusions, self.directory).trim_end());
+            self.screen
+                .note(answer::text(&lines, conclusions, self.directory).trim_end());
             self.has_told_loss = true;
         }
     }
@@ -130,13 +161,18 @@ impl<'a> Narration<'a> {
     /// Withdraws each announced answer that no longer stands, and announces those that are new.
     fn update_answers(&mut self, plan: &Agenda, attempts: &SweepRuns) -> anyhow::Result<()> {
         let conclusions = conclude(attempts, View::new(&self.question.limits));
-        let mut confirmed: Vec<_> = decisions(&conclusions).filter_map(confirmed_answer).collect();
+        let mut confirmed: Vec<_> = decisions(&conclusions)
+            .filter_map(confirmed_answer)
+            .collect();
         if self.is_simulated_part {
             confirmed.clear();
         }
         self.judge_proposals(plan, &conclusions)?;
 
-        for (title, run) in self.announced.extract_if(.., |answer| !confirmed.contains(answer)) {
+        for (title, run) in self
+            .announced
+            .extract_if(.., |answer| !confirmed.contains(answer))
+        {
             let value = sentences::answer::values(&run);
             self.screen.note(&format!(
                 "{title}: {value} is withdrawn, since {}",
@@ -159,10 +195,12 @@ impl<'a> Narration<'a> {
                     continue;
                 };
                 let lines = sentences::answer::lines(decision, design);
-                self.screen.note(answer::text(&lines, &conclusions, self.directory).trim_end());
+                self.screen
+                    .note(answer::text(&lines, &conclusions, self.directory).trim_end());
                 self.announced.push(answer);
                 if !plan.is_answered {
-                    self.screen.note("The search goes on. Ctrl-C keeps this answer.");
+                    self.screen
+                        .note("The search goes on. Ctrl-C keeps this answer.");
                 }
             }
         }
@@ -180,23 +218,41 @@ impl<'a> Narration<'a> {
 
 fn decisions<'c, 'a>(conclusions: &'c Conclusions<'a>) -> impl Iterator<Item = &'c Decision<'a>> {
     let designs = [conclusions].into_iter().chain(conclusions.with_batcher());
-    designs.flat_map(Conclusions::decisions).map(|(_, decision)| decision)
+    designs
+        .flat_map(Conclusions::decisions)
+        .map(|(_, decision)| decision)
 }
 
 fn confirmed_answer(decision: &Decision<'_>) -> Option<(String, RunSpec)> {
     let fresh = decision.recommendation()?.confirmation?.runs.first()?;
-    Some((decision.title().to_owned(), RunSpec { repetition: 1, seed: None, ..fresh.run.clone() }))
+    Some((
+        decision.title().to_owned(),
+        RunSpec {
+            repetition: 1,
+            seed: None,
+            ..fresh.run.clone()
+        },
+    ))
 }
 
 fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> String {
-    let mut candidates =
-        decisions(conclusions).filter(|decision| decision.title() == title).flat_map(Decision::candidates);
+    let mut candidates = decisions(conclusions)
+        .filter(|decision| decision.title() == title)
+        .flat_map(Decision::candidates);
     match candidates.find(|candidate| candidate.run().configuration() == run.configuration()) {
-        Some(Candidate { failure: Some(failed), .. }) => {
+        Some(Candidate {
+            failure: Some(failed),
+            ..
+        }) => {
             format!("a later run failed: {}", failed.measured.reason)
         }
-        Some(candidate) if !candidate.judgement.is_within_limits() => "a later run missed a limit".to_owned(),
-        Some(Candidate { confirmation: Some(_), .. }) => "another value needs fewer messages".to_owned(),
+        Some(candidate) if !candidate.judgement.is_within_limits() => {
+            "a later run missed a limit".to_owned()
+        }
+        Some(Candidate {
+            confirmation: Some(_),
+            ..
+        }) => "another value needs fewer messages".to_owned(),
         None => "the node as it is written does otherwise there".to_owned(),
         _ => "the later runs leave it too little room below a limit".to_owned(),
     }
@@ -227,17 +283,21 @@ impl Observer for Narration<'_> {
 
 impl Narrator for Narration<'_> {
     fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
-        if let Some(attempts) = attempts.filter(|attempts| plan.has_follow_up && !attempts.grid().is_empty())
+        if let Some(attempts) =
+            attempts.filter(|attempts| plan.has_follow_up && !attempts.grid().is_empty())
         {
             self.update_answers(plan, attempts)?;
         }
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.question.spec.first_run()?.settings);
-            self.screen.expect(plan.wave.as_ref(), plan.runs_after, full);
+            self.screen
+                .expect(plan.wave.as_ref(), plan.runs_after, full);
         }
         // A pipe has a line for each run, and a grid of several series would fill the screen.
-        if let Some(wave) =
-            plan.wave.as_ref().filter(|_| self.screen.hides_runs() && self.question.is_one_line())
+        if let Some(wave) = plan
+            .wave
+            .as_ref()
+            .filter(|_| self.screen.hides_runs() && self.question.is_one_line())
         {
             self.results = Results::new(wave, |run| self.question.is_as_written(run));
             if self.has_shown_first_look {

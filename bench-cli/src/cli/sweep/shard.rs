@@ -34,7 +34,9 @@ impl FromStr for ShardChoice {
             Some((index, count)) if index == AUTO => {
                 // Validate the count by parsing `N/N`.
                 let last: Shard = format!("{count}/{count}").parse()?;
-                Ok(ShardChoice::Auto { count: Some(last.count()) })
+                Ok(ShardChoice::Auto {
+                    count: Some(last.count()),
+                })
             }
             _ => text.parse().map(ShardChoice::Given),
         }
@@ -54,13 +56,16 @@ impl ShardChoice {
         };
         let number = |name: &str| -> anyhow::Result<Option<u32>> {
             let text = variable(name);
-            text.map(|text| text.parse().with_context(|| format!("{name} is {text:?}"))).transpose()
+            text.map(|text| text.parse().with_context(|| format!("{name} is {text:?}")))
+                .transpose()
         };
         if let Some(task) = number("SLURM_ARRAY_TASK_ID")? {
             let first = number("SLURM_ARRAY_TASK_MIN")?.unwrap_or(1);
             let last = number("SLURM_ARRAY_TASK_MAX")?.unwrap_or(task);
             let tasks = number("SLURM_ARRAY_TASK_COUNT")?;
-            let shards = count.or(tasks).context("SLURM_ARRAY_TASK_COUNT is not set")?;
+            let shards = count
+                .or(tasks)
+                .context("SLURM_ARRAY_TASK_COUNT is not set")?;
             // A partial array, such as --array=3,7 or a single task, must not be mistaken for the whole
             // sweep.
             let is_whole = first <= 1 && last.checked_sub(first) == shards.checked_sub(1);
@@ -70,7 +75,11 @@ impl ShardChoice {
                  or --shard {}/{n} if the first task of the sweep was 0",
                 task.saturating_add(1),
                 n = count.map_or("N".to_owned(), |count| count.to_string()),
-                number = if count.is_some() { "" } else { ", where N is the number of shards" },
+                number = if count.is_some() {
+                    ""
+                } else {
+                    ", where N is the number of shards"
+                },
             );
             return shard("SLURM_ARRAY_TASK_ID", task, first, shards);
         }
@@ -111,14 +120,18 @@ pub(super) fn wait_for_predecessor(csv: &Path, stop: &StopSignal, screen: &Scree
 
 /// Converts a scheduler's task number, counted from `first`, into a shard. Errors name `variable`.
 fn shard(variable: &str, task: u32, first: u32, count: u32) -> anyhow::Result<Shard> {
-    let index = task.checked_sub(first).and_then(|index| index.checked_add(1));
-    index.and_then(|index| Shard::new(index, count)).with_context(|| {
-        format!(
-            "{variable} is {task}, but the tasks of {} are {first} to {}",
-            plural::count(count as usize, "shard"),
-            first + (count - 1)
-        )
-    })
+    let index = task
+        .checked_sub(first)
+        .and_then(|index| index.checked_add(1));
+    index
+        .and_then(|index| Shard::new(index, count))
+        .with_context(|| {
+            format!(
+                "{variable} is {task}, but the tasks of {} are {first} to {}",
+                plural::count(count as usize, "shard"),
+                first + (count - 1)
+            )
+        })
 }
 
 #[cfg(test)]
@@ -128,12 +141,23 @@ mod tests {
     fn resolve(choice: &str, variables: &[(&str, &str)]) -> Result<String, String> {
         let choice: ShardChoice = choice.parse().unwrap();
         let variable = |name: &str| {
-            variables.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
+            variables
+                .iter()
+                .find(|(known, _)| *known == name)
+                .map(|(_, value)| (*value).to_owned())
         };
-        choice.resolve_in(variable).map(|shard| shard.to_string()).map_err(|error| error.to_string())
+        choice
+            .resolve_in(variable)
+            .map(|shard| shard.to_string())
+            .map_err(|error| error.to_string())
     }
 
-    fn array<'a>(task: &'a str, first: &'a str, last: &'a str, count: &'a str) -> [(&'a str, &'a str); 4] {
+    fn array<'a>(
+        task: &'a str,
+        first: &'a str,
+        last: &'a str,
+        count: &'a str,
+    ) -> [(&'a str, &'a str); 4] {
         [
             ("SLURM_ARRAY_TASK_ID", task),
             ("SLURM_ARRAY_TASK_MIN", first),
@@ -144,33 +168,75 @@ mod tests {
 
     #[test]
     fn a_scheduler_says_which_shard_it_is() {
-        assert_eq!(resolve("auto", &array("3", "1", "16", "16")).as_deref(), Ok("3/16"));
-        assert_eq!(resolve("auto", &array("0", "0", "3", "4")).as_deref(), Ok("1/4"));
-        assert_eq!(resolve("auto/8", &[("JOB_COMPLETION_INDEX", "7")]).as_deref(), Ok("8/8"));
-        assert_eq!(resolve("2/3", &array("1", "1", "9", "9")).as_deref(), Ok("2/3"));
+        assert_eq!(
+            resolve("auto", &array("3", "1", "16", "16")).as_deref(),
+            Ok("3/16")
+        );
+        assert_eq!(
+            resolve("auto", &array("0", "0", "3", "4")).as_deref(),
+            Ok("1/4")
+        );
+        assert_eq!(
+            resolve("auto/8", &[("JOB_COMPLETION_INDEX", "7")]).as_deref(),
+            Ok("8/8")
+        );
+        assert_eq!(
+            resolve("2/3", &array("1", "1", "9", "9")).as_deref(),
+            Ok("2/3")
+        );
     }
 
     #[test]
     fn a_part_of_an_array_does_not_pass_for_all_of_it() {
-        for part in [array("3", "3", "3", "1"), array("7", "1", "7", "2"), array("4", "2", "5", "4")] {
-            assert!(resolve("auto", &part).unwrap_err().contains(&format!("--shard {}/N, where", part[0].1)));
+        for part in [
+            array("3", "3", "3", "1"),
+            array("7", "1", "7", "2"),
+            array("4", "2", "5", "4"),
+        ] {
+            assert!(
+                resolve("auto", &part)
+                    .unwrap_err()
+                    .contains(&format!("--shard {}/N, where", part[0].1))
+            );
         }
         // The first task, repeated alone, would execute the whole sweep.
-        assert!(resolve("auto", &array("1", "1", "1", "1")).unwrap_err().contains("give --shard 1/N"));
-        assert_eq!(resolve("auto/1", &array("1", "1", "1", "1")).as_deref(), Ok("1/1"));
+        assert!(
+            resolve("auto", &array("1", "1", "1", "1"))
+                .unwrap_err()
+                .contains("give --shard 1/N")
+        );
+        assert_eq!(
+            resolve("auto/1", &array("1", "1", "1", "1")).as_deref(),
+            Ok("1/1")
+        );
         let one = resolve("auto/16", &array("3", "3", "3", "1")).unwrap_err();
-        assert!(one.contains("For task 3, give --shard 3/16, or --shard 4/16 if the first"), "{one}");
+        assert!(
+            one.contains("For task 3, give --shard 3/16, or --shard 4/16 if the first"),
+            "{one}"
+        );
     }
 
     #[test]
     fn missing_numbers_are_asked_for() {
-        assert!(resolve("auto", &[]).unwrap_err().contains("neither SLURM_ARRAY_TASK_ID"));
-        assert!(resolve("auto", &[("JOB_COMPLETION_INDEX", "7")]).unwrap_err().contains("--shard auto/N"));
+        assert!(
+            resolve("auto", &[])
+                .unwrap_err()
+                .contains("neither SLURM_ARRAY_TASK_ID")
+        );
+        assert!(
+            resolve("auto", &[("JOB_COMPLETION_INDEX", "7")])
+                .unwrap_err()
+                .contains("--shard auto/N")
+        );
         assert!(
             resolve("auto/7", &[("JOB_COMPLETION_INDEX", "7")])
                 .unwrap_err()
                 .contains("JOB_COMPLETION_INDEX is 7, but the tasks of 7 shards are 0 to 6")
         );
-        assert!(["auto/0", "auto/x", "automatic"].iter().all(|text| text.parse::<ShardChoice>().is_err()));
+        assert!(
+            ["auto/0", "auto/x", "automatic"]
+                .iter()
+                .all(|text| text.parse::<ShardChoice>().is_err())
+        );
     }
 }

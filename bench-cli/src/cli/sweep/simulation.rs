@@ -25,34 +25,61 @@ pub(super) fn run(
     question: &Question,
     args: &SweepArgs,
 ) -> anyhow::Result<Option<ExitCode>> {
-    let LocalSweep { spec, options, commands, .. } = sweep;
+    let LocalSweep {
+        spec,
+        options,
+        commands,
+        ..
+    } = sweep;
     let mut screen = Screen::new(args.runs.detail());
-    measure(spec, options, &mut screen, commands, |_| simulation::open(question, options, &mut Opening))?;
+    measure(spec, options, &mut screen, commands, |_| {
+        simulation::open(question, options, &mut Opening)
+    })?;
     sweep.store_version()?;
 
     let earlier = sweep.earlier().map(Earlier::in_simulated_time);
-    if let Some(earlier) = earlier.as_ref().filter(|_| !simulation.options.directory.exists()) {
+    if let Some(earlier) = earlier
+        .as_ref()
+        .filter(|_| !simulation.options.directory.exists())
+    {
         simulation.question.earlier_answer_ms = earlier.answer_ms(&question.limits);
     }
     screen.note("first in simulated time, which takes seconds");
-    let Simulation { question: simulated, options: of_simulation } = &simulation;
-    let (ended, plan) = measure(&simulated.spec, of_simulation, &mut screen, commands, |screen| {
-        campaign::run(
-            simulated,
-            of_simulation,
-            &mut Narration::of_simulation(screen, simulated, of_simulation),
-        )
-    })?;
+    let Simulation {
+        question: simulated,
+        options: of_simulation,
+    } = &simulation;
+    let (ended, plan) = measure(
+        &simulated.spec,
+        of_simulation,
+        &mut screen,
+        commands,
+        |screen| {
+            campaign::run(
+                simulated,
+                of_simulation,
+                &mut Narration::of_simulation(screen, simulated, of_simulation),
+            )
+        },
+    )?;
     if matches!(ended.end, End::Interrupted) {
         return Ok(Some(report_interruption(&plan, commands)));
     }
     let attempts = simulation::store_progress(question, options)?;
-    let Some(runs) = attempts.simulated.as_deref() else { return Ok(None) };
+    let Some(runs) = attempts.simulated.as_deref() else {
+        return Ok(None);
+    };
     if plan.abridged == Some(Abridged::Storm) {
         screen.note("Maelstrom makes no run, since it would take minutes to show the same storm.");
         return end_in_storm(ended, &simulation, args).map(Some);
     }
-    announce(runs, &attempts, earlier.as_ref(), (sweep, question), &screen)?;
+    announce(
+        runs,
+        &attempts,
+        earlier.as_ref(),
+        (sweep, question),
+        &screen,
+    )?;
     Ok(None)
 }
 
@@ -70,7 +97,14 @@ fn announce(
     if let Some(change) = earlier.and_then(|earlier| earlier.change(&conclusions)) {
         screen.note(change.trim_end());
     }
-    screen.note(answer::text(&sentences::answer::all(&conclusions), &conclusions, directory).trim_end());
+    screen.note(
+        answer::text(
+            &sentences::answer::all(&conclusions),
+            &conclusions,
+            directory,
+        )
+        .trim_end(),
+    );
     let (runs, duration) = simulation::cost_of_check(question, attempts, options)?;
     screen.note(&format!(
         "Maelstrom now checks this, in about {} and {}. Ctrl-C keeps the simulated answer.",
@@ -81,7 +115,11 @@ fn announce(
 }
 
 /// Gives the verdict and the exit status of the same sweep in simulated time.
-fn end_in_storm(ended: Ended, simulation: &Simulation, args: &SweepArgs) -> anyhow::Result<ExitCode> {
+fn end_in_storm(
+    ended: Ended,
+    simulation: &Simulation,
+    args: &SweepArgs,
+) -> anyhow::Result<ExitCode> {
     let directory = &simulation.options.directory;
     let without_rows = report_storm(&ended.sweep, args, directory)?;
     Ok(if ended.sweep.records.is_empty() {

@@ -13,7 +13,9 @@ use bench_sweep::analysis::SweepRuns;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
-use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder};
+use bench_sweep::campaign::sweep::{
+    CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder,
+};
 use bench_sweep::campaign::{answer, merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
@@ -53,12 +55,26 @@ type SbatchOptions = Vec<Vec<String>>;
 pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCode> {
     // Make the path absolute, because the jobs may start in another working directory.
     let directory = std::path::absolute(args.directory()?).context("--out")?;
-    let (commands, existing) = (Commands::new(std::env::args_os(), &directory), args.existing());
+    let (commands, existing) = (
+        Commands::new(std::env::args_os(), &directory),
+        args.existing(),
+    );
     let replaces = existing == Existing::Replace;
     let resumed = Resumed::read(&[&directory], existing)?;
-    let Request { description, node, engine_reason, rebuild } = args
+    let Request {
+        description,
+        node,
+        engine_reason,
+        rebuild,
+    } = args
         .description
-        .request(&args.settings, &args.limits, &args.build, resumed, args.runs.mode(args.dry_run))?
+        .request(
+            &args.settings,
+            &args.limits,
+            &args.build,
+            resumed,
+            args.runs.mode(args.dry_run),
+        )?
         .with_own_timeout();
     let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
@@ -66,17 +82,22 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         rebuild.run(false)?;
     }
     let why = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
-    let options = args.runs.options(&directory, existing, engine, node, DETACHING)?;
+    let options = args
+        .runs
+        .options(&directory, existing, engine, node, DETACHING)?;
     sweep::validate(&spec, &options)?;
     artifacts::ensure_no_foreign_files(&directory)?;
     let spec = if replaces {
-        folder::ensure_owned_by_sweep(&directory, &folder::files_in(&directory.join(SHARDS_FOLDER)))?;
+        folder::ensure_owned_by_sweep(
+            &directory,
+            &folder::files_in(&directory.join(SHARDS_FOLDER)),
+        )?;
         spec
     } else {
         sweep::extended(&spec, &directory)?
     };
-    let mut sweep =
-        ClusterSweep::open(&directory, &spec, shards.get(), existing)?.with_build(description.build);
+    let mut sweep = ClusterSweep::open(&directory, &spec, shards.get(), existing)?
+        .with_build(description.build);
     if args.dry_run {
         return print_scripts(args, &options, &sweep).map(|()| ExitCode::SUCCESS);
     }
@@ -98,7 +119,9 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             // Do everything that can fail before removing the old results.
             client::find_sbatch()?;
             let scripts = scripts(args, &options, sweep.shards)?;
-            args.description.build_in_place(&args.build).run(args.runs.verbosity.quiet)?;
+            args.description
+                .build_in_place(&args.build)
+                .run(args.runs.verbosity.quiet)?;
             if replaces {
                 remove(&directory)?;
             }
@@ -124,7 +147,12 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         return Ok(ExitCode::from(INTERRUPTED));
     }
     let ended = if sweep.known == 0 {
-        SweepResult { planned: spec.run_count(), spec: spec.clone(), records: Vec::new(), stopped: true }
+        SweepResult {
+            planned: spec.run_count(),
+            spec: spec.clone(),
+            records: Vec::new(),
+            stopped: true,
+        }
     } else {
         // Merge here too, in case the merge job failed.
         let warn = |warning: &str| errln!("warning: {warning}");
@@ -144,7 +172,11 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
 }
 
 /// Prints the scripts that would be submitted.
-fn print_scripts(args: &SweepArgs, options: &Options, sweep: &ClusterSweep<'_>) -> anyhow::Result<()> {
+fn print_scripts(
+    args: &SweepArgs,
+    options: &Options,
+    sweep: &ClusterSweep<'_>,
+) -> anyhow::Result<()> {
     // If Slurm is not installed here, assume that no jobs are active.
     if let Some(jobs) = active_jobs(&options.directory).ok().flatten() {
         let shown = jobs.shown();
@@ -186,18 +218,38 @@ fn scripts(args: &SweepArgs, options: &Options, shards: u32) -> anyhow::Result<S
         shards,
         options: sbatch,
         sweep_flags,
-        merge_flags: args.formats.words().into_iter().chain(args.plots.words()).collect(),
+        merge_flags: args
+            .formats
+            .words()
+            .into_iter()
+            .chain(args.plots.words())
+            .collect(),
     })
 }
 
 /// Removes an earlier sweep.
 fn remove(directory: &Path) -> anyhow::Result<()> {
     artifacts::remove(directory)?;
-    let own = [CSV_FILE, LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE, ORIGIN_FILE, SPEC_FILE]
-        .map(|name| directory.join(name));
-    let own = own.into_iter().chain(SlurmPaths(directory).of_slurm()).chain([directory.join(SHARDS_FOLDER)]);
+    let own = [
+        CSV_FILE,
+        LATENCIES_FILE,
+        ROUTES_FILE,
+        CAUSES_FILE,
+        TALLIES_FILE,
+        ORIGIN_FILE,
+        SPEC_FILE,
+    ]
+    .map(|name| directory.join(name));
+    let own = own
+        .into_iter()
+        .chain(SlurmPaths(directory).of_slurm())
+        .chain([directory.join(SHARDS_FOLDER)]);
     for path in own.filter(|path| path.exists()) {
-        let removed = if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
+        let removed = if path.is_dir() {
+            fs::remove_dir_all(&path)
+        } else {
+            fs::remove_file(&path)
+        };
         removed.with_context(|| format!("cannot remove {}", path.display()))?;
     }
     Ok(())

@@ -29,8 +29,12 @@ pub(super) fn make_way(
     options: &mut Options,
 ) -> anyhow::Result<()> {
     let description = &args.description;
-    let request =
-        Request { spec, options, challenge: description.challenge(), has_seed: description.has_seed() };
+    let request = Request {
+        spec,
+        options,
+        challenge: description.challenge(),
+        has_seed: description.has_seed(),
+    };
     let succession = Succession::new(history, request)?;
     if succession.is_empty() {
         return Ok(());
@@ -46,10 +50,17 @@ pub(super) fn make_way(
         return Ok(());
     }
     // An edit that does not compile is no version.
-    options.kept_node.source().map_or(Ok(()), |source| source.build(&[]))?;
+    options
+        .kept_node
+        .source()
+        .map_or(Ok(()), |source| source.build(&[]))?;
     succession.execute(artifacts::is_own)?;
     if let Some((reason, aside)) = &succession.aside {
-        errln!("{}; its earlier sweep is now {}", describe(reason), aside.display());
+        errln!(
+            "{}; its earlier sweep is now {}",
+            describe(reason),
+            aside.display()
+        );
         if let Err(error) = files::rewrite_reports(aside) {
             errln!(
                 "warning: the report in {} still names {}: {error:#}",
@@ -75,11 +86,19 @@ pub(super) fn make_way(
 /// Says what would move, and lets a dry run read the sweep that it would resume.
 fn pretend(succession: &Succession<'_>, options: &mut Options) {
     if let Some((_, aside)) = &succession.aside {
-        errln!("{} would move to {}", options.directory.display(), aside.display());
+        errln!(
+            "{} would move to {}",
+            options.directory.display(),
+            aside.display()
+        );
     }
     match succession.back {
         Some(member) => {
-            errln!("{} would move to {}", member.folder.display(), options.directory.display());
+            errln!(
+                "{} would move to {}",
+                member.folder.display(),
+                options.directory.display()
+            );
             options.directory.clone_from(&member.folder);
         }
         None => options.existing = Existing::Replace,

@@ -20,7 +20,10 @@ const MAX_ROWS: usize = 12;
 
 /// Runs the suite, printing one verdict per challenge. Returns the exit status.
 pub(super) fn run(mut suite: TestSuite, is_quiet: bool) -> u8 {
-    suite.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+    suite
+        .cases
+        .iter_mut()
+        .for_each(|case| case.config.verbosity.silent = true);
     let mut printer = Printer {
         is_quiet,
         cases: suite.cases.len(),
@@ -60,12 +63,19 @@ impl Observer for Printer {
         self.runs += 1;
         if !config.verbosity.shows_traffic() {
             self.spinner = spinner("Running");
-            self.spinner.set_message(format!("Running {}, seed {}", config.settings.workload, config.seed));
+            self.spinner.set_message(format!(
+                "Running {}, seed {}",
+                config.settings.workload, config.seed
+            ));
         }
     }
 
     fn run_judged(&mut self, report: &RunReport, run: &ExecutedRun) {
-        let plot_warning = run.result.as_ref().ok().and_then(|result| text::draw_plots(report, result));
+        let plot_warning = run
+            .result
+            .as_ref()
+            .ok()
+            .and_then(|result| text::draw_plots(report, result));
         self.spinner.finish_and_clear();
         let has_passed = report.verdict == Verdict::Passed;
         if !has_passed {
@@ -73,11 +83,24 @@ impl Observer for Printer {
             self.notes.clear();
         }
         let mut notes = report.warnings.clone();
-        notes.extend(report.fallback.iter().map(|reason| format!("Nodes ran in real time, since {reason}")));
+        notes.extend(
+            report
+                .fallback
+                .iter()
+                .map(|reason| format!("Nodes ran in real time, since {reason}")),
+        );
         // The verdict's line has the reservation.
-        let said = report.reservation().map(|finding| finding.headline()).unwrap_or_default();
+        let said = report
+            .reservation()
+            .map(|finding| finding.headline())
+            .unwrap_or_default();
         notes.extend(has_passed.then(|| without_prefix(&report.explanation, &said).to_owned()));
-        notes.extend(run.warning.iter().map(|warning| format!("WARN {warning}")).chain(plot_warning));
+        notes.extend(
+            run.warning
+                .iter()
+                .map(|warning| format!("WARN {warning}"))
+                .chain(plot_warning),
+        );
         if report.case.config.clock == ClockKind::Simulated {
             with_address_notice(|notice| notes.push(format!("WARN {notice}")));
         }
@@ -111,14 +134,24 @@ impl Observer for Printer {
 
 impl Printer {
     fn print_pass(&mut self, report: &RunReport, run: &ExecutedRun) {
-        let screen = Screen { columns: terminal::columns().unwrap_or(usize::MAX) };
+        let screen = Screen {
+            columns: terminal::columns().unwrap_or(usize::MAX),
+        };
         let mut lines = screen.wrapped(&report.sentence());
         lines.extend(
-            report.performance().filter(|_| !self.is_quiet).into_iter().flat_map(|text| screen.wrapped(text)),
+            report
+                .performance()
+                .filter(|_| !self.is_quiet)
+                .into_iter()
+                .flat_map(|text| screen.wrapped(text)),
         );
         let mut footer = Vec::new();
         if !self.is_quiet && self.cases_left == 0 {
-            self.notes.extend(text::ranking(report).into_iter().chain(text::unchecked_demand(report)));
+            self.notes.extend(
+                text::ranking(report)
+                    .into_iter()
+                    .chain(text::unchecked_demand(report)),
+            );
             footer.extend(
                 self.container_advice(report)
                     .iter()
@@ -127,12 +160,24 @@ impl Printer {
             );
             footer.extend(screen.wrapped(&self.summary(report, run)));
             // Do not wrap the path and the command, so that the user can copy them.
-            footer.extend(text::page_line(report).into_iter().chain(text::soak_advice(report)));
+            footer.extend(
+                text::page_line(report)
+                    .into_iter()
+                    .chain(text::soak_advice(report)),
+            );
         }
-        let notes = self.notes.iter().flat_map(|note| screen.wrapped(note)).filter(|line| !line.is_empty());
+        let notes = self
+            .notes
+            .iter()
+            .flat_map(|note| screen.wrapped(note))
+            .filter(|line| !line.is_empty());
         let room = MAX_ROWS.saturating_sub(self.rows + screen.rows(&lines) + screen.rows(&footer));
         let notes: Vec<String> = notes.collect();
-        lines.extend(if terminal::columns().is_some() { screen.cut(notes, room) } else { notes });
+        lines.extend(if terminal::columns().is_some() {
+            screen.cut(notes, room)
+        } else {
+            notes
+        });
         lines.extend(footer);
         self.rows += screen.rows(&lines);
         out!("{}\n", lines.join("\n"));
@@ -140,8 +185,17 @@ impl Printer {
 
     /// Describes the last run: its size, clock and seed.
     fn summary(&self, report: &RunReport, run: &ExecutedRun) -> String {
-        let TestConfig { settings, clock, seed, .. } = &report.case.config;
-        let runs = if self.runs > 1 { format!("{} runs; the last: ", self.runs) } else { String::new() };
+        let TestConfig {
+            settings,
+            clock,
+            seed,
+            ..
+        } = &report.case.config;
+        let runs = if self.runs > 1 {
+            format!("{} runs; the last: ", self.runs)
+        } else {
+            String::new()
+        };
         format!(
             "{runs}{}, {}, {}, {} time, seed {seed}",
             settings.workload,
@@ -156,29 +210,56 @@ impl Printer {
         if report.verdict == Verdict::Interrupted {
             return print_interrupted(run);
         }
-        report.cause().iter().for_each(|cause| outln!("{}", text::as_paragraph(cause)));
-        report.performance().iter().for_each(|text| outln!("{text}"));
+        report
+            .cause()
+            .iter()
+            .for_each(|cause| outln!("{}", text::as_paragraph(cause)));
+        report
+            .performance()
+            .iter()
+            .for_each(|text| outln!("{text}"));
         let explanation = text::explanation(report);
         let details = without_prefix(&explanation, &report.headline);
         if !details.is_empty() {
             // If the explanation continues the headline, print it directly below. If it describes a different
             // cause, separate it with a blank line.
-            outln!("{}{details}", if details.len() == explanation.len() { "\n" } else { "" });
+            outln!(
+                "{}{details}",
+                if details.len() == explanation.len() {
+                    "\n"
+                } else {
+                    ""
+                }
+            );
         }
-        let traffic = run.result.as_ref().ok().filter(|_| !self.is_quiet).and_then(text::traffic);
-        self.notes.iter().chain(&traffic).for_each(|paragraph| outln!("\n{paragraph}"));
-        self.container_advice(report).iter().for_each(|advice| out!("\n{advice}\n"));
+        let traffic = run
+            .result
+            .as_ref()
+            .ok()
+            .filter(|_| !self.is_quiet)
+            .and_then(text::traffic);
+        self.notes
+            .iter()
+            .chain(&traffic)
+            .for_each(|paragraph| outln!("\n{paragraph}"));
+        self.container_advice(report)
+            .iter()
+            .for_each(|advice| out!("\n{advice}\n"));
         text::print_page(report);
     }
 
     fn container_advice(&self, report: &RunReport) -> Option<String> {
-        let is_useful = report.fallback.is_some() && !self.is_quiet && report.verdict != Verdict::NotStarted;
+        let is_useful =
+            report.fallback.is_some() && !self.is_quiet && report.verdict != Verdict::NotStarted;
         is_useful.then(|| container_advice(&report.case.config.node))?
     }
 }
 
 fn print_interrupted(run: &ExecutedRun) {
-    let args = CheckArgs { history: run.directory.clone().unwrap_or_default(), ..CheckArgs::default() };
+    let args = CheckArgs {
+        history: run.directory.clone().unwrap_or_default(),
+        ..CheckArgs::default()
+    };
     match check::check(&args, false, |_| Ok(())) {
         Ok(0) => outln!("The operations until then are valid."),
         Ok(_) => outln!(
@@ -192,7 +273,9 @@ fn print_interrupted(run: &ExecutedRun) {
 
 /// Removes `headline` from the start of `text`, ignoring differences in line wrapping.
 fn without_prefix<'a>(text: &'a str, headline: &str) -> &'a str {
-    let rest = headline.split_whitespace().try_fold(text, |rest, word| rest.trim_start().strip_prefix(word));
+    let rest = headline
+        .split_whitespace()
+        .try_fold(text, |rest, word| rest.trim_start().strip_prefix(word));
     // A crash's explanation goes on in the line of its headline.
     let rest = rest.and_then(|rest| {
         rest.strip_prefix('.')
@@ -210,11 +293,17 @@ struct Screen {
 
 impl Screen {
     fn wrapped(self, text: &str) -> Vec<String> {
-        wrap::message(&terminal::plain(text), self.columns).lines().map(str::to_owned).collect()
+        wrap::message(&terminal::plain(text), self.columns)
+            .lines()
+            .map(str::to_owned)
+            .collect()
     }
 
     fn rows(self, lines: &[String]) -> usize {
-        lines.iter().map(|line| line.chars().count().div_ceil(self.columns).max(1)).sum()
+        lines
+            .iter()
+            .map(|line| line.chars().count().div_ceil(self.columns).max(1))
+            .sum()
     }
 
     /// Drops lines from the end until `lines` fits into `rows` terminal rows, and adds a hint on how to see
@@ -236,8 +325,14 @@ mod tests {
 
     #[test]
     fn the_headline_is_not_said_twice() {
-        assert_eq!(without_prefix("Lost a\n    value.\n  0.1 s", "Lost a value."), "  0.1 s");
-        assert_eq!(without_prefix("WARN x\n\nLost a value.", "Lost a value."), "WARN x\n\nLost a value.");
+        assert_eq!(
+            without_prefix("Lost a\n    value.\n  0.1 s", "Lost a value."),
+            "  0.1 s"
+        );
+        assert_eq!(
+            without_prefix("WARN x\n\nLost a value.", "Lost a value."),
+            "WARN x\n\nLost a value."
+        );
     }
 
     #[test]

@@ -13,7 +13,10 @@ use super::with_address_notice;
 
 /// Runs the suite silently, then prints all runs in one format. Returns the exit status.
 pub(super) fn run(mut suite: TestSuite, format: fn(&[RunReport]) -> String) -> u8 {
-    suite.cases.iter_mut().for_each(|case| case.config.verbosity.silent = true);
+    suite
+        .cases
+        .iter_mut()
+        .for_each(|case| case.config.verbosity.silent = true);
     let report = suite.run(&mut Warnings);
     if report.runs.iter().all(|run| run.signal.is_none()) {
         out!("{}", format(&report.runs));
@@ -41,7 +44,11 @@ impl Observer for Warnings {
 pub(super) fn json_lines(runs: &[RunReport]) -> String {
     // The keys of a `Json` object are sorted, so the verdict is spliced in to come first.
     let line = |run: &RunReport| {
-        format!("{{\"verdict\":{},{}\n", json!(run.sentence()), &json(run).to_string()[1..])
+        format!(
+            "{{\"verdict\":{},{}\n",
+            json!(run.sentence()),
+            &json(run).to_string()[1..]
+        )
     };
     terminal::with_unicode_escapes(&runs.iter().map(line).collect::<String>())
 }
@@ -88,13 +95,28 @@ fn junit_case(run: &RunReport) -> TestCase {
             format!("{}\n\n{}", run.explanation, run.repeat_advice(PROGRAM)).trim_start(),
         ));
     }
-    let challenge = run.case.challenge_name().map(|name| format!("challenge {name}, ")).unwrap_or_default();
-    let name = format!("{challenge}seed {}: {}", run.case.config.seed, run.case.name);
-    let fallback = run.fallback.iter().map(|reason| format!("Nodes ran in real time, since {reason}"));
-    let lines: Vec<String> =
-        [run.sentence()].into_iter().chain(fallback).chain(run.warnings.clone()).collect();
+    let challenge = run
+        .case
+        .challenge_name()
+        .map(|name| format!("challenge {name}, "))
+        .unwrap_or_default();
+    let name = format!(
+        "{challenge}seed {}: {}",
+        run.case.config.seed, run.case.name
+    );
+    let fallback = run
+        .fallback
+        .iter()
+        .map(|reason| format!("Nodes ran in real time, since {reason}"));
+    let lines: Vec<String> = [run.sentence()]
+        .into_iter()
+        .chain(fallback)
+        .chain(run.warnings.clone())
+        .collect();
     let mut case = TestCase::new(plain(&name), status);
-    case.set_classname(PROGRAM).set_time(run.elapsed).set_system_out(plain(&lines.join("\n")));
+    case.set_classname(PROGRAM)
+        .set_time(run.elapsed)
+        .set_system_out(plain(&lines.join("\n")));
     case
 }
 
@@ -107,7 +129,10 @@ fn junit_document(cases: impl IntoIterator<Item = TestCase>) -> String {
     let xml = report.to_string().expect("a string accepts any report");
     let start = xml.find("<testsuite ").expect("the report has a suite");
     let end = xml.rfind("</testsuites>").expect("the report is closed");
-    format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}", &xml[start..end])
+    format!(
+        "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}",
+        &xml[start..end]
+    )
 }
 
 #[cfg(test)]
@@ -117,10 +142,21 @@ mod tests {
     #[test]
     fn junit_escapes_what_nodes_wrote() {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-        status.set_message("n0 wrote \"</failure>\"").set_description("a\u{1b}[0m & b\0");
+        status
+            .set_message("n0 wrote \"</failure>\"")
+            .set_description("a\u{1b}[0m & b\0");
         let xml = junit_document([TestCase::new("-w echo", status)]);
-        assert!(xml.contains("message=\"n0 wrote &quot;&lt;/failure&gt;&quot;\">a &amp; b<"), "{xml}");
-        assert!(xml.contains("?>\n<testsuite name=\"bench-cli\" tests=\"1\""), "{xml}");
-        assert!(xml.contains("failures=\"1\"") && xml.ends_with("</testsuite>\n"), "{xml}");
+        assert!(
+            xml.contains("message=\"n0 wrote &quot;&lt;/failure&gt;&quot;\">a &amp; b<"),
+            "{xml}"
+        );
+        assert!(
+            xml.contains("?>\n<testsuite name=\"bench-cli\" tests=\"1\""),
+            "{xml}"
+        );
+        assert!(
+            xml.contains("failures=\"1\"") && xml.ends_with("</testsuite>\n"),
+            "{xml}"
+        );
     }
 }

@@ -35,12 +35,24 @@ pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     })
 }
 
-fn run(Invocation { suite, format, is_quiet, is_verbose, warnings }: Invocation) -> u8 {
+fn run(
+    Invocation {
+        suite,
+        format,
+        is_quiet,
+        is_verbose,
+        warnings,
+    }: Invocation,
+) -> u8 {
     // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover
     // nodes.
     if !orphans::is_marked() {
-        warnings.iter().for_each(|warning| errln!("warning: {warning}"));
-        orphans::end(Path::new(".")).iter().for_each(|message| errln!("{message}"));
+        warnings
+            .iter()
+            .for_each(|warning| errln!("warning: {warning}"));
+        orphans::end(Path::new("."))
+            .iter()
+            .for_each(|message| errln!("{message}"));
     }
     match format {
         TestFormat::Text if is_quiet || !is_verbose && std::io::stdout().is_terminal() => {

@@ -40,12 +40,25 @@ pub(super) fn run(suite: &TestSuite) -> u8 {
     let report = suite.run(&mut printer);
     // The verdict of a later challenge must not pass for that of the test.
     if let Some(failure) = report.failure()
-        && report.runs.last().is_some_and(|last| last.verdict == Verdict::Passed)
+        && report
+            .runs
+            .last()
+            .is_some_and(|last| last.verdict == Verdict::Passed)
     {
-        let others = report.runs.iter().filter(|run| run.verdict != Verdict::Passed);
+        let others = report
+            .runs
+            .iter()
+            .filter(|run| run.verdict != Verdict::Passed);
         let names: Vec<&str> = others.filter_map(|run| run.case.challenge_name()).collect();
-        let outcome = if failure.verdict == Verdict::Unknown { "is undecided" } else { "failed" };
-        outln!("\nTest {outcome}: see challenge {} above.", names.join(", "));
+        let outcome = if failure.verdict == Verdict::Unknown {
+            "is undecided"
+        } else {
+            "failed"
+        };
+        outln!(
+            "\nTest {outcome}: see challenge {} above.",
+            names.join(", ")
+        );
     }
     report.exit_status()
 }
@@ -82,9 +95,14 @@ impl Observer for Printer {
         self.spinner.finish_and_clear();
         if let Some(reason) = fallback {
             outln!("Nodes run in real time, since {reason}");
-            return container_advice(&config.node).iter().for_each(|advice| out!("{advice}\n"));
+            return container_advice(&config.node)
+                .iter()
+                .for_each(|advice| out!("{advice}\n"));
         }
-        outln!("Nodes run in simulated time, seed {}. With --real-time, they run in real time.", config.seed);
+        outln!(
+            "Nodes run in simulated time, seed {}. With --real-time, they run in real time.",
+            config.seed
+        );
         with_address_notice(|notice| outln!("WARN {notice}"));
     }
 
@@ -123,7 +141,9 @@ impl Observer for Printer {
                 outln!("\n\nEverything looks good! ヽ(‘ー`)ノ");
             }
             Verdict::Invalid => outln!("\n\nAnalysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻"),
-            Verdict::Unknown => outln!("\n\nErrors occurred during analysis, but no anomalies found. ಠ~ಠ"),
+            Verdict::Unknown => {
+                outln!("\n\nErrors occurred during analysis, but no anomalies found. ಠ~ಠ")
+            }
             Verdict::Crashed | Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale => {
                 outln!("The run broke: {}", explanation(report));
             }
@@ -142,7 +162,9 @@ impl Observer for Printer {
 fn adds_to_results(report: &RunReport) -> bool {
     match report.verdict {
         Verdict::Passed => report.reservation().is_some(),
-        Verdict::Invalid => report.witnesses.is_empty() || report.validity != Some(Validity::Invalid),
+        Verdict::Invalid => {
+            report.witnesses.is_empty() || report.validity != Some(Validity::Invalid)
+        }
         Verdict::Unknown => report.validity != Some(Validity::Unknown),
         _ => false,
     }
@@ -151,15 +173,24 @@ fn adds_to_results(report: &RunReport) -> bool {
 /// Returns whether `report` is the last run of its challenge, or the last run of the test if there is no
 /// challenge. A run that did not pass is always the last.
 pub(super) fn is_last_of_challenge(report: &RunReport, runs_left: u64) -> bool {
-    let is_last_stage = report.case.stage_number().is_none_or(|(stage, stages)| stage == stages);
+    let is_last_stage = report
+        .case
+        .stage_number()
+        .is_none_or(|(stage, stages)| stage == stages);
     report.verdict != Verdict::Passed || runs_left == 0 && is_last_stage
 }
 
 /// Suggests running `soak` after a test has passed in simulated time. Each simulated run tries only one
 /// thread schedule, so it can miss race conditions.
 pub(super) fn soak_advice(report: &RunReport) -> Option<String> {
-    (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated)
-        .then(|| format!("To search for races: {}", report.case.soak_command(&invocation::program())))
+    (report.verdict == Verdict::Passed && report.case.config.clock == ClockKind::Simulated).then(
+        || {
+            format!(
+                "To search for races: {}",
+                report.case.soak_command(&invocation::program())
+            )
+        },
+    )
 }
 
 /// Returns the run's explanation. If `--bin` was given a whole command instead of a file, returns advice on
@@ -176,8 +207,11 @@ pub(super) fn explanation(report: &RunReport) -> String {
 /// Shows a spinner on the terminal during work that prints nothing. The spinner disappears when it is
 /// dropped.
 pub(in crate::cli) fn spinner(message: &'static str) -> ProgressBar {
-    let style = ProgressStyle::with_template("{msg}, {elapsed}").expect("the template is well-formed");
-    let spinner = ProgressBar::no_length().with_style(style).with_finish(ProgressFinish::AndClear);
+    let style =
+        ProgressStyle::with_template("{msg}, {elapsed}").expect("the template is well-formed");
+    let spinner = ProgressBar::no_length()
+        .with_style(style)
+        .with_finish(ProgressFinish::AndClear);
     if !spinner.is_hidden() {
         spinner.set_message(message);
         spinner.enable_steady_tick(Duration::from_millis(500));
@@ -187,13 +221,18 @@ pub(in crate::cli) fn spinner(message: &'static str) -> ProgressBar {
 
 /// Draws the plots of a run, and prints its results, explanation and warnings.
 fn print_results(report: &RunReport, result: &TestResult) {
-    draw_plots(report, result).iter().for_each(|warning| outln!("{warning}"));
+    draw_plots(report, result)
+        .iter()
+        .for_each(|warning| outln!("{warning}"));
     outln!("{}", result.results.compact());
     if !report.explanation.is_empty() {
         outln!("\n{}", report.explanation);
     }
     print_page(report);
-    report.performance().iter().for_each(|text| outln!("\n{text}"));
+    report
+        .performance()
+        .iter()
+        .for_each(|text| outln!("\n{text}"));
     report
         .cause()
         .into_iter()
@@ -211,15 +250,25 @@ pub(in crate::cli) fn as_paragraph(text: &str) -> String {
 /// Draws the plots of a run whose files are kept. Returns a warning if that fails.
 pub(super) fn draw_plots(report: &RunReport, result: &TestResult) -> Option<String> {
     let config = &report.case.config;
-    let directory = report.directory.as_ref().filter(|_| config.plots == Plots::Drawn)?;
-    let error = plot::store::write(&result.history, config.settings.workload.name(), directory).err()?;
+    let directory = report
+        .directory
+        .as_ref()
+        .filter(|_| config.plots == Plots::Drawn)?;
+    let error =
+        plot::store::write(&result.history, config.settings.workload.name(), directory).err()?;
     Some(format!("WARN There are no plots of this run: {error:#}"))
 }
 
 /// Describes the most frequent messages of a broadcast that sends many.
 pub(super) fn traffic(result: &TestResult) -> Option<String> {
-    let words = || Traffic::describe(&result.history, &result.journal).trim_end().to_owned();
-    (result.history.workload() == WorkloadKind::Broadcast).then(words).filter(|words| !words.is_empty())
+    let words = || {
+        Traffic::describe(&result.history, &result.journal)
+            .trim_end()
+            .to_owned()
+    };
+    (result.history.workload() == WorkloadKind::Broadcast)
+        .then(words)
+        .filter(|words| !words.is_empty())
 }
 
 pub(in crate::cli) fn print_page(report: &RunReport) {
@@ -230,7 +279,9 @@ pub(in crate::cli) fn print_page(report: &RunReport) {
 /// Returns the line that tells the user where `run.html` is. On a terminal, it uses the shorter, relative
 /// path.
 pub(super) fn page_line(report: &RunReport) -> Option<String> {
-    let here = std::env::current_dir().ok().filter(|_| std::io::stdout().is_terminal());
+    let here = std::env::current_dir()
+        .ok()
+        .filter(|_| std::io::stdout().is_terminal());
     Some(match report.page.as_ref()? {
         Ok(path) => {
             let relative: Option<&Path> = here.and_then(|here| path.strip_prefix(here).ok());
@@ -241,8 +292,13 @@ pub(super) fn page_line(report: &RunReport) -> Option<String> {
 }
 
 fn print_interrupted(run: &ExecutedRun) {
-    outln!("Interrupted; the nodes were killed. The operations until then are checked without last reads:");
-    let args = CheckArgs { history: run.directory.clone().unwrap_or_default(), ..CheckArgs::default() };
+    outln!(
+        "Interrupted; the nodes were killed. The operations until then are checked without last reads:"
+    );
+    let args = CheckArgs {
+        history: run.directory.clone().unwrap_or_default(),
+        ..CheckArgs::default()
+    };
     // Skip the check if a sweep started this test, because a sweep discards interrupted runs.
     if !orphans::is_marked()
         && let Err(error) = check::run(&args)
@@ -254,11 +310,16 @@ fn print_interrupted(run: &ExecutedRun) {
 
 /// Prints how a passed challenge ranks, and what it has not checked.
 fn print_challenge_notes(report: &RunReport) {
-    ranking(report).iter().chain(&unchecked_demand(report)).for_each(|note| outln!("{note}"));
-    let has_verdict =
-        report.signal.is_none() && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale);
-    if let Some(name) =
-        report.case.challenge_name().filter(|_| has_verdict && report.verdict != Verdict::Passed)
+    ranking(report)
+        .iter()
+        .chain(&unchecked_demand(report))
+        .for_each(|note| outln!("{note}"));
+    let has_verdict = report.signal.is_none()
+        && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale);
+    if let Some(name) = report
+        .case
+        .challenge_name()
+        .filter(|_| has_verdict && report.verdict != Verdict::Passed)
     {
         // Scripts look for this line.
         outln!("Challenge {name} is not passed.");
@@ -271,7 +332,10 @@ pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
     (report.verdict == Verdict::Passed && challenge.demands_partitions()).then(|| {
         let check = match soak_advice(report) {
             Some(_) => "The search for races checks that too.".to_owned(),
-            None => format!("To check that: {}", report.case.soak_command(&invocation::program())),
+            None => format!(
+                "To check that: {}",
+                report.case.soak_command(&invocation::program())
+            ),
         };
         format!("The challenge also demands that no value is lost in a partition. {check}")
     })
@@ -279,7 +343,15 @@ pub(super) fn unchecked_demand(report: &RunReport) -> Option<String> {
 
 /// Compares a passing run of challenge 3d or 3e with published solutions.
 pub(super) fn ranking(report: &RunReport) -> Option<String> {
-    let verdict = report.challenge.as_ref().filter(|verdict| verdict.is_passed())?;
-    let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome else { return None };
-    Some(published::compared(&verdict.challenge.name.parse::<Limits>().ok()?, msgs_per_op))
+    let verdict = report
+        .challenge
+        .as_ref()
+        .filter(|verdict| verdict.is_passed())?;
+    let ChallengeOutcome::Efficiency { msgs_per_op, .. } = verdict.outcome else {
+        return None;
+    };
+    Some(published::compared(
+        &verdict.challenge.name.parse::<Limits>().ok()?,
+        msgs_per_op,
+    ))
 }

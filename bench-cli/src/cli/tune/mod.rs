@@ -121,7 +121,10 @@ pub struct TuneArgs {
 const DEFAULT_LIMIT: &str = "3e";
 /// The help of `--limit`.
 fn limit_help() -> String {
-    format!("{} [default: that of --challenge or --spec, else {DEFAULT_LIMIT}]", limits::challenges())
+    format!(
+        "{} [default: that of --challenge or --spec, else {DEFAULT_LIMIT}]",
+        limits::challenges()
+    )
 }
 
 /// The help of `--spec`.
@@ -152,17 +155,29 @@ const MINIMIZE: [(&str, Metric); 6] = [
 /// Searches for the best configuration, and prints it. Exits with 1 if none is confirmed.
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
-    let _lock = (!args.dry_run).then(|| Lock::take(&directory)).transpose()?;
+    let _lock = (!args.dry_run)
+        .then(|| Lock::take(&directory))
+        .transpose()?;
     description::build(
         &args.description.build_in_place(&args.build),
         args.dry_run,
         args.runs.verbosity.quiet,
     )?;
-    let existing = if args.force { Existing::Replace } else { Existing::Resume };
+    let existing = if args.force {
+        Existing::Replace
+    } else {
+        Existing::Resume
+    };
     let (spec, node) = args.spec(&directory, existing)?;
     let commands = Commands::new(std::env::args_os(), &directory);
     artifacts::ensure_no_foreign_files(&directory)?;
-    let options = args.runs.options(&directory, existing, &args.description.engine, node, STOPPING)?;
+    let options = args.runs.options(
+        &directory,
+        existing,
+        &args.description.engine,
+        node,
+        STOPPING,
+    )?;
     let given = args.given_sweep(&directory)?;
     if args.dry_run {
         if let Some(given) = &given {
@@ -188,8 +203,12 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     if has_unknown_speed(&spec.sweep) {
         screen.await_measurement();
     }
-    let searches =
-        tune::run_each(&spec, given.as_ref(), &options, &mut Watch::new(&spec.sweep, &options, &mut screen))?;
+    let searches = tune::run_each(
+        &spec,
+        given.as_ref(),
+        &options,
+        &mut Watch::new(&spec.sweep, &options, &mut screen),
+    )?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
         answer::adopt(&searches, spec.limits, &options, &mut screen)?;
@@ -201,7 +220,10 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         artifacts::remove(&directory)?;
     }
     if options.stop.current() != Stop::No {
-        errln!("interrupted; finished runs are saved; to resume:\n  {}", commands.resume);
+        errln!(
+            "interrupted; finished runs are saved; to resume:\n  {}",
+            commands.resume
+        );
         return Ok(ExitCode::from(INTERRUPTED));
     }
     super::signals::mark_runs_finished();
@@ -222,15 +244,29 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
                 outln!();
             }
             print_tally(found, given.as_ref());
-            print_answer(found, &scenario.spec, conclusions, &directory, args.runs.extent());
+            print_answer(
+                found,
+                &scenario.spec,
+                conclusions,
+                &directory,
+                args.runs.extent(),
+            );
         }
         Ok(())
     })?;
     if found.iter().all(|(_, found)| found.recommended.is_some()) {
         return Ok(ExitCode::SUCCESS);
     }
-    let undecided = searched.records.iter().filter(|record| record.is_undecided()).count();
-    Ok(if undecided > 0 { super::sweep::undecided_status(undecided) } else { ExitCode::FAILURE })
+    let undecided = searched
+        .records
+        .iter()
+        .filter(|record| record.is_undecided())
+        .count();
+    Ok(if undecided > 0 {
+        super::sweep::undecided_status(undecided)
+    } else {
+        ExitCode::FAILURE
+    })
 }
 
 /// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.

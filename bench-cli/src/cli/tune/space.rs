@@ -26,13 +26,26 @@ impl TuneArgs {
         folder.map(|folder| StoredSweep::read(&folder)).transpose()
     }
 
-    pub(super) fn spec(&self, directory: &Path, existing: Existing) -> anyhow::Result<(TuneSpec, KeptNode)> {
+    pub(super) fn spec(
+        &self,
+        directory: &Path,
+        existing: Existing,
+    ) -> anyhow::Result<(TuneSpec, KeptNode)> {
         let mut resumed = Resumed::read(&[directory], existing)?;
         // A search has one set of limits, so it cannot keep several of a sweep in its folder.
-        if let Some(stored) = resumed.description.as_mut().filter(|stored| stored.file.limits.len() > 1) {
+        if let Some(stored) = resumed
+            .description
+            .as_mut()
+            .filter(|stored| stored.file.limits.len() > 1)
+        {
             stored.file.limits.clear();
         }
-        let Request { mut description, node, engine_reason, rebuild } = self.description.request(
+        let Request {
+            mut description,
+            node,
+            engine_reason,
+            rebuild,
+        } = self.description.request(
             &self.settings,
             &self.limits,
             &self.build,
@@ -40,7 +53,8 @@ impl TuneArgs {
             self.runs.mode(self.dry_run),
         )?;
         let file = &mut description.file;
-        if node.batcher_timeouts().is_some() && file.parameters.keys().all(|name| !is_of_user(name)) {
+        if node.batcher_timeouts().is_some() && file.parameters.keys().all(|name| !is_of_user(name))
+        {
             bail!(UsageError::new(
                 "the node has no batch timeout to tune. To batch its messages from outside, add --batcher. If it has a \
                  timer, name that with --vary FILE:LINE:ms"
@@ -55,25 +69,48 @@ impl TuneArgs {
         };
         // Ignore a repetition count of 1 from the spec: one run per configuration is enough to start the
         // search, but not to confirm its result.
-        file.repetitions = self.description.repetitions.or(file.repetitions.filter(|&runs| runs > 1));
+        file.repetitions = self
+            .description
+            .repetitions
+            .or(file.repetitions.filter(|&runs| runs > 1));
         if let Some(engine) = file.engine {
             // A user's node runs as separate processes even in simulated time, which is slower. It therefore
             // gets the smaller number of confirmation runs that real time uses.
-            let engine = if file.node.bin.is_some() { EngineKind::Embedded } else { engine };
+            let engine = if file.node.bin.is_some() {
+                EngineKind::Embedded
+            } else {
+                engine
+            };
             file.repetitions.get_or_insert(tune::check_runs(engine));
         }
         if file.sample.take().is_some() {
-            bail!(UsageError::new("tune itself chooses which configurations to measure; leave --sample out"));
+            bail!(UsageError::new(
+                "tune itself chooses which configurations to measure; leave --sample out"
+            ));
         }
         add_default_search_space(file, &limits);
-        let mut sweep = self.description.complete(&description, usage::random_seed())?;
+        let mut sweep = self
+            .description
+            .complete(&description, usage::random_seed())?;
         description::build(&rebuild, self.dry_run, false)?;
-        self.description.engine.probe_node(&mut sweep, &node, engine_reason, self.dry_run)?;
+        self.description
+            .engine
+            .probe_node(&mut sweep, &node, engine_reason, self.dry_run)?;
         if sweep.grid.repetitions < 2 {
-            bail!(UsageError::new("--runs 1 is not enough for a check; give at least 2"));
+            bail!(UsageError::new(
+                "--runs 1 is not enough for a check; give at least 2"
+            ));
         }
         let budget = self.time.map(Budget::Time).or(self.budget);
-        Ok((TuneSpec { sweep, limits, minimize: self.minimize, budget }, node))
+        Ok((
+            TuneSpec {
+                sweep,
+                limits,
+                minimize: self.minimize,
+                budget,
+            },
+            node,
+        ))
     }
 }
 
@@ -85,7 +122,9 @@ fn add_default_search_space(file: &mut SpecFile, limits: &Limits) {
         timeouts.or_insert_with(|| ValueList(timeouts_within(limits, is_bundled)));
     }
     if is_bundled {
-        file.parameters.entry(STRATEGY.to_owned()).or_insert_with(|| ValueList(STRATEGIES.to_owned()));
+        file.parameters
+            .entry(STRATEGY.to_owned())
+            .or_insert_with(|| ValueList(STRATEGIES.to_owned()));
     }
 }
 
@@ -95,13 +134,23 @@ fn add_default_search_space(file: &mut SpecFile, limits: &Limits) {
 /// Only the bundled node gets a timeout of 0, since another program might busy-loop.
 fn timeouts_within(limits: &Limits, is_bundled: bool) -> String {
     const DOUBLING: [u64; 11] = [25, 50, 100, 200, 400, 800, 1600, 3200, 6400, 12800, 25600];
-    let longest = limits.timeout_bound_ms().map_or(1600, |bound| bound - bound.div_ceil(32));
+    let longest = limits
+        .timeout_bound_ms()
+        .map_or(1600, |bound| bound - bound.div_ceil(32));
     // It may end up in the user's source.
-    let longest = if is_bundled || longest < 100 { longest } else { longest / 10 * 10 };
+    let longest = if is_bundled || longest < 100 {
+        longest
+    } else {
+        longest / 10 * 10
+    };
     let zero = is_bundled.then_some(0);
     let doubling = DOUBLING.into_iter().filter(|&ms| ms < longest);
-    let all: Vec<String> =
-        zero.into_iter().chain(doubling).chain([longest]).map(|ms| ms.to_string()).collect();
+    let all: Vec<String> = zero
+        .into_iter()
+        .chain(doubling)
+        .chain([longest])
+        .map(|ms| ms.to_string())
+        .collect();
     all.join(",")
 }
 

@@ -12,9 +12,13 @@ use bench_runner::options::shell;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
 use bench_sweep::analysis::advice::{Assessed, PROOF};
-use bench_sweep::analysis::{Advice, Conclusions, Metric, Series, SweepRuns, View, Warning, conclude};
+use bench_sweep::analysis::{
+    Advice, Conclusions, Metric, Series, SweepRuns, View, Warning, conclude,
+};
 use bench_sweep::campaign::sweep::{CSV_FILE, Options, StoredSweep};
-use bench_sweep::campaign::tune::{Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec};
+use bench_sweep::campaign::tune::{
+    Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec,
+};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
@@ -49,7 +53,10 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
     };
     outln!("search: repeat those that may be best, {end}");
     let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
-    outln!("check: {fresh} of the best one {}", with_engine(spec.sweep.engine));
+    outln!(
+        "check: {fresh} of the best one {}",
+        with_engine(spec.sweep.engine)
+    );
     Ok(())
 }
 
@@ -100,12 +107,16 @@ fn first_rows(text: &str, rows: usize) -> &str {
 pub(super) fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
     let earlier = given.map_or(&[][..], |given| &given.records);
     let is_reused = |record: &&RunRecord| {
-        earlier
-            .iter()
-            .any(|one| one.measured.started_at == record.measured.started_at && one.run == record.run)
+        earlier.iter().any(|one| {
+            one.measured.started_at == record.measured.started_at && one.run == record.run
+        })
     };
     let reused = found.searched.records.iter().filter(is_reused).count();
-    let with = if reused == 0 { String::new() } else { format!(" and {}", count(reused, "reused run")) };
+    let with = if reused == 0 {
+        String::new()
+    } else {
+        format!(" and {}", count(reused, "reused run"))
+    };
     print_sentence(&format!(
         "tried {} in {}{with}, and checked the best in {}",
         count(found.tried, "configuration"),
@@ -134,9 +145,17 @@ pub(super) fn print_answer(
     let series = Series::group(&found.searched.records);
     let warnings = [Warning::fallbacks(&series), Warning::of_nodes(&series)].concat();
     print_details(&sentences(&warnings), MAX_WARNING_ROWS, extent);
-    let limits = spec.limits.at(found.searched.records.iter().map(RunRecord::settings));
+    let limits = spec
+        .limits
+        .at(found.searched.records.iter().map(RunRecord::settings));
     if let Some(recommendation) = &found.recommended {
-        print_recommendation(recommendation, &series, &found.searched.spec, &spec.limits, extent);
+        print_recommendation(
+            recommendation,
+            &series,
+            &found.searched.spec,
+            &spec.limits,
+            extent,
+        );
         outln!("  all runs: {}", directory.join(CSV_FILE).display());
         print_edge(recommendation, &found.searched.spec, spec, directory);
         // The user's node is kept away from the limits on purpose.
@@ -146,36 +165,83 @@ pub(super) fn print_answer(
         let run = recommendation.sweep.first_run().ok();
         let id = run.as_ref().map(RunSpec::configuration);
         for (_, decision) in conclusions.decisions() {
-            if decision.recommendation().map(|best| best.run().configuration()) == id {
-                output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
+            if decision
+                .recommendation()
+                .map(|best| best.run().configuration())
+                == id
+            {
+                output::answer::print(
+                    &answer::lines(decision, conclusions),
+                    conclusions,
+                    directory,
+                );
             }
         }
         let disclaimer = spec.limits.disclaimer(run.iter().map(|run| &run.settings));
-        disclaimer.iter().for_each(|text| print_sentence(&format!("this is {text}")));
+        disclaimer
+            .iter()
+            .for_each(|text| print_sentence(&format!("this is {text}")));
         return;
     }
     if found.checks > 0 {
-        outln!("no candidate was confirmed; all runs are in {}", directory.display());
-        let rejected = conclusions.decisions().map(|(_, decision)| decision).filter(|decision| {
-            let mut checked = decision.rejections().iter().map(|rejection| rejection.candidate.run());
-            checked.any(|run| found.searched.records.iter().any(|record| record.run == *run))
-        });
+        outln!(
+            "no candidate was confirmed; all runs are in {}",
+            directory.display()
+        );
+        let rejected = conclusions
+            .decisions()
+            .map(|(_, decision)| decision)
+            .filter(|decision| {
+                let mut checked = decision
+                    .rejections()
+                    .iter()
+                    .map(|rejection| rejection.candidate.run());
+                checked.any(|run| {
+                    found
+                        .searched
+                        .records
+                        .iter()
+                        .any(|record| record.run == *run)
+                })
+            });
         for decision in rejected {
-            output::answer::print(&answer::lines(decision, conclusions), conclusions, directory);
+            output::answer::print(
+                &answer::lines(decision, conclusions),
+                conclusions,
+                directory,
+            );
         }
         return;
     }
     outln!("no configuration reliably meets {limits}");
     if let Some(failed) = found.searched.records.iter().find(|record| !record.is_ok()) {
-        let failures = found.searched.records.iter().filter(|record| !record.is_ok()).count();
-        print_sentence(&format!("{} failed; the first: {}", count(failures, "run"), failed.measured.reason));
+        let failures = found
+            .searched
+            .records
+            .iter()
+            .filter(|record| !record.is_ok())
+            .count();
+        print_sentence(&format!(
+            "{} failed; the first: {}",
+            count(failures, "run"),
+            failed.measured.reason
+        ));
     }
     let searched = SweepRuns::from_rows(&found.searched.records);
-    let described = Described { spec: &found.searched.spec, folder: None };
+    let described = Described {
+        spec: &found.searched.spec,
+        folder: None,
+    };
     let answers = findings::all(&conclude(&searched, View::new(&[limits])), Some(described));
-    let answers: String =
-        answers.into_iter().map(|answer| output::format_advice(answer, None) + "\n").collect();
-    print_details(&(sentences(&Warning::lateness(&series)) + &answers), MAX_ADVICE_ROWS, extent);
+    let answers: String = answers
+        .into_iter()
+        .map(|answer| output::format_advice(answer, None) + "\n")
+        .collect();
+    print_details(
+        &(sentences(&Warning::lateness(&series)) + &answers),
+        MAX_ADVICE_ROWS,
+        extent,
+    );
 }
 
 /// Prints the recommendation, its evidence, and the command that repeats it.
@@ -186,38 +252,59 @@ fn print_recommendation(
     limits: &Limits,
     extent: Extent,
 ) {
-    let Recommendation { configuration, sweep } = recommendation;
+    let Recommendation {
+        configuration,
+        sweep,
+    } = recommendation;
     // Scripts look for this line. A reader gets the answer once, at the end.
     if extent == Extent::Full || !std::io::stdout().is_terminal() {
         outln!("\nrecommended: {}", describe_configuration(sweep, searched));
     }
     if extent == Extent::Full {
         let run = sweep.first_run().ok();
-        print_sentence(&format!("  meets {}", limits.at(run.iter().map(|run| &run.settings))));
+        print_sentence(&format!(
+            "  meets {}",
+            limits.at(run.iter().map(|run| &run.settings))
+        ));
         let id = run.as_ref().map(RunSpec::configuration);
-        let records = series.iter().flat_map(|series| series.records.iter().copied());
-        let runs: Vec<&RunRecord> = records.filter(|record| Some(record.run.configuration()) == id).collect();
+        let records = series
+            .iter()
+            .flat_map(|series| series.records.iter().copied());
+        let runs: Vec<&RunRecord> = records
+            .filter(|record| Some(record.run.configuration()) == id)
+            .collect();
         print_sentence(&format!(
             "  {}: {}",
             searched.engine,
             answer::medians(&configuration.configuration(), &runs)
         ));
     }
-    outln!("  to repeat it: {}", invocation::as_typed(&sweep.command(None), None));
+    outln!(
+        "  to repeat it: {}",
+        invocation::as_typed(&sweep.command(None), None)
+    );
     if let Some(command) = sweep.test_command(&invocation::program(), limits) {
         outln!("  to test it: {command}");
     }
 }
 
 /// Says if a recommended value is the highest or the lowest that was tried, with the command that searches beyond.
-fn print_edge(recommendation: &Recommendation, searched: &SweepSpec, spec: &TuneSpec, directory: &Path) {
+fn print_edge(
+    recommendation: &Recommendation,
+    searched: &SweepSpec,
+    spec: &TuneSpec,
+    directory: &Path,
+) {
     for (parameter, chosen) in recommendation.sweep.grid.own_first() {
         let Some(Edge { side, beyond }) =
             Edge::find(parameter, &chosen[0], searched.grid.values(parameter), spec)
         else {
             continue;
         };
-        print_sentence(&format!("the best value of {} is the {side} that was tried", parameter.words()));
+        print_sentence(&format!(
+            "the best value of {} is the {side} that was tried",
+            parameter.words()
+        ));
         let values = match parameter {
             Parameter::User(name) => ["--param".to_owned(), format!("{name}={beyond}")],
             _ => ["--batch-timeout".to_owned(), beyond],
@@ -231,12 +318,17 @@ fn print_edge(recommendation: &Recommendation, searched: &SweepSpec, spec: &Tune
             format!("{folder}-more"),
         ];
         words.extend(values);
-        if let Some((name, _)) =
-            MINIMIZE[1..].iter().find(|(_, metric)| *metric == spec.minimize && *metric != Metric::MsgsPerOp)
+        if let Some((name, _)) = MINIMIZE[1..]
+            .iter()
+            .find(|(_, metric)| *metric == spec.minimize && *metric != Metric::MsgsPerOp)
         {
             words.extend(["--minimize".to_owned(), (*name).to_owned()]);
         }
-        outln!("  to go on: {} {}", invocation::program(), shell::join(&words));
+        outln!(
+            "  to go on: {} {}",
+            invocation::program(),
+            shell::join(&words)
+        );
     }
 }
 
@@ -249,17 +341,29 @@ fn print_near_miss(
     spec: &TuneSpec,
 ) {
     let advice = Advice::on(series, spec.limits);
-    let is_near_miss =
-        |one: &&Assessed| one.runs > 1 && one.configuration() != recommendation.configuration.configuration();
-    let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else { return };
-    let runs: Vec<&RunSpec> = best.runs(series).into_iter().map(|record| &record.run).collect();
-    let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else { return };
+    let is_near_miss = |one: &&Assessed| {
+        one.runs > 1 && one.configuration() != recommendation.configuration.configuration()
+    };
+    let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else {
+        return;
+    };
+    let runs: Vec<&RunSpec> = best
+        .runs(series)
+        .into_iter()
+        .map(|record| &record.run)
+        .collect();
+    let Some(mut sweep) = SweepSpec::like(Some(searched), &runs) else {
+        return;
+    };
     sweep.grid.repetitions = PROOF as u32;
     print_sentence(&format!(
         "better, but too close to a limit for a verdict: {}",
         answer::medians(&best.configuration(), &best.runs(series))
     ));
-    outln!("  to decide it with {PROOF} runs: {}", invocation::as_typed(&sweep.command(None), None));
+    outln!(
+        "  to decide it with {PROOF} runs: {}",
+        invocation::as_typed(&sweep.command(None), None)
+    );
 }
 
 /// Formats the single configuration of `sweep`, omitting settings that did not vary in `searched`.
@@ -272,13 +376,26 @@ fn describe_configuration(sweep: &SweepSpec, searched: &SweepSpec) -> String {
         Parameter::BatchTimeout if sweep.node != Node::Bundled => {
             format!("a batch timeout of {}", values[0].text.replace("ms", " ms"))
         }
-        _ => format!("--{} {}", parameter.name().replace('_', "-"), values[0].text),
+        _ => format!(
+            "--{} {}",
+            parameter.name().replace('_', "-"),
+            values[0].text
+        ),
     };
-    let words: Vec<String> = sweep.grid.own_first().filter(is_searched).map(word).collect();
+    let words: Vec<String> = sweep
+        .grid
+        .own_first()
+        .filter(is_searched)
+        .map(word)
+        .collect();
     match &sweep.node {
         Node::Bundled => words.join(" "),
         Node::Program(_) => {
-            format!("{} with {}", sweep.label.clone().unwrap_or_else(|| sweep.node.shown()), words.join(", "))
+            format!(
+                "{} with {}",
+                sweep.label.clone().unwrap_or_else(|| sweep.node.shown()),
+                words.join(", ")
+            )
         }
     }
 }
@@ -290,6 +407,9 @@ mod tests {
     #[test]
     fn details_are_cut_between_sentences() {
         let text = "one\n  two,\n    continued\n  three\n";
-        assert_eq!((first_rows(text, 2), first_rows(text, 4)), ("one\n  two,\n    continued\n", text));
+        assert_eq!(
+            (first_rows(text, 2), first_rows(text, 4)),
+            ("one\n  two,\n    continued\n", text)
+        );
     }
 }

@@ -26,31 +26,45 @@ pub(super) fn warnings(command: &Command, words: &[String]) -> Vec<String> {
     let (given, for_node) = split(command, words);
     let mut warnings = Vec::new();
     for (index, flag) in given.iter().enumerate() {
-        let last = given[index + 1..].iter().rfind(|later| flag.key.is_some() && later.key == flag.key);
+        let last = given[index + 1..]
+            .iter()
+            .rfind(|later| flag.key.is_some() && later.key == flag.key);
         if let Some(last) = last.filter(|last| last.setting() != flag.setting()) {
             // If a setting is given both through `--param` and through its own flag, the later one does not
             // necessarily win, so report a contradiction.
-            let verb =
-                if flag.long == last.long { "has no effect, since it is followed by" } else { "contradicts" };
+            let verb = if flag.long == last.long {
+                "has no effect, since it is followed by"
+            } else {
+                "contradicts"
+            };
             warnings.push(format!(
                 "--{} {} {verb} --{} {}; give only one of them",
                 flag.long, flag.value, last.long, last.value
             ));
         }
     }
-    let parameters = given.iter().filter(|flag| flag.long == "param").filter_map(|flag| flag.key.as_deref());
+    let parameters = given
+        .iter()
+        .filter(|flag| flag.long == "param")
+        .filter_map(|flag| flag.key.as_deref());
     let names: Vec<&str> = parameters.chain(["batch_timeout"]).collect();
     for Flag { long, value, .. } in given.iter().filter(|flag| LITERAL.contains(&flag.long)) {
-        let mut all = names.iter().flat_map(|name| ["", "_ms", "_s"].map(|unit| format!("{{{name}{unit}}}")));
+        let mut all = names
+            .iter()
+            .flat_map(|name| ["", "_ms", "_s"].map(|unit| format!("{{{name}{unit}}}")));
         if let Some(placeholder) = all.find(|placeholder| value.contains(placeholder)) {
             warnings.push(format!(
                 "{placeholder} is not expanded in --{long}; only the node's arguments and --node-env have placeholders"
             ));
         }
     }
-    for word in for_node.iter().filter(|word| OWN.contains(&word.as_str()) && find(command, word).is_some()) {
-        warnings
-            .push(format!("{word} comes after --, so it goes to the node; put it before -- for bench-cli"));
+    for word in for_node
+        .iter()
+        .filter(|word| OWN.contains(&word.as_str()) && find(command, word).is_some())
+    {
+        warnings.push(format!(
+            "{word} comes after --, so it goes to the node; put it before -- for bench-cli"
+        ));
     }
     warnings
 }
@@ -78,7 +92,10 @@ impl<'a> Flag<'a> {
 
     /// Returns the value without its `NAME=`.
     fn setting(&self) -> &str {
-        let keyed = self.value.split_once('=').filter(|_| KEYED.contains(&self.long));
+        let keyed = self
+            .value
+            .split_once('=')
+            .filter(|_| KEYED.contains(&self.long));
         keyed.map_or(self.value, |(_, value)| value)
     }
 }
@@ -89,25 +106,40 @@ fn split<'a>(command: &'a Command, words: &'a [String]) -> (Vec<Flag<'a>>, &'a [
     let mut words = words.iter();
     while let Some(word) = words.next().filter(|word| *word != "--") {
         let (name, attached) = match word.split_at_checked(2) {
-            Some(("--", _)) => word.split_once('=').map_or((word.as_str(), None), |(a, b)| (a, Some(b))),
-            Some((short, rest)) => (short, (!rest.is_empty()).then(|| rest.trim_start_matches('='))),
+            Some(("--", _)) => word
+                .split_once('=')
+                .map_or((word.as_str(), None), |(a, b)| (a, Some(b))),
+            Some((short, rest)) => (
+                short,
+                (!rest.is_empty()).then(|| rest.trim_start_matches('=')),
+            ),
             None => continue,
         };
-        let Some(arg) = find(command, name).filter(|arg| arg.get_action().takes_values()) else { continue };
-        given
-            .extend(attached.or_else(|| words.next().map(String::as_str)).map(|value| Flag::new(arg, value)));
+        let Some(arg) = find(command, name).filter(|arg| arg.get_action().takes_values()) else {
+            continue;
+        };
+        given.extend(
+            attached
+                .or_else(|| words.next().map(String::as_str))
+                .map(|value| Flag::new(arg, value)),
+        );
     }
     (given, words.as_slice())
 }
 
 /// Finds the flag that is spelled `name`, with its dashes.
 fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
-    command.get_arguments().find(|arg| match name.strip_prefix("--") {
-        Some(long) => {
-            arg.get_long() == Some(long) || arg.get_all_aliases().is_some_and(|all| all.contains(&long))
-        }
-        None => arg.get_short().is_some_and(|short| name == format!("-{short}")),
-    })
+    command
+        .get_arguments()
+        .find(|arg| match name.strip_prefix("--") {
+            Some(long) => {
+                arg.get_long() == Some(long)
+                    || arg.get_all_aliases().is_some_and(|all| all.contains(&long))
+            }
+            None => arg
+                .get_short()
+                .is_some_and(|short| name == format!("-{short}")),
+        })
 }
 
 #[cfg(test)]
@@ -127,12 +159,24 @@ mod tests {
                 "test -w echo --workload=kafka",
                 "--workload echo has no effect, since it is followed by --workload kafka",
             ),
-            ("sweep --runs 2 -q --repetitions 3", "--runs 2 has no effect"),
+            (
+                "sweep --runs 2 -q --repetitions 3",
+                "--runs 2 has no effect",
+            ),
             ("tune --param k=1 --param k=2", "--param k=1 has no effect"),
-            ("sweep --node-env A=1 --node-env A=2", "--node-env A=1 has no effect"),
+            (
+                "sweep --node-env A=1 --node-env A=2",
+                "--node-env A=1 has no effect",
+            ),
             ("plot a -oa.svg -o b.svg", "--output a.svg has no effect"),
-            ("sweep --param k=1,2 --label 'k {k}'", "{k} is not expanded in --label"),
-            ("sweep --build 'make T={batch_timeout_ms}'", "{batch_timeout_ms} is not expanded in --build"),
+            (
+                "sweep --param k=1,2 --label 'k {k}'",
+                "{k} is not expanded in --label",
+            ),
+            (
+                "sweep --build 'make T={batch_timeout_ms}'",
+                "{batch_timeout_ms} is not expanded in --build",
+            ),
             ("sweep --bin a -- -x --name b", "--name comes after --"),
         ] {
             assert!(warned(line).starts_with(start), "{line}: {}", warned(line));

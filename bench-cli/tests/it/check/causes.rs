@@ -8,16 +8,52 @@ use crate::common::{self, Place, stderr};
 
 /// Each recording, the exit status of `check`, and the cause.
 const CAUSES: [(&str, i32, &str); 10] = [
-    ("late-reply", 0, "n1 answered broadcast after more than 5s, when its client had left"),
-    ("malformed-message", 0, "n1 printed a malformed message to STDOUT (the key \"type\" is not allowed)"),
-    ("stray-number", 0, "n1 printed a line to STDOUT that is not a message: it has a number"),
+    (
+        "late-reply",
+        0,
+        "n1 answered broadcast after more than 5s, when its client had left",
+    ),
+    (
+        "malformed-message",
+        0,
+        "n1 printed a malformed message to STDOUT (the key \"type\" is not allowed)",
+    ),
+    (
+        "stray-number",
+        0,
+        "n1 printed a line to STDOUT that is not a message: it has a number",
+    ),
     ("stuck", 0, "n1 stopped answering"),
-    ("stray-at-init", 1, "which was not well-formed JSON: n1 is the leader"),
-    ("crash", 1, "Node n1 crashed with exit status 1: KeyError: 'mesage' (/home/user/gossip-glomers/"),
-    ("malformed-reply", 1, "messages is missing; \"values\" is not a field of read_ok"),
-    ("topology-error", 1, "n0 answered topology with an error (code 10): \"no handler for topology\""),
-    ("topology-silent", 1, "node n1 to respond to topology, but it did not within 5s"),
-    ("signal", 1, "Node n1 crashed with exit status 139, which is how Java reports signal 11"),
+    (
+        "stray-at-init",
+        1,
+        "which was not well-formed JSON: n1 is the leader",
+    ),
+    (
+        "crash",
+        1,
+        "Node n1 crashed with exit status 1: KeyError: 'mesage' (/home/user/gossip-glomers/",
+    ),
+    (
+        "malformed-reply",
+        1,
+        "messages is missing; \"values\" is not a field of read_ok",
+    ),
+    (
+        "topology-error",
+        1,
+        "n0 answered topology with an error (code 10): \"no handler for topology\"",
+    ),
+    (
+        "topology-silent",
+        1,
+        "node n1 to respond to topology, but it did not within 5s",
+    ),
+    (
+        "signal",
+        1,
+        "Node n1 crashed with exit status 139, which is how Java reports signal 11",
+    ),
 ];
 
 /// Stands in for Maelstrom: stores and prints the recording in `$RECORDING`.
@@ -29,15 +65,31 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
     let place = Place::new();
     let archive = common::recorded().join("failures.tar.gz");
     assert!(
-        Command::new("tar").arg("-xzf").arg(archive).current_dir(place.path("")).status().unwrap().success()
+        Command::new("tar")
+            .arg("-xzf")
+            .arg(archive)
+            .current_dir(place.path(""))
+            .status()
+            .unwrap()
+            .success()
     );
     // The recordings are read-only, and only root could delete their copies.
-    assert!(Command::new("chmod").args(["-R", "u+w"]).arg(place.path("")).status().unwrap().success());
+    assert!(
+        Command::new("chmod")
+            .args(["-R", "u+w"])
+            .arg(place.path(""))
+            .status()
+            .unwrap()
+            .success()
+    );
     fs::write(place.path("replay"), REPLAY).unwrap();
     fs::set_permissions(place.path("replay"), fs::Permissions::from_mode(0o755)).unwrap();
     for (name, status, cause) in CAUSES {
         let checked = place.bench(&["check", name]).output().unwrap();
-        let said = stderr(&checked).split_whitespace().collect::<Vec<_>>().join(" ");
+        let said = stderr(&checked)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
         assert!(said.contains(cause), "{name}: {said}");
         assert_eq!(
             (checked.status.code(), said.contains("a lock")),
@@ -46,16 +98,23 @@ fn a_failure_under_maelstrom_has_the_cause_that_test_gives() {
         );
 
         let _ = fs::remove_dir_all(place.path("out"));
-        let flags =
-            "sweep --engine maelstrom --maelstrom ./replay --out out --node-count 3 --batch-timeout 100";
+        let flags = "sweep --engine maelstrom --maelstrom ./replay --out out --node-count 3 --batch-timeout 100";
         let mut sweep = place.bench(&flags.split(' ').collect::<Vec<_>>());
         sweep
             .args(["--skip-preflight", "--repetitions", "1", "--bin"])
             .arg(common::cat())
             .env("RECORDING", place.path(name));
         let swept = sweep.output().unwrap();
-        assert!(place.path("out/sweep.csv").exists(), "{name}: {}", stderr(&swept));
+        assert!(
+            place.path("out/sweep.csv").exists(),
+            "{name}: {}",
+            stderr(&swept)
+        );
         let row = format!("{:?}", place.records()[0].measured);
-        assert!(row.replace("\\\"", "\"").contains(cause), "{name}: {row}\n{}", stderr(&swept));
+        assert!(
+            row.replace("\\\"", "\"").contains(cause),
+            "{name}: {row}\n{}",
+            stderr(&swept)
+        );
     }
 }

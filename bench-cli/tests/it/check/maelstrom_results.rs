@@ -16,13 +16,20 @@ use crate::common;
 fn recorded() -> Vec<PathBuf> {
     let folders = |folder: &Path| {
         let entries = fs::read_dir(folder).expect("the fixtures");
-        entries.map(|entry| entry.expect("an entry").path()).filter(|path| path.is_dir()).collect::<Vec<_>>()
+        entries
+            .map(|entry| entry.expect("an entry").path())
+            .filter(|path| path.is_dir())
+            .collect::<Vec<_>>()
     };
     // Runs of workloads other than `broadcast` are one level deeper, in a folder for each workload.
-    let runs = folders(&common::recorded()).into_iter().flat_map(|run| [folders(&run), vec![run]].concat());
+    let runs = folders(&common::recorded())
+        .into_iter()
+        .flat_map(|run| [folders(&run), vec![run]].concat());
     let is_compared = |run: &PathBuf| {
         // `transactions` covers these: their example anomalies depend on the order of Elle's search.
-        let is_searched = run.components().any(|part| part.as_os_str().to_string_lossy().starts_with("txn-"));
+        let is_searched = run
+            .components()
+            .any(|part| part.as_os_str().to_string_lossy().starts_with("txn-"));
         !is_searched && run.join("history.edn").exists() && run.join("results.edn").exists()
     };
     let mut runs: Vec<PathBuf> = runs.filter(is_compared).collect();
@@ -31,7 +38,10 @@ fn recorded() -> Vec<PathBuf> {
 }
 
 fn name(run: &Path) -> String {
-    run.file_name().expect("a name").to_string_lossy().into_owned()
+    run.file_name()
+        .expect("a name")
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Returns the results that `bench-cli check` prints for a run, and those that Maelstrom recorded.
@@ -44,15 +54,26 @@ fn printed_and_recorded(run: &Path) -> (String, String) {
     let output = check.output().expect("a run of bench-cli check");
     let stderr = String::from_utf8_lossy(&output.stderr);
     let printed = String::from_utf8(output.stdout).expect("UTF-8");
-    let valid = edn::parse(&printed).expect("results").get(":valid?").map(ToString::to_string);
+    let valid = edn::parse(&printed)
+        .expect("results")
+        .get(":valid?")
+        .map(ToString::to_string);
     let status = match valid.as_deref() {
         Some("true") => 0,
         Some("false") => 1,
         Some(":unknown") => 2,
         other => panic!("{}: {other:?}, {stderr}", name(run)),
     };
-    assert_eq!(output.status.code(), Some(status), "{}: {stderr}", name(run));
-    (printed, fs::read_to_string(run.join("results.edn")).expect("recorded results"))
+    assert_eq!(
+        output.status.code(),
+        Some(status),
+        "{}: {stderr}",
+        name(run)
+    );
+    (
+        printed,
+        fs::read_to_string(run.join("results.edn")).expect("recorded results"),
+    )
 }
 
 const COMPARED: [&str; 3] = ["workload", "stats", "availability"];
@@ -60,29 +81,49 @@ const COMPARED: [&str; 3] = ["workload", "stats", "availability"];
 #[test]
 fn recorded_results_are_reproduced() {
     let runs = recorded();
-    assert!(runs.len() >= 20, "only {} recorded runs were found", runs.len());
+    assert!(
+        runs.len() >= 20,
+        "only {} recorded runs were found",
+        runs.len()
+    );
     for run in runs {
         let (printed, recorded) = printed_and_recorded(&run);
         // An independent, strict parser, which distinguishes the types of keys and numbers.
-        let strict = |text| clojure_reader::edn::read_string(text).expect("EDN that Clojure would read");
+        let strict =
+            |text| clojure_reader::edn::read_string(text).expect("EDN that Clojure would read");
         let (ours, theirs) = (strict(&printed), strict(&recorded));
         // bench-cli's own parser.
-        let (our_edn, their_edn) =
-            (edn::parse(&printed).expect("readable EDN"), edn::parse(&recorded).expect("readable EDN"));
+        let (our_edn, their_edn) = (
+            edn::parse(&printed).expect("readable EDN"),
+            edn::parse(&recorded).expect("readable EDN"),
+        );
         // Where Maelstrom's checker threw an exception, bench-cli reports an error message instead.
         let differs = recorded.contains("ClassCastException") || is_of_database(&run);
-        for key in COMPARED.into_iter().filter(|key| *key != "workload" || !differs) {
+        for key in COMPARED
+            .into_iter()
+            .filter(|key| *key != "workload" || !differs)
+        {
             let of = |results: &Edn<'_>| {
-                let Edn::Map(map) = results else { panic!("no map") };
-                let found = map.get(&Edn::Key(key.into())).expect("a section of the results");
+                let Edn::Map(map) = results else {
+                    panic!("no map")
+                };
+                let found = map
+                    .get(&Edn::Key(key.into()))
+                    .expect("a section of the results");
                 in_order(found)
             };
             assert_eq!(of(&ours), of(&theirs), "{} {key}", name(&run));
             let key = format!(":{key}");
-            let is_in_order =
-                our_edn.at(&[":workload", ":errors"]).is_none_or(|errors| *errors == edn::Value::Nil);
+            let is_in_order = our_edn
+                .at(&[":workload", ":errors"])
+                .is_none_or(|errors| *errors == edn::Value::Nil);
             if is_in_order {
-                assert_eq!(our_edn.get(key.as_str()), their_edn.get(key.as_str()), "{} {key}", name(&run));
+                assert_eq!(
+                    our_edn.get(key.as_str()),
+                    their_edn.get(key.as_str()),
+                    "{} {key}",
+                    name(&run)
+                );
             }
         }
     }
@@ -102,10 +143,15 @@ fn kafka_and_lin_kv_get_the_recorded_verdicts_and_anomaly_types() {
             let results = edn::parse(text).expect("results");
             [":valid?", ":failures", ":error-types"].map(|key| {
                 let found = results.at(&[":workload", key])?;
-                let names = found.items().map(|items| items.iter().map(ToString::to_string));
+                let names = found
+                    .items()
+                    .map(|items| items.iter().map(ToString::to_string));
                 // Elle adds this type for a cycle that it cannot classify.
-                let names = names.map(|names| names.filter(|name| !name.ends_with("-cycle-exists")));
-                Some(names.map_or(found.to_string(), |names| names.collect::<Vec<_>>().join(" ")))
+                let names =
+                    names.map(|names| names.filter(|name| !name.ends_with("-cycle-exists")));
+                Some(names.map_or(found.to_string(), |names| {
+                    names.collect::<Vec<_>>().join(" ")
+                }))
             })
         };
         assert_eq!(verdict(&printed), verdict(&recorded), "{}", run.display());
@@ -114,8 +160,14 @@ fn kafka_and_lin_kv_get_the_recorded_verdicts_and_anomaly_types() {
 
 /// Formats a section of the results with its `:errors` sorted. Maelstrom lists those of `echo` in any order.
 fn in_order(section: &Edn<'_>) -> String {
-    let errors = if let Edn::Map(map) = section { map.get(&Edn::Key("errors".into())) } else { None };
-    let Some(Edn::List(errors)) = errors else { return section.to_string() };
+    let errors = if let Edn::Map(map) = section {
+        map.get(&Edn::Key("errors".into()))
+    } else {
+        None
+    };
+    let Some(Edn::List(errors)) = errors else {
+        return section.to_string();
+    };
     let mut errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
     errors.sort();
     errors.join(" ")
@@ -131,7 +183,9 @@ fn results_are_formatted_as_maelstrom_formats_them() {
             continue;
         }
         let lines = |text: &str| -> BTreeSet<String> {
-            text.lines().map(|line| line.trim().trim_end_matches(['}', ',', ')']).to_owned()).collect()
+            text.lines()
+                .map(|line| line.trim().trim_end_matches(['}', ',', ')']).to_owned())
+                .collect()
         };
         let recorded = lines(&recorded);
         let strange: Vec<String> = lines(&printed)
@@ -148,21 +202,44 @@ fn a_malformed_history_is_refused_with_the_reason() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = directory.path().join("history.edn");
     let cases = [
-        ("{:index 0, :time 1, :type :ok, :process 0, :f :read, :value []}", "has not begun"),
-        ("{:index 1, :time 1, :type :invoke, :process 0, :f :read, :value nil}", "is a line missing"),
-        ("{:index 0, :time 1, :type :invoke, :process 0, :f :no-such, :value nil}", ":f is :no-such"),
+        (
+            "{:index 0, :time 1, :type :ok, :process 0, :f :read, :value []}",
+            "has not begun",
+        ),
+        (
+            "{:index 1, :time 1, :type :invoke, :process 0, :f :read, :value nil}",
+            "is a line missing",
+        ),
+        (
+            "{:index 0, :time 1, :type :invoke, :process 0, :f :no-such, :value nil}",
+            ":f is :no-such",
+        ),
         ("{:index 0, :time", "line 1"),
     ];
     for (text, problem) in cases {
         fs::write(&path, text).expect("a written history");
-        let assert = Command::cargo_bin("bench-cli").expect("the binary").arg("check").arg(&path).assert();
+        let assert = Command::cargo_bin("bench-cli")
+            .expect("the binary")
+            .arg("check")
+            .arg(&path)
+            .assert();
         assert.code(254).stderr(predicates::str::contains(problem));
     }
     let missing = directory.path().join("nowhere");
-    let assert = Command::cargo_bin("bench-cli").expect("the binary").arg("check").arg(&missing).assert();
-    assert.code(254).stderr(predicates::str::contains("cannot read"));
+    let assert = Command::cargo_bin("bench-cli")
+        .expect("the binary")
+        .arg("check")
+        .arg(&missing)
+        .assert();
+    assert
+        .code(254)
+        .stderr(predicates::str::contains("cannot read"));
     let results = common::recorded().join("pass/results.edn");
-    let assert = Command::cargo_bin("bench-cli").expect("the binary").arg("check").arg(&results).assert();
+    let assert = Command::cargo_bin("bench-cli")
+        .expect("the binary")
+        .arg("check")
+        .arg(&results)
+        .assert();
     let advice = "has the results of a run; check its history";
     assert.code(254).stderr(predicates::str::contains(advice));
 }
@@ -186,7 +263,11 @@ fn a_history_decides_the_exit_status() {
     ] {
         fs::write(directory.path().join("history.edn"), text).expect("a written history");
         let mut check = Command::cargo_bin("bench-cli").expect("the binary");
-        let assert = check.arg("check").arg(directory.path()).assert().code(status);
+        let assert = check
+            .arg("check")
+            .arg(directory.path())
+            .assert()
+            .code(status);
         let stdout = String::from_utf8_lossy(&assert.get_output().stdout).into_owned();
         assert!(stdout.trim_end().ends_with(verdict), "{stdout}");
     }
@@ -214,7 +295,12 @@ fn a_read_of_nil_counts_as_an_empty_read() {
     let history = history::file::read_edn(text).expect("a history");
     assert_eq!(checker::missed_by_final_reads(&history), 1);
     assert_eq!(
-        bench_harness::verdict::check(&history, &Settings::default()).workload.set.unwrap().lost.len(),
+        bench_harness::verdict::check(&history, &Settings::default())
+            .workload
+            .set
+            .unwrap()
+            .lost
+            .len(),
         1
     );
     let mut written = Vec::new();
@@ -233,8 +319,16 @@ fn a_value_without_an_acknowledgement_is_lost_only_if_a_read_showed_it() {
 ";
     let directory = tempfile::tempdir().expect("a temporary directory");
     for (shown, is_lost) in [("1", true), ("", false)] {
-        fs::write(directory.path().join("history.edn"), history.replace("VALUES", shown)).expect("a history");
+        fs::write(
+            directory.path().join("history.edn"),
+            history.replace("VALUES", shown),
+        )
+        .expect("a history");
         let said = common::stderr(&common::bench(directory.path(), "check history.edn"));
-        assert_eq!(said.contains("Lost value: a read showed 1"), is_lost, "{said}");
+        assert_eq!(
+            said.contains("Lost value: a read showed 1"),
+            is_lost,
+            "{said}"
+        );
     }
 }

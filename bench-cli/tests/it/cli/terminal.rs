@@ -13,14 +13,21 @@ const SHOWN: &str = r"\x1b]0;owned\x07\x1b[2J\u{9b}31m\x7f";
 
 /// Checks that a text has no control characters but newlines and tabs.
 fn is_plain(text: &str) -> bool {
-    text.chars().all(|character| character == '\n' || character == '\t' || !character.is_control())
+    text.chars()
+        .all(|character| character == '\n' || character == '\t' || !character.is_control())
 }
 
 #[test]
 fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
     let place = Place::new();
-    program(&place.path("mute"), &format!("#!/bin/sh\nprintf '{COMMANDS}\\n' >&2\nexit 2\n"));
-    program(&place.path("liar"), &format!("#!/bin/sh\nread -r line\nprintf '{COMMANDS}\\n'\n"));
+    program(
+        &place.path("mute"),
+        &format!("#!/bin/sh\nprintf '{COMMANDS}\\n' >&2\nexit 2\n"),
+    );
+    program(
+        &place.path("liar"),
+        &format!("#!/bin/sh\nread -r line\nprintf '{COMMANDS}\\n'\n"),
+    );
     program(
         &place.path("dies"),
         &format!(
@@ -43,7 +50,16 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
         "--bin",
     ];
     let sweep = ["sweep", "--repetitions", "1", "--batch-timeouts", "50"];
-    let embedded = ["--engine", "embedded", "--out", "out", "--node-count", "1", "--bin", "dies"];
+    let embedded = [
+        "--engine",
+        "embedded",
+        "--out",
+        "out",
+        "--node-count",
+        "1",
+        "--bin",
+        "dies",
+    ];
     for args in [
         &["doctor", "--bin", "mute"][..],
         &["doctor", "--bin", "liar"],
@@ -54,10 +70,14 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
     ] {
         let output = place.bench(args).env("RUST_LOG", "debug").output().unwrap();
         let (out, err) = (stdout(&output), stderr(&output));
-        assert!(is_plain(&out) && is_plain(&err), "{args:?}: {out:?} {err:?}");
+        assert!(
+            is_plain(&out) && is_plain(&err),
+            "{args:?}: {out:?} {err:?}"
+        );
         // Messages that quote with `{:?}` have Rust's escapes.
         let said = format!("{out}{err}");
-        let is_told = said.contains(SHOWN) || said.contains(r"\u{1b}]0;owned\u{7}\u{1b}[2J\u{9b}31m\u{7f}");
+        let is_told =
+            said.contains(SHOWN) || said.contains(r"\u{1b}]0;owned\u{7}\u{1b}[2J\u{9b}31m\u{7f}");
         assert!(is_told, "{args:?}: {said}");
     }
     // The node's log file keeps the raw bytes.
@@ -76,7 +96,12 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
         .unwrap();
     let (out, err) = (stdout(&output), stderr(&output));
     assert!(is_plain(&out) && is_plain(&err), "{out:?} {err:?}");
-    assert_eq!(err.matches("Node n1 crashed. It says \\x1b]0;owned").count(), 2, "{err}");
+    assert_eq!(
+        err.matches("Node n1 crashed. It says \\x1b]0;owned")
+            .count(),
+        2,
+        "{err}"
+    );
     let csv = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
     assert!(is_plain(&csv), "{csv:?}");
     let report = fs::read_to_string(place.path("out/report.html")).unwrap();
@@ -96,24 +121,42 @@ fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
         // Limits the address space, in kB.
         .args(["-c", "ulimit -v 300000 2>/dev/null; exec \"$0\" \"$@\""])
         .arg(place.bench(&[]).get_program())
-        .args(["test", "-w", "echo", "--node-count", "1", "--time-limit", "300", "--bin", "floods"])
+        .args([
+            "test",
+            "-w",
+            "echo",
+            "--node-count",
+            "1",
+            "--time-limit",
+            "300",
+            "--bin",
+            "floods",
+        ])
         .current_dir(place.0.path())
         .stdin(Stdio::null())
         .output()
         .unwrap();
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(255), "{said}");
-    assert!(said.contains("Node n0 has written more than 64 MiB to STDERR"), "{said}");
-    assert!(said.contains("crashed with exit status 4") && said.contains("\nthe end\n"), "{said}");
+    assert!(
+        said.contains("Node n0 has written more than 64 MiB to STDERR"),
+        "{said}"
+    );
+    assert!(
+        said.contains("crashed with exit status 4") && said.contains("\nthe end\n"),
+        "{said}"
+    );
     let log = fs::read(place.path("store/latest/node-logs/n0.log")).unwrap();
-    let note = "\n[bench-cli keeps the first 64 MiB of a node's stderr; the rest is missing here]\n";
+    let note =
+        "\n[bench-cli keeps the first 64 MiB of a node's stderr; the rest is missing here]\n";
     assert_eq!(log.len(), (64 << 20) + note.len());
     assert!(log.ends_with(note.as_bytes()));
 }
 
 /// Runs bench-cli on a pseudo-terminal that is `columns` wide, and returns its output.
 pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
-    let script = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
+    let script =
+        "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let sized = format!("stty cols {columns} rows 10; exec \"$0\" \"$@\"");
     let output = Command::new("python3")
         .args(["-c", script, "sh", "-c", &sized])
@@ -139,13 +182,29 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
     }
     for columns in [10, 200] {
         let place = Place::new();
-        let sweep =
-            ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
-        let said = on_terminal(&place, columns, &[&sweep[..], &["--batch-timeouts", "50,100,200"]].concat());
+        let sweep = [
+            "sweep",
+            "--engine",
+            "simulated",
+            "--out",
+            "out",
+            "--time-limit",
+            "1s",
+            "--node-count",
+            "3",
+        ];
+        let said = on_terminal(
+            &place,
+            columns,
+            &[&sweep[..], &["--batch-timeouts", "50,100,200"]].concat(),
+        );
         assert!(!said.contains("panicked"), "{said}");
         assert!(said.matches(" 3/3").count() >= 3, "{said}");
         // Progress bars must not share a line with a log record.
-        let starts: Vec<&str> = said.lines().filter(|line| line.contains("scheduler: run ")).collect();
+        let starts: Vec<&str> = said
+            .lines()
+            .filter(|line| line.contains("scheduler: run "))
+            .collect();
         assert_eq!(starts.len(), 18, "{said}");
         for line in starts {
             // The record follows the last escape sequence, which cleared the line.
@@ -155,7 +214,10 @@ fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
             };
             let record = record.trim_start_matches('\r');
             assert_eq!(record.get(4..5), Some("-"), "{line:?}");
-            assert!(record.contains("INFO  bench_cli::campaign::sweep::scheduler: run hub "), "{line:?}");
+            assert!(
+                record.contains("INFO  bench_cli::campaign::sweep::scheduler: run hub "),
+                "{line:?}"
+            );
         }
     }
 }
@@ -165,13 +227,21 @@ fn the_default_sweep_prints_at_most_250_words() {
     if !has(Tool::Python) {
         return;
     }
-    let said = on_terminal(&Place::new(), 100, &["sweep", "--no-plots", "--seed", "1", "--name", "x"]);
+    let said = on_terminal(
+        &Place::new(),
+        100,
+        &["sweep", "--no-plots", "--seed", "1", "--name", "x"],
+    );
     // Skip the progress bar, which the last escape sequence of a line has cleared.
     let shown = |line| {
-        str::rsplit_once(line, '\u{1b}')
-            .map_or(line, |(_, rest)| rest.split_once(char::is_alphabetic).unwrap().1)
+        str::rsplit_once(line, '\u{1b}').map_or(line, |(_, rest)| {
+            rest.split_once(char::is_alphabetic).unwrap().1
+        })
     };
-    let lines = said.lines().filter(|line| !line.contains(" INFO ")).map(shown);
+    let lines = said
+        .lines()
+        .filter(|line| !line.contains(" INFO "))
+        .map(shown);
     let words = lines.flat_map(str::split_whitespace).count();
     assert!(
         words <= 250 && said.contains("a typical value makes 2 hops") && !said.contains("#1: ok"),
@@ -191,10 +261,17 @@ fn lines_fit_a_terminal_of_80_columns() {
         on_terminal(
             &place,
             80,
-            &[&sweep.split(' ').collect::<Vec<_>>()[..], &[out, "--strategy", strategy]].concat(),
+            &[
+                &sweep.split(' ').collect::<Vec<_>>()[..],
+                &[out, "--strategy", strategy],
+            ]
+            .concat(),
         )
     };
-    let mut said = vec![sweep("the-strategy-of-the-last-version", "tree,hub"), sweep("hub", "hub,direct")];
+    let mut said = vec![
+        sweep("the-strategy-of-the-last-version", "tree,hub"),
+        sweep("hub", "hub,direct"),
+    ];
     for args in [
         "plot the-strategy-of-the-last-version -v",
         "compare the-strategy-of-the-last-version hub --all",
@@ -202,16 +279,29 @@ fn lines_fit_a_terminal_of_80_columns() {
         "tune --engine simulated --limit 3d --seed 2 --time-limit 5s --budget 60 --no-plots --out tune",
         "parity --from hub --recorded hub",
     ] {
-        said.push(on_terminal(&place, 80, &args.split(' ').collect::<Vec<_>>()));
+        said.push(on_terminal(
+            &place,
+            80,
+            &args.split(' ').collect::<Vec<_>>(),
+        ));
     }
-    let tune = said.iter().find(|text| text.contains("to repeat it:")).unwrap();
-    assert!(!tune.contains("recommended: ") && tune.matches("3d: use ").count() == 1, "{tune}");
-    assert!(tune.lines().filter(|line| !line.contains(" INFO ")).count() <= 30, "{tune}");
+    let tune = said
+        .iter()
+        .find(|text| text.contains("to repeat it:"))
+        .unwrap();
+    assert!(
+        !tune.contains("recommended: ") && tune.matches("3d: use ").count() == 1,
+        "{tune}"
+    );
+    assert!(
+        tune.lines().filter(|line| !line.contains(" INFO ")).count() <= 30,
+        "{tune}"
+    );
     for line in said.iter().flat_map(|text| text.lines()) {
         // Skip the progress bar, which the last escape sequence has cleared.
-        let line = line
-            .rsplit_once('\u{1b}')
-            .map_or(line, |(_, rest)| rest.split_once(char::is_alphabetic).unwrap().1);
+        let line = line.rsplit_once('\u{1b}').map_or(line, |(_, rest)| {
+            rest.split_once(char::is_alphabetic).unwrap().1
+        });
         let line = line.trim_matches('\r');
         let is_command = line.contains("bench-cli ") || line.contains("scheduler: run ");
         assert!(is_command || line.chars().count() <= 80, "{line}");
@@ -222,16 +312,35 @@ fn lines_fit_a_terminal_of_80_columns() {
 #[cfg(linux)]
 fn output_that_cannot_be_written_is_an_error() {
     let place = Place::new();
-    assert!(crate::common::small_sweep(&place, "s", &[]).status.success());
+    assert!(
+        crate::common::small_sweep(&place, "s", &[])
+            .status
+            .success()
+    );
     let node = crate::common::built_node();
     let test = format!(
         "test -w broadcast --node-count 1 --time-limit 1 --recovery 1 --seed 1 --format junit --bin {}",
         node.display()
     );
-    for (command, status) in [("compare s s --format json", 1), ("--help", 1), ("help", 1), (&test, 255)] {
-        let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-        let output = place.bench(&command.split(' ').collect::<Vec<_>>()).stdout(full).output().unwrap();
+    for (command, status) in [
+        ("compare s s --format json", 1),
+        ("--help", 1),
+        ("help", 1),
+        (&test, 255),
+    ] {
+        let full = std::fs::File::options()
+            .write(true)
+            .open("/dev/full")
+            .unwrap();
+        let output = place
+            .bench(&command.split(' ').collect::<Vec<_>>())
+            .stdout(full)
+            .output()
+            .unwrap();
         let said = stderr(&output);
-        assert!(output.status.code() == Some(status) && said.contains("No space left"), "{command}: {said}");
+        assert!(
+            output.status.code() == Some(status) && said.contains("No space left"),
+            "{command}: {said}"
+        );
     }
 }

@@ -11,28 +11,45 @@ use crate::common::{self, called, cli_with, stderr, stdout};
 fn completions_and_manual_pages_are_valid() {
     for shell in ["bash", "zsh", "fish"] {
         let said = stdout(&cli_with(&["completions", shell]).output().unwrap());
-        assert!(said.contains("batch-timeout") && said.contains("retry-failed"), "{shell}");
+        assert!(
+            said.contains("batch-timeout") && said.contains("retry-failed"),
+            "{shell}"
+        );
         assert!(said.contains("log-net-send"), "{shell}: the flags of test");
         if !has(Tool::Shell(shell)) {
             continue;
         }
         let place = tempfile::tempdir().unwrap();
         fs::write(place.path().join("completions"), said).unwrap();
-        let output =
-            Command::new(shell).args(["-n", "completions"]).current_dir(place.path()).output().unwrap();
-        assert!(output.status.success(), "{shell}: {}", String::from_utf8_lossy(&output.stderr));
+        let output = Command::new(shell)
+            .args(["-n", "completions"])
+            .current_dir(place.path())
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{shell}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
     }
-    for (typed, offered) in
-        [("bench-cli test --no-p", "--no-plots"), ("bench-cli sweep --retry", "--retry-failed")]
-    {
+    for (typed, offered) in [
+        ("bench-cli test --no-p", "--no-plots"),
+        ("bench-cli sweep --retry", "--retry-failed"),
+    ] {
         let complete = "eval \"$(\"$0\" completions bash)\"; COMP_WORDS=($1); COMP_CWORD=2
             _bench__cli bench-cli ${COMP_WORDS[2]} ${COMP_WORDS[1]}; echo ${COMPREPLY[*]}";
         let mut shell = Command::new("bash");
-        let output = shell.args(["-c", complete, &called(), typed]).output().unwrap();
+        let output = shell
+            .args(["-c", complete, &called(), typed])
+            .output()
+            .unwrap();
         assert_eq!(stdout(&output).trim(), offered, "{typed}");
     }
     let page = stdout(&cli_with(&["man", "sweep"]).output().unwrap());
-    assert!(page.contains(".TH bench-cli-sweep 1") && page.contains("batch\\-timeout"), "{page}");
+    assert!(
+        page.contains(".TH bench-cli-sweep 1") && page.contains("batch\\-timeout"),
+        "{page}"
+    );
     let overview = stdout(&cli_with(&["man"]).output().unwrap());
     assert!(
         overview.contains(".TH bench-cli 1") && overview.contains("\nbench\\-cli man sweep\n"),
@@ -44,17 +61,30 @@ fn completions_and_manual_pages_are_valid() {
 /// Lists the subcommands that `bench-cli help` shows.
 fn commands() -> Vec<String> {
     let all = stdout(&cli_with(&["help"]).output().unwrap());
-    let commands = all.split_once("Commands:\n").unwrap().1.lines().take_while(|line| !line.is_empty());
+    let commands = all
+        .split_once("Commands:\n")
+        .unwrap()
+        .1
+        .lines()
+        .take_while(|line| !line.is_empty());
     let commands = commands.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
-    commands.filter_map(|line| line.split_whitespace().next().map(str::to_owned)).collect()
+    commands
+        .filter_map(|line| line.split_whitespace().next().map(str::to_owned))
+        .collect()
 }
 
 #[test]
 fn every_command_gets_its_manual_page() {
     let folder = tempfile::tempdir().unwrap();
-    assert!(common::bench(folder.path(), "man --out share/man1").status.success());
-    for name in
-        commands().iter().map(|command| format!("bench-cli-{command}")).chain(["bench-cli".to_owned()])
+    assert!(
+        common::bench(folder.path(), "man --out share/man1")
+            .status
+            .success()
+    );
+    for name in commands()
+        .iter()
+        .map(|command| format!("bench-cli-{command}"))
+        .chain(["bench-cli".to_owned()])
     {
         let page = fs::read_to_string(folder.path().join(format!("share/man1/{name}.1"))).unwrap();
         assert!(page.contains(&format!(".TH {name} 1")), "{page}");
@@ -63,9 +93,17 @@ fn every_command_gets_its_manual_page() {
 
 #[test]
 fn short_help_fits_a_screen() {
-    for args in [&["--help"][..], &["test", "-h"], &["sweep", "-h"], &["tune", "-h"]] {
+    for args in [
+        &["--help"][..],
+        &["test", "-h"],
+        &["sweep", "-h"],
+        &["tune", "-h"],
+    ] {
         let help = stdout(&cli_with(args).env("COLUMNS", "80").output().unwrap());
-        assert!(help.lines().count() <= 40 && help.lines().all(|line| line.chars().count() <= 80), "{help}");
+        assert!(
+            help.lines().count() <= 40 && help.lines().all(|line| line.chars().count() <= 80),
+            "{help}"
+        );
     }
 }
 
@@ -73,17 +111,29 @@ fn short_help_fits_a_screen() {
 fn the_overview_names_all_commands_and_describes_the_main_ones() {
     let overview = stdout(&cli_with(&["--help"]).env("COLUMNS", "80").output().unwrap());
     let (_, list) = overview.split_once("Commands:\n").unwrap();
-    let main: Vec<&str> = list.lines().map_while(|line| line.split_whitespace().next()).collect();
+    let main: Vec<&str> = list
+        .lines()
+        .map_while(|line| line.split_whitespace().next())
+        .collect();
     assert_eq!(
         main,
-        ["sweep", "plot", "test", "soak", "check", "doctor", "tune", "compare", "import", "serve"]
+        [
+            "sweep", "plot", "test", "soak", "check", "doctor", "tune", "compare", "import",
+            "serve"
+        ]
     );
     for command in commands() {
         assert!(overview.contains(&command), "{command}");
         let help = stdout(&cli_with(&["help", &command]).output().unwrap());
-        assert!(help.contains(&format!("Usage: bench-cli {command}")), "{help}");
+        assert!(
+            help.contains(&format!("Usage: bench-cli {command}")),
+            "{help}"
+        );
     }
-    assert_eq!(cli_with(&["help", "nothing"]).status().unwrap().code(), Some(2));
+    assert_eq!(
+        cli_with(&["help", "nothing"]).status().unwrap().code(),
+        Some(2)
+    );
 }
 
 #[test]
@@ -91,19 +141,36 @@ fn examples_in_help_are_valid_commands() {
     let mut examples = 0;
     let commands = commands();
     assert!(commands.len() >= 16, "{commands:?}");
-    for command in commands.iter().filter(|command| !["help", "test"].contains(&command.as_str())) {
-        let help =
-            ["-h", "--help"].map(|flag| stdout(&cli_with(&[command, flag]).output().unwrap())).concat();
+    for command in commands
+        .iter()
+        .filter(|command| !["help", "test"].contains(&command.as_str()))
+    {
+        let help = ["-h", "--help"]
+            .map(|flag| stdout(&cli_with(&[command, flag]).output().unwrap()))
+            .concat();
         // Join lines that end in a backslash. Any other line break in a command would break it.
         let help = help.replace("\\\n", "");
-        for line in help.lines().filter_map(|line| line.trim().strip_prefix("bench-cli ")) {
+        for line in help
+            .lines()
+            .filter_map(|line| line.trim().strip_prefix("bench-cli "))
+        {
             // Drop redirections and the node's arguments.
-            let line = line.split(" > ").next().unwrap().split(" -- ").next().unwrap();
+            let line = line
+                .split(" > ")
+                .next()
+                .unwrap()
+                .split(" -- ")
+                .next()
+                .unwrap();
             let words = shlex::split(line).unwrap();
             // A trailing --help makes clap parse the flags without running the command.
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             let output = cli_with(&words).arg("--help").output().unwrap();
-            assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+            assert!(
+                output.status.success(),
+                "{line}: {}",
+                String::from_utf8_lossy(&output.stderr)
+            );
             examples += 1;
         }
     }
@@ -117,13 +184,28 @@ fn help_headings_have_only_their_own_flags() {
         let group = help.split_once(&format!("\n{heading}:\n")).unwrap().1;
         let group = group.split("\n\n\n").next().unwrap();
         // The group ends at the first line that is not indented.
-        let lines = group.lines().take_while(|line| line.is_empty() || line.starts_with(' '));
+        let lines = group
+            .lines()
+            .take_while(|line| line.is_empty() || line.starts_with(' '));
         let flags = lines.filter_map(|line| line.strip_prefix("      --"));
-        flags.map(|flag| flag.split([' ', '=']).next().unwrap().to_owned()).collect::<Vec<_>>()
+        flags
+            .map(|flag| flag.split([' ', '=']).next().unwrap().to_owned())
+            .collect::<Vec<_>>()
     };
-    assert_eq!(group("sweep", "Options"), ["source", "challenge", "name", "answer-only"]);
-    for (heading, flag) in [("Node", "bin"), ("Values", "runs"), ("Output", "out"), ("Execution", "jobs")] {
-        assert!(group("sweep", heading).contains(&flag.to_owned()), "{heading}");
+    assert_eq!(
+        group("sweep", "Options"),
+        ["source", "challenge", "name", "answer-only"]
+    );
+    for (heading, flag) in [
+        ("Node", "bin"),
+        ("Values", "runs"),
+        ("Output", "out"),
+        ("Execution", "jobs"),
+    ] {
+        assert!(
+            group("sweep", heading).contains(&flag.to_owned()),
+            "{heading}"
+        );
     }
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
@@ -137,46 +219,94 @@ fn a_command_line_given_as_bin_gets_advice_that_works() {
     let place = tempfile::tempdir().unwrap();
     let script = place.path().canonicalize().unwrap().join("node.sh");
     fs::write(&script, "").unwrap();
-    for (command, flag) in [("test", "--"), ("sweep", "--node-args"), ("doctor", "--node-args")] {
-        let output =
-            cli_with(&[command, "--bin", "sh", "node.sh", "-w", "echo"]).current_dir(place.path()).output();
-        let said = output.map(|output| stdout(&output) + &stderr(&output)).unwrap();
-        assert!(said.contains(&format!("/sh {flag} {}", script.display())), "{command}: {said}");
+    for (command, flag) in [
+        ("test", "--"),
+        ("sweep", "--node-args"),
+        ("doctor", "--node-args"),
+    ] {
+        let output = cli_with(&[command, "--bin", "sh", "node.sh", "-w", "echo"])
+            .current_dir(place.path())
+            .output();
+        let said = output
+            .map(|output| stdout(&output) + &stderr(&output))
+            .unwrap();
+        assert!(
+            said.contains(&format!("/sh {flag} {}", script.display())),
+            "{command}: {said}"
+        );
     }
 }
 
 #[test]
 fn closing_stdout_early_keeps_the_exit_status() {
     let place = tempfile::tempdir().unwrap();
-    let sweep = ["sweep", "--engine", "simulated", "--time-limit", "1s", "--batch-timeouts", "50,100,200"];
+    let sweep = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--time-limit",
+        "1s",
+        "--batch-timeouts",
+        "50,100,200",
+    ];
     let (first, second) = ("one/sweep.csv", "two/sweep.csv");
     for (args, status) in [
         (&[&sweep[..], &["--out", "one"]].concat()[..], 0),
-        (&[&sweep[..], &["--out", "two", "--format", "json,markdown", "--no-plots"]].concat(), 0),
+        (
+            &[
+                &sweep[..],
+                &["--out", "two", "--format", "json,markdown", "--no-plots"],
+            ]
+            .concat(),
+            0,
+        ),
         (&[&sweep[..], &["--out", "three", "--dry-run"]].concat(), 0),
         (&["plot", first], 0),
         (&["compare", first, second], 0),
         (&["parity", "--recorded", first, "--from", second], 1),
         (&["simulate", "--time-limit", "1s"], 0),
         (&["soak", "--runs", "2"], 0),
-        (&["tune", "--engine", "simulated", "--out", "tuned", "--time-limit", "1s", "--no-plots"], 0),
+        (
+            &[
+                "tune",
+                "--engine",
+                "simulated",
+                "--out",
+                "tuned",
+                "--time-limit",
+                "1s",
+                "--no-plots",
+            ],
+            0,
+        ),
         (&["completions", "bash"], 0),
         (&["man", "sweep"], 0),
         (&["doctor", "--bin", "/bin/false"], 1),
     ] {
         let mut command = cli_with(args);
-        command.current_dir(place.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command
+            .current_dir(place.path())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut child = command.spawn().unwrap();
         drop(child.stdout.take());
         let mut said = String::new();
-        child.stderr.take().unwrap().read_to_string(&mut said).unwrap();
+        child
+            .stderr
+            .take()
+            .unwrap()
+            .read_to_string(&mut said)
+            .unwrap();
         assert!(!said.contains("panicked"), "{args:?}: {said}");
         let ended = child.wait().unwrap().code();
         // `parity` may pass or fail on such short sweeps.
         let is_expected = ended == Some(status) || (args[0] == "parity" && ended == Some(0));
         assert!(is_expected, "{args:?}: {ended:?}, {said}");
     }
-    assert!(place.path().join("one/report.html").exists() && place.path().join("two/summary.md").exists());
+    assert!(
+        place.path().join("one/report.html").exists()
+            && place.path().join("two/summary.md").exists()
+    );
 }
 
 #[test]
@@ -184,7 +314,15 @@ fn no_home_and_no_terminal_are_needed() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path().join("où ça 测试");
     fs::create_dir(&folder).unwrap();
-    let args = ["sweep", "--engine", "simulated", "--repetitions", "1", "--batch-timeouts", "100,200,300"];
+    let args = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--repetitions",
+        "1",
+        "--batch-timeouts",
+        "100,200,300",
+    ];
     let output = cli_with(&args)
         .args(["--out", "out put"])
         .env_remove("HOME")
@@ -246,37 +384,87 @@ fn aliases_are_understood_and_the_last_of_repeated_flags_counts() {
     let plan = |args: &str| {
         let common = ["sweep", "--engine", "simulated", "--dry-run", "--seed", "1"];
         let words: Vec<&str> = args.split_whitespace().collect();
-        let output =
-            cli_with(&[&common, words.as_slice()].concat()).current_dir(place.path()).output().unwrap();
-        assert!(output.status.success(), "{args}: {}", String::from_utf8_lossy(&output.stderr));
+        let output = cli_with(&[&common, words.as_slice()].concat())
+            .current_dir(place.path())
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "{args}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
         stdout(&output)
     };
-    let plain =
-        plan("--batch-timeouts 50,100 --node-count 5 --time-limit 2s --repetitions 2 --strategy tree");
+    let plain = plan(
+        "--batch-timeouts 50,100 --node-count 5 --time-limit 2s --repetitions 2 --strategy tree",
+    );
     assert_eq!(plain.lines().count(), 4, "{plain}");
-    assert_eq!(plan("--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree"), plain);
-    assert_eq!(plan("--timeouts 50,100 --nodes 5 --duration 2 --runs 2 --strategy tree"), plain);
-    let twice = "--strategy hub --batch-timeouts 800 --nodes 9 --seed 7 --repetitions 5";
-    let rest = "--batch-timeouts 50,100 --nodes 5 --duration 2s --repetitions 2 --strategy tree --seed 1";
-    assert_eq!(plan(&format!("{twice} {rest}")), plain);
-    // --param and --node-env accumulate when they are repeated.
-    let both = ["--engine", "embedded", "--bin", "/bin/cat", "--node-env", "A={a}", "--node-env", "B={b}"];
-    let params = ["sweep", "--dry-run", "--param", "a=1,2", "--param", "b=3", "--repetitions", "1"];
-    let output = cli_with(&[&params[..], &both].concat()).current_dir(place.path()).output().unwrap();
-    assert_eq!(stdout(&output).lines().count(), 2, "{output:?}");
     assert_eq!(
-        plan("--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree --parallel 1"),
+        plan("--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree"),
         plain
     );
-    let spaced = cli_with(&["sweep", "--batch-timeouts", "5", "min"]).output().unwrap();
+    assert_eq!(
+        plan("--timeouts 50,100 --nodes 5 --duration 2 --runs 2 --strategy tree"),
+        plain
+    );
+    let twice = "--strategy hub --batch-timeouts 800 --nodes 9 --seed 7 --repetitions 5";
+    let rest =
+        "--batch-timeouts 50,100 --nodes 5 --duration 2s --repetitions 2 --strategy tree --seed 1";
+    assert_eq!(plan(&format!("{twice} {rest}")), plain);
+    // --param and --node-env accumulate when they are repeated.
+    let both = [
+        "--engine",
+        "embedded",
+        "--bin",
+        "/bin/cat",
+        "--node-env",
+        "A={a}",
+        "--node-env",
+        "B={b}",
+    ];
+    let params = [
+        "sweep",
+        "--dry-run",
+        "--param",
+        "a=1,2",
+        "--param",
+        "b=3",
+        "--repetitions",
+        "1",
+    ];
+    let output = cli_with(&[&params[..], &both].concat())
+        .current_dir(place.path())
+        .output()
+        .unwrap();
+    assert_eq!(stdout(&output).lines().count(), 2, "{output:?}");
+    assert_eq!(
+        plan(
+            "--batch-timeout 50,100 --nodes 5 --duration 2s --runs 2 --strategy tree --parallel 1"
+        ),
+        plain
+    );
+    let spaced = cli_with(&["sweep", "--batch-timeouts", "5", "min"])
+        .output()
+        .unwrap();
     let said = String::from_utf8_lossy(&spaced.stderr).into_owned();
-    assert!(said.contains("tip: lists and durations have no spaces, such as 50,100 or 5min"), "{said}");
+    assert!(
+        said.contains("tip: lists and durations have no spaces, such as 50,100 or 5min"),
+        "{said}"
+    );
     let bare_challenge = cli_with(&["sweep", ".", "3e"]).output().unwrap();
     let said = String::from_utf8_lossy(&bare_challenge.stderr).into_owned();
-    assert!(said.contains("tip: to name a challenge, write --challenge 3e"), "{said}");
-    let ranged = cli_with(&["sweep", "--batch-timeouts", "50-200"]).output().unwrap();
+    assert!(
+        said.contains("tip: to name a challenge, write --challenge 3e"),
+        "{said}"
+    );
+    let ranged = cli_with(&["sweep", "--batch-timeouts", "50-200"])
+        .output()
+        .unwrap();
     let said = String::from_utf8_lossy(&ranged.stderr).into_owned();
-    assert!(said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"), "{said}");
+    assert!(
+        said.contains("the range \"50-200\" should be written as 50..=200:STEP, such as :50"),
+        "{said}"
+    );
 }
 
 /// `bench-cli COMMAND | true` prints no error.
@@ -293,9 +481,19 @@ fn a_closed_pipe_ends_any_command_quietly() {
         "simulate --time-limit 1s".to_owned(),
     ] {
         let script = format!("'{}' {command} | true", common::called());
-        let output = std::process::Command::new("sh").args(["-c", &script]).output().expect("a shell");
-        let figures =
-            if command.starts_with("check") { "\n0.96 msgs/op, median 0 ms, max 0 ms\n" } else { "" };
-        assert_eq!(String::from_utf8_lossy(&output.stderr), figures, "{command}");
+        let output = std::process::Command::new("sh")
+            .args(["-c", &script])
+            .output()
+            .expect("a shell");
+        let figures = if command.starts_with("check") {
+            "\n0.96 msgs/op, median 0 ms, max 0 ms\n"
+        } else {
+            ""
+        };
+        assert_eq!(
+            String::from_utf8_lossy(&output.stderr),
+            figures,
+            "{command}"
+        );
     }
 }

@@ -16,7 +16,8 @@ use super::steps::{Engine, Step, Sweep};
 use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
 
 /// The settings of the fixtures `sweeps/day-…` too.
-const FLAGS: &str = "--source . --vary BATCH_MS --node-count 3 --rate 50 --time-limit 6 --seed 1 --no-plots";
+const FLAGS: &str =
+    "--source . --vary BATCH_MS --node-count 3 --rate 50 --time-limit 6 --seed 1 --no-plots";
 /// Maelstrom takes no `--recovery`.
 const SIMULATED: &str = "--engine simulated --recovery 4";
 
@@ -99,7 +100,11 @@ impl Desk {
         let outside = Place::new();
         fs::create_dir(outside.path("bin")).unwrap();
         for tool in ["java", "dot", "gnuplot"] {
-            symlink(fixtures().join("tools").join(tool), outside.path("bin").join(tool)).unwrap();
+            symlink(
+                fixtures().join("tools").join(tool),
+                outside.path("bin").join(tool),
+            )
+            .unwrap();
         }
         let mut desk = Desk::with(Place::new(), outside);
         let (fixture, versions): (_, &[_]) = match morning {
@@ -107,7 +112,11 @@ impl Desk {
             Morning::OfF8b020d3 => ("day-f8b020d3", &[("mine", Design::Direct, 0)]),
             Morning::OfB1f6f35f => (
                 "day-b1f6f35f",
-                &[("mine.v1", Design::Direct, 0), ("mine.v2", Design::Hub, 0), ("mine", Design::Hub, 1)],
+                &[
+                    ("mine.v1", Design::Direct, 0),
+                    ("mine.v2", Design::Hub, 0),
+                    ("mine", Design::Hub, 1),
+                ],
             ),
         };
         for &(name, design, comments) in versions {
@@ -123,7 +132,10 @@ impl Desk {
     }
 
     fn with(place: Place, outside: Place) -> Desk {
-        let code = Code { design: Design::Direct, comments: 0 };
+        let code = Code {
+            design: Design::Direct,
+            comments: 0,
+        };
         program(&place.path("node"), &code.text());
         Desk {
             place,
@@ -146,11 +158,16 @@ impl Desk {
         match step {
             Step::Sweep(sweep) => self.sweep(sweep),
             Step::Stop(sweep, runs) => self.stop(sweep, runs),
-            Step::Edit(design) => self.write(Code { design, comments: 0 }),
+            Step::Edit(design) => self.write(Code {
+                design,
+                comments: 0,
+            }),
             Step::Comment => self.comment(),
             Step::Undo => self.undo(),
             Step::ApplyPatch => self.paste(&screen, "git apply"),
-            Step::ChangeChallenge => self.challenge = if self.challenge == "3e" { "3d" } else { "3e" },
+            Step::ChangeChallenge => {
+                self.challenge = if self.challenge == "3e" { "3d" } else { "3e" }
+            }
             Step::ChangeEngine(engine) => self.engine = engine,
             Step::Delete(index) => return self.delete(index),
             Step::AddFile => self.add_file(),
@@ -164,7 +181,11 @@ impl Desk {
             assert!(now.get(&row) >= Some(&count), "a run is gone: {row}");
         }
         for (file, content) in &self.own_files {
-            assert!(fs::read(file).is_ok_and(|now| now == *content), "{} is gone", file.display());
+            assert!(
+                fs::read(file).is_ok_and(|now| now == *content),
+                "{} is gone",
+                file.display()
+            );
         }
     }
 
@@ -173,27 +194,48 @@ impl Desk {
         let mut rows = BTreeMap::new();
         let mut folders = vec![self.place.path("results")];
         while let Some(folder) = folders.pop() {
-            for row in fs::read_to_string(folder.join("sweep.csv")).unwrap_or_default().lines().skip(1) {
+            for row in fs::read_to_string(folder.join("sweep.csv"))
+                .unwrap_or_default()
+                .lines()
+                .skip(1)
+            {
                 *rows.entry(row.to_owned()).or_default() += 1;
             }
-            let entries = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.unwrap().path());
+            let entries = fs::read_dir(folder)
+                .into_iter()
+                .flatten()
+                .map(|entry| entry.unwrap().path());
             folders.extend(entries.filter(|entry| entry.is_dir() && !entry.ends_with("runs")));
         }
         rows
     }
 
     fn shell(&self, place: &Place, command: &str) -> Command {
-        let path = format!("{}:{}", self.outside.path("bin").display(), std::env::var("PATH").unwrap());
+        let path = format!(
+            "{}:{}",
+            self.outside.path("bin").display(),
+            std::env::var("PATH").unwrap()
+        );
         let mut shell = Command::new("sh");
-        shell.args(["-c", &format!("exec env {command} 2>&1")]).current_dir(place.0.path()).env("PATH", path);
-        shell.env("XDG_CACHE_HOME", self.outside.path("cache")).env("DAY_NODE", built_node());
-        shell.env("MAELSTROM", fixtures().join("simulating-maelstrom")).env("BENCH_CLI", called());
+        shell
+            .args(["-c", &format!("exec env {command} 2>&1")])
+            .current_dir(place.0.path())
+            .env("PATH", path);
+        shell
+            .env("XDG_CACHE_HOME", self.outside.path("cache"))
+            .env("DAY_NODE", built_node());
+        shell
+            .env("MAELSTROM", fixtures().join("simulating-maelstrom"))
+            .env("BENCH_CLI", called());
         shell
     }
 
     fn run_in(&self, place: &Place, command: &str) -> Screen {
         let output = self.shell(place, command).output().unwrap();
-        let screen = Screen { status: output.status.code(), text: String::from_utf8(output.stdout).unwrap() };
+        let screen = Screen {
+            status: output.status.code(),
+            text: String::from_utf8(output.stdout).unwrap(),
+        };
         Desk::check_screen(command, screen)
     }
 
@@ -212,13 +254,29 @@ impl Desk {
     }
 
     fn flags(&self, sweep: Sweep) -> String {
-        let engine = if self.engine == Engine::Simulated { SIMULATED } else { "--engine maelstrom" };
-        let answer_only = if sweep.is_answer_only { " --answer-only" } else { "" };
-        format!("sweep {FLAGS} --challenge {} {engine}{answer_only}", self.challenge)
+        let engine = if self.engine == Engine::Simulated {
+            SIMULATED
+        } else {
+            "--engine maelstrom"
+        };
+        let answer_only = if sweep.is_answer_only {
+            " --answer-only"
+        } else {
+            ""
+        };
+        format!(
+            "sweep {FLAGS} --challenge {} {engine}{answer_only}",
+            self.challenge
+        )
     }
 
     fn sweep_command(&self, sweep: Sweep) -> String {
-        format!("{} {}{}", called(), self.flags(sweep), if sweep.is_named { " --name mine" } else { "" })
+        format!(
+            "{} {}{}",
+            called(),
+            self.flags(sweep),
+            if sweep.is_named { " --name mine" } else { "" }
+        )
     }
 
     fn sweep(&mut self, sweep: Sweep) {
@@ -226,47 +284,77 @@ impl Desk {
         self.screen = self.run_in(&self.place, &self.sweep_command(sweep));
         self.find_latest(sweep, &folders);
         let verdict = verdict(self.screen.status, &self.place.0.path().join(&self.latest));
-        assert_eq!(verdict, self.verdict_in_empty_folder(sweep), "an empty folder has another verdict");
+        assert_eq!(
+            verdict,
+            self.verdict_in_empty_folder(sweep),
+            "an empty folder has another verdict"
+        );
         if let Some((version, line)) = self.screen.change() {
             let history = History::read(&self.place.0.path().join(&self.latest), true, None);
             let earlier = match version {
                 "the last version" => history.earlier.last().map(|member| member.folder.clone()),
                 name => Some(self.place.path("results").join(name)),
             };
-            let is_same = earlier.is_some_and(|earlier| self.behaves_alike(&earlier, &history.latest));
-            assert!(!(is_same && claims_change(&line)), "equal code is called better or worse: {line}");
+            let is_same =
+                earlier.is_some_and(|earlier| self.behaves_alike(&earlier, &history.latest));
+            assert!(
+                !(is_same && claims_change(&line)),
+                "equal code is called better or worse: {line}"
+            );
         }
     }
 
     fn stop(&mut self, sweep: Sweep, runs: usize) {
         let folders = self.folders();
         let command = self.sweep_command(sweep);
-        let mut child =
-            self.shell(&self.place, &command).stdout(std::process::Stdio::piped()).spawn().unwrap();
+        let mut child = self
+            .shell(&self.place, &command)
+            .stdout(std::process::Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut text = String::new();
         let mut ended = 0;
-        for line in BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap) {
+        for line in BufReader::new(child.stdout.take().unwrap())
+            .lines()
+            .map(Result::unwrap)
+        {
             ended += usize::from(line.starts_with('['));
             if line.starts_with('[') && ended == runs {
                 kill("TERM", &child.id().to_string());
             }
             text += &(line + "\n");
         }
-        self.screen = Desk::check_screen(&command, Screen { status: child.wait().unwrap().code(), text });
+        self.screen = Desk::check_screen(
+            &command,
+            Screen {
+                status: child.wait().unwrap().code(),
+                text,
+            },
+        );
         self.find_latest(sweep, &folders);
     }
 
     pub fn folders(&self) -> Vec<PathBuf> {
-        let entries = fs::read_dir(self.place.path("results")).into_iter().flatten();
-        let mut folders: Vec<PathBuf> =
-            entries.map(|entry| Path::new("results").join(entry.unwrap().file_name())).collect();
+        let entries = fs::read_dir(self.place.path("results"))
+            .into_iter()
+            .flatten();
+        let mut folders: Vec<PathBuf> = entries
+            .map(|entry| Path::new("results").join(entry.unwrap().file_name()))
+            .collect();
         folders.sort();
         folders
     }
 
     fn find_latest(&mut self, sweep: Sweep, before: &[PathBuf]) {
-        let new = self.folders().into_iter().find(|folder| !before.contains(folder));
-        self.latest = if sweep.is_named { PathBuf::from("results/mine") } else { new.unwrap() };
+        let new = self
+            .folders()
+            .into_iter()
+            .find(|folder| !before.contains(folder));
+        self.latest = if sweep.is_named {
+            PathBuf::from("results/mine")
+        } else {
+            new.unwrap()
+        };
         self.note_swept();
     }
 
@@ -276,7 +364,10 @@ impl Desk {
 
     fn note_swept(&mut self) {
         let earlier = self.swept.insert(self.origin(&self.latest), self.code);
-        assert!(earlier.is_none_or(|earlier| earlier == self.code), "the folder has runs of other code");
+        assert!(
+            earlier.is_none_or(|earlier| earlier == self.code),
+            "the folder has runs of other code"
+        );
     }
 
     fn code_of(&self, folder: &Path) -> Option<Code> {
@@ -291,15 +382,29 @@ impl Desk {
 
     fn verdict_in_empty_folder(&mut self, sweep: Sweep) -> Verdict {
         let text = self.text();
-        let constant = text.lines().find(|line| line.starts_with("BATCH_MS=")).unwrap().to_owned();
-        let question = Question { design: self.code.design, constant, flags: self.flags(sweep) };
+        let constant = text
+            .lines()
+            .find(|line| line.starts_with("BATCH_MS="))
+            .unwrap()
+            .to_owned();
+        let question = Question {
+            design: self.code.design,
+            constant,
+            flags: self.flags(sweep),
+        };
         if let Some(known) = self.in_empty_folder.get(&question) {
             return known.clone();
         }
         let empty = Place::new();
         program(&empty.path("node"), &text);
-        let screen = self.run_in(&empty, &format!("{} {} --out out", called(), question.flags));
-        self.in_empty_folder.entry(question).or_insert(verdict(screen.status, &empty.path("out"))).clone()
+        let screen = self.run_in(
+            &empty,
+            &format!("{} {} --out out", called(), question.flags),
+        );
+        self.in_empty_folder
+            .entry(question)
+            .or_insert(verdict(screen.status, &empty.path("out")))
+            .clone()
     }
 
     fn text(&self) -> String {
@@ -317,8 +422,16 @@ impl Desk {
     }
 
     fn comment(&mut self) {
-        let code = Code { comments: self.code.comments + 1, ..self.code };
-        self.replace(code, &self.text().replace("\nBATCH_MS=", "\n# A comment.\nBATCH_MS="));
+        let code = Code {
+            comments: self.code.comments + 1,
+            ..self.code
+        };
+        self.replace(
+            code,
+            &self
+                .text()
+                .replace("\nBATCH_MS=", "\n# A comment.\nBATCH_MS="),
+        );
     }
 
     fn undo(&mut self) {
@@ -330,8 +443,9 @@ impl Desk {
 
     fn delete(&mut self, index: usize) {
         let folders = self.folders();
-        if let Some(folder) =
-            index.checked_rem(folders.len()).map(|index| self.place.0.path().join(&folders[index]))
+        if let Some(folder) = index
+            .checked_rem(folders.len())
+            .map(|index| self.place.0.path().join(&folders[index]))
         {
             fs::remove_dir_all(&folder).unwrap();
             self.own_files.retain(|file, _| !file.starts_with(&folder));
@@ -339,7 +453,9 @@ impl Desk {
     }
 
     fn add_file(&mut self) {
-        let file = self.place.path(&format!("results/mine/notes-{}.md", self.own_files.len()));
+        let file = self
+            .place
+            .path(&format!("results/mine/notes-{}.md", self.own_files.len()));
         fs::create_dir_all(self.place.path("results/mine")).unwrap();
         File::create(&file).unwrap();
         self.own_files.insert(file, Vec::new());
@@ -348,7 +464,9 @@ impl Desk {
     /// Gives another sweep the name that the next version would get.
     fn add_sweep(&mut self) {
         let mut names = (1..).map(|number| format!("mine.v{number}"));
-        let name = names.find(|name| !self.place.path("results").join(name).exists()).unwrap();
+        let name = names
+            .find(|name| !self.place.path("results").join(name).exists())
+            .unwrap();
         self.run(&format!(
             "sweep {FLAGS} {SIMULATED} --batch-timeout 70 --runs 1 --label mine --name {name}"
         ));
@@ -357,7 +475,8 @@ impl Desk {
     }
 
     fn has_rows(&self, folder: &Path) -> bool {
-        fs::metadata(self.place.0.path().join(folder).join("sweep.csv")).is_ok_and(|rows| rows.len() > 0)
+        fs::metadata(self.place.0.path().join(folder).join("sweep.csv"))
+            .is_ok_and(|rows| rows.len() > 0)
     }
 
     fn plot_versions(&mut self) {
@@ -370,55 +489,95 @@ impl Desk {
             self.latest.display(),
             figure.display()
         ));
-        let rows =
-            self.screen.text.lines().filter(|line| line.starts_with("| ") && line.contains(self.challenge));
-        let cells: Vec<Vec<&str>> = rows.map(|row| row.split('|').map(str::trim).collect()).collect();
-        let folders: Vec<PathBuf> = cells.iter().map(|row| Path::new("results").join(row[1])).collect();
+        let rows = self
+            .screen
+            .text
+            .lines()
+            .filter(|line| line.starts_with("| ") && line.contains(self.challenge));
+        let cells: Vec<Vec<&str>> = rows
+            .map(|row| row.split('|').map(str::trim).collect())
+            .collect();
+        let folders: Vec<PathBuf> = cells
+            .iter()
+            .map(|row| Path::new("results").join(row[1]))
+            .collect();
         // The last cells have the limits with their settings, and the verdict.
         let questions = folders.iter().zip(&cells);
-        let questions: Vec<(Code, &str)> =
-            questions.filter_map(|(folder, row)| Some((self.code_of(folder)?, row[row.len() - 3]))).collect();
+        let questions: Vec<(Code, &str)> = questions
+            .filter_map(|(folder, row)| Some((self.code_of(folder)?, row[row.len() - 3])))
+            .collect();
         assert!(
-            questions.iter().enumerate().all(|(index, question)| !questions[..index].contains(question)),
+            questions
+                .iter()
+                .enumerate()
+                .all(|(index, question)| !questions[..index].contains(question)),
             "one code has two rows"
         );
         let is_own = |folder: &PathBuf| {
-            self.own_files.contains_key(&self.place.0.path().join(folder).join("sweep.csv"))
+            self.own_files
+                .contains_key(&self.place.0.path().join(folder).join("sweep.csv"))
         };
-        assert!(!folders.iter().any(is_own), "the user's own sweep is shown as a version");
+        assert!(
+            !folders.iter().any(is_own),
+            "the user's own sweep is shown as a version"
+        );
     }
 
     fn compare(&mut self) {
         let history = History::read(&self.place.0.path().join(&self.latest), true, None);
-        let Some(earlier) = history.earlier.last().map(|member| member.folder.clone()) else { return };
+        let Some(earlier) = history.earlier.last().map(|member| member.folder.clone()) else {
+            return;
+        };
         if !self.has_rows(&earlier) || !self.has_rows(&self.latest) {
             return;
         }
         let name = Path::new("results").join(earlier.file_name().unwrap());
-        self.run(&format!("compare {} {} --fail-on-regression", name.display(), self.latest.display()));
+        self.run(&format!(
+            "compare {} {} --fail-on-regression",
+            name.display(),
+            self.latest.display()
+        ));
         let is_same = self.behaves_alike(&earlier, &self.latest);
-        assert!(!(is_same && self.screen.status == Some(3)), "the gate fails equal code");
+        assert!(
+            !(is_same && self.screen.status == Some(3)),
+            "the gate fails equal code"
+        );
     }
 
     /// Runs the commands of `screen` that begin with `start`. Patches come last, and only the last of them is applied.
     fn paste(&mut self, screen: &Screen, start: &str) {
-        let (mut patches, commands): (Vec<Advice>, Vec<Advice>) =
-            screen.advice().into_iter().partition(|advice| advice.command.starts_with("git apply"));
-        for Advice { command, shows_failure } in commands.into_iter().chain(patches.pop()) {
+        let (mut patches, commands): (Vec<Advice>, Vec<Advice>) = screen
+            .advice()
+            .into_iter()
+            .partition(|advice| advice.command.starts_with("git apply"));
+        for Advice {
+            command,
+            shows_failure,
+        } in commands.into_iter().chain(patches.pop())
+        {
             if !command.starts_with(start) {
                 continue;
             }
             let before = (self.code, self.text());
             let Screen { status, text } = self.run_in(&self.place, &command);
             if command.starts_with("git apply") {
-                assert!(status == Some(0) && self.text() != before.1, "the patch does not apply");
+                assert!(
+                    status == Some(0) && self.text() != before.1,
+                    "the patch does not apply"
+                );
                 self.edits.push(before);
             } else if shows_failure {
-                assert!(status == Some(1) && text.contains("lack"), "the command does not show the loss");
+                assert!(
+                    status == Some(1) && text.contains("lack"),
+                    "the command does not show the loss"
+                );
             } else {
                 let has_failure = matches!(self.code.design, Design::Silent | Design::TooPatient)
                     || command.contains(" plot ");
-                assert!(status == Some(0) || has_failure && status == Some(1), "the command fails");
+                assert!(
+                    status == Some(0) || has_failure && status == Some(1),
+                    "the command fails"
+                );
             }
         }
     }
@@ -429,7 +588,7 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let runs = SweepRuns::read(&stored);
     let conclusions = conclude(&runs, View::new(&stored.spec.as_ref().unwrap().limits));
     let mut decisions = conclusions.decisions();
-    let has_answer =
-        decisions.all(|(_, decision)| decision.recommendation().is_some() && decision.unfitness().is_none());
+    let has_answer = decisions
+        .all(|(_, decision)| decision.recommendation().is_some() && decision.unfitness().is_none());
     Verdict { status, has_answer }
 }

@@ -11,7 +11,10 @@ use proptest::prelude::*;
 use self::desk::{Design, Desk, Morning};
 use self::steps::{Engine, Step, Sweep};
 
-const SWEEP: Sweep = Sweep { is_named: true, is_answer_only: true };
+const SWEEP: Sweep = Sweep {
+    is_named: true,
+    is_answer_only: true,
+};
 
 fn live(morning: Morning, steps: &[Step]) {
     let mut desk = Desk::new(morning);
@@ -79,7 +82,15 @@ fn ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
     let with_maelstrom = Step::ChangeEngine(Engine::Maelstrom);
     live(
         Morning::Empty,
-        &[with_maelstrom, stop, Step::Comment, stop, Step::ApplyPatch, Step::Sweep(SWEEP), Step::Paste],
+        &[
+            with_maelstrom,
+            stop,
+            Step::Comment,
+            stop,
+            Step::ApplyPatch,
+            Step::Sweep(SWEEP),
+            Step::Paste,
+        ],
     );
 }
 

@@ -20,7 +20,9 @@ impl Screen {
         let mut advice = Vec::new();
         let mut before = "";
         for line in self.text.lines() {
-            let start = line.find(&format!("{} ", called())).or(line.find("git apply "));
+            let start = line
+                .find(&format!("{} ", called()))
+                .or(line.find("git apply "));
             if let Some(start) = start {
                 let start = line[..start].rfind(": ").map_or(0, |colon| colon + 2);
                 advice.push(Advice {
@@ -38,9 +40,18 @@ impl Screen {
         let (_, rest) = self.text.split_once("\nsince ")?;
         let (version, rest) = rest.split_once(": ")?;
         let mut lines = rest.lines();
-        let line: Vec<&str> =
-            lines.next().into_iter().chain(lines.take_while(|line| line.starts_with(' '))).collect();
-        Some((version, line.join(" ").split_whitespace().collect::<Vec<_>>().join(" ")))
+        let line: Vec<&str> = lines
+            .next()
+            .into_iter()
+            .chain(lines.take_while(|line| line.starts_with(' ')))
+            .collect();
+        Some((
+            version,
+            line.join(" ")
+                .split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" "),
+        ))
     }
 
     pub fn is_refusal(&self) -> bool {
@@ -55,10 +66,13 @@ pub fn claims_change(line: &str) -> bool {
     let (figures, verdicts) = line.split_once("; ").unwrap_or((line, ""));
     let (figures, reservations) = figures.split_once(" (").unwrap_or((figures, ""));
     let is_reserved = |metric| {
-        ["both", "single runs", "too few runs", metric].iter().any(|word| reservations.contains(word))
+        ["both", "single runs", "too few runs", metric]
+            .iter()
+            .any(|word| reservations.contains(word))
     };
     // b1f6f35f puts a reservation after each figure.
     let has_two = line.matches("(within the noise)").count() == 2;
     verdicts.contains('→')
-        || figures.contains("msgs/op") && !(has_two || is_reserved("msgs/op") && is_reserved("median"))
+        || figures.contains("msgs/op")
+            && !(has_two || is_reserved("msgs/op") && is_reserved("median"))
 }

@@ -55,7 +55,14 @@ pub fn day() -> impl Strategy<Value = Vec<Step>> {
 }
 
 fn change() -> impl Strategy<Value = Step> {
-    let design = prop::sample::select(&[Design::Direct, Design::Hub, Design::TooPatient, Design::Silent][..]);
+    let design = prop::sample::select(
+        &[
+            Design::Direct,
+            Design::Hub,
+            Design::TooPatient,
+            Design::Silent,
+        ][..],
+    );
     prop_oneof![
         4 => design.prop_map(Step::Edit),
         3 => Just(Step::Comment),
@@ -71,10 +78,15 @@ fn change() -> impl Strategy<Value = Step> {
 
 fn sweep() -> impl Strategy<Value = Step> {
     let flags = (prop::bool::weighted(0.8), prop::bool::weighted(0.85));
-    (flags, prop::option::weighted(0.25, 1..=16_usize)).prop_map(|((is_named, is_answer_only), stop)| {
-        let sweep = Sweep { is_named, is_answer_only };
-        stop.map_or(Step::Sweep(sweep), |runs| Step::Stop(sweep, runs))
-    })
+    (flags, prop::option::weighted(0.25, 1..=16_usize)).prop_map(
+        |((is_named, is_answer_only), stop)| {
+            let sweep = Sweep {
+                is_named,
+                is_answer_only,
+            };
+            stop.map_or(Step::Sweep(sweep), |runs| Step::Stop(sweep, runs))
+        },
+    )
 }
 
 fn look() -> impl Strategy<Value = Vec<Step>> {

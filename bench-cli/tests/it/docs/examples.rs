@@ -10,7 +10,10 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         return;
     }
     let place = Place::new();
-    copy_program(&go_program(&example_node("broadcast.go")), &place.path("node"));
+    copy_program(
+        &go_program(&example_node("broadcast.go")),
+        &place.path("node"),
+    );
 
     // A batch timeout of 900 ms exceeds the latency limits of 3d.
     for (flags, variable, status) in [
@@ -18,8 +21,16 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         ("--challenge 3c", None, 0),
         ("--challenge 3d --time-limit 3", None, 0),
         ("--challenge 3e --time-limit 3", None, 0),
-        ("--challenge 3d --time-limit 3 --node-count 3", Some("900"), 1),
-        ("--challenge 3d --time-limit 3 --node-count 3 -- -batch-timeout 200ms", Some("900"), 0),
+        (
+            "--challenge 3d --time-limit 3 --node-count 3",
+            Some("900"),
+            1,
+        ),
+        (
+            "--challenge 3d --time-limit 3 --node-count 3 -- -batch-timeout 200ms",
+            Some("900"),
+            0,
+        ),
     ] {
         // In real time, a busy machine would miss the latency limits.
         if cfg!(not(simulated)) && flags.contains("--time-limit") {
@@ -27,10 +38,20 @@ fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_
         }
         let mut test = place.bench(&["test", "--bin", "./node", "--seed", "1"]);
         test.args(flags.split(' ')).env_remove("BATCH_TIMEOUT_MS");
-        let output = test.envs(variable.map(|ms| ("BATCH_TIMEOUT_MS", ms))).output().unwrap();
+        let output = test
+            .envs(variable.map(|ms| ("BATCH_TIMEOUT_MS", ms)))
+            .output()
+            .unwrap();
         let printed = stdout(&output);
-        assert_eq!(output.status.code(), Some(status), "{flags}, {variable:?}: {printed}");
-        assert!(status == 0 || printed.contains(" ms (limit "), "{flags}, {variable:?}: {printed}");
+        assert_eq!(
+            output.status.code(),
+            Some(status),
+            "{flags}, {variable:?}: {printed}"
+        );
+        assert!(
+            status == 0 || printed.contains(" ms (limit "),
+            "{flags}, {variable:?}: {printed}"
+        );
         assert_eq!(
             printed.contains("Everything looks good!"),
             status == 0,

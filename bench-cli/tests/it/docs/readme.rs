@@ -21,16 +21,24 @@ use crate::common::{Place, called, fixture_node, program, repository, stderr, st
 const NOT_RUN: [(&str, &str); 5] = [
     ("cargo build", "it builds"),
     ("maelstrom/maelstrom test", "it is Maelstrom's own command"),
-    ("make sweep", "it builds; a test below runs it with the built program"),
+    (
+        "make sweep",
+        "it builds; a test below runs it with the built program",
+    ),
     ("make test", "this test is part of it"),
-    ("cargo install", "it builds and installs; the test has the built program on its PATH"),
+    (
+        "cargo install",
+        "it builds and installs; the test has the built program on its PATH",
+    ),
 ];
 
 /// The limits of the challenges for three nodes, with which a node that does not batch still has too many messages.
-const SMALL_LIMITS: [(&str, &str); 1] = [("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms")];
+const SMALL_LIMITS: [(&str, &str); 1] =
+    [("--challenge 3e", "--max-msgs-per-op 1 --max-latency 850ms")];
 
 /// Stands in for Maelstrom, whose flags and files `bench-cli test` shares.
-const MAELSTROM: &str = "#!/bin/sh\nshift\nexec bench-cli test --no-plots --recovery 2 --seed 1 \"$@\"\n";
+const MAELSTROM: &str =
+    "#!/bin/sh\nshift\nexec bench-cli test --no-plots --recovery 2 --seed 1 \"$@\"\n";
 
 /// The machine of a test may have none.
 const GIT_USER: [(&str, &str); 4] = [
@@ -42,11 +50,20 @@ const GIT_USER: [(&str, &str); 4] = [
 
 /// Gives a sweep a small cluster and short runs. It keeps its look, its probes and its listed timeouts.
 fn in_small(command: &str, limits: &[(&str, &str)]) -> String {
-    let Some(flags) = command.strip_prefix("bench-cli sweep") else { return command.to_owned() };
-    let own_runner = if flags.contains("--maelstrom") { "" } else { "--recovery 2s --seed 1" };
-    let small =
-        format!("bench-cli sweep --node-count 3 --rate 50 --time-limit 2s --no-plots {own_runner}{flags}");
-    limits.iter().fold(small, |small, (challenge, limits)| small.replace(challenge, limits))
+    let Some(flags) = command.strip_prefix("bench-cli sweep") else {
+        return command.to_owned();
+    };
+    let own_runner = if flags.contains("--maelstrom") {
+        ""
+    } else {
+        "--recovery 2s --seed 1"
+    };
+    let small = format!(
+        "bench-cli sweep --node-count 3 --rate 50 --time-limit 2s --no-plots {own_runner}{flags}"
+    );
+    limits.iter().fold(small, |small, (challenge, limits)| {
+        small.replace(challenge, limits)
+    })
 }
 
 fn read(page: &str) -> String {
@@ -70,16 +87,24 @@ fn examples(markdown: &str) -> Vec<Example> {
             (Some(language), "") => {
                 block = language;
                 if matches!(language, "sh" | "console") {
-                    examples.push(Example { diff: std::mem::take(&mut diff), ..Example::default() });
+                    examples.push(Example {
+                        diff: std::mem::take(&mut diff),
+                        ..Example::default()
+                    });
                 }
             }
             (Some(_), _) => block = "",
             (None, "sh" | "console") => {
                 let commands = &mut examples.last_mut().unwrap().commands;
-                match commands.last_mut().filter(|command| command.ends_with('\\')) {
+                match commands
+                    .last_mut()
+                    .filter(|command| command.ends_with('\\'))
+                {
                     Some(command) => *command += &format!("\n{line}"),
                     None if line.is_empty() || line.starts_with('#') => {}
-                    None if block == "console" => commands.extend(line.strip_prefix("$ ").map(str::to_owned)),
+                    None if block == "console" => {
+                        commands.extend(line.strip_prefix("$ ").map(str::to_owned))
+                    }
                     None => commands.push(line.to_owned()),
                 }
             }
@@ -104,10 +129,17 @@ fn first_difference<'a>(shown: &'a [String], printed: &str) -> Option<&'a str> {
 /// Applies a diff without headers, whose old lines must occur once in `source`.
 fn patched(source: &str, diff: &[String]) -> String {
     let without = |sign: char| -> String {
-        diff.iter().filter(|line| !line.starts_with(sign)).flat_map(|line| [&line[1..], "\n"]).collect()
+        diff.iter()
+            .filter(|line| !line.starts_with(sign))
+            .flat_map(|line| [&line[1..], "\n"])
+            .collect()
     };
     let (old, new) = (without('+'), without('-'));
-    assert_eq!(source.matches(old.as_str()).count(), 1, "these lines must occur once:\n{old}");
+    assert_eq!(
+        source.matches(old.as_str()).count(),
+        1,
+        "these lines must occur once:\n{old}"
+    );
     source.replace(old.as_str(), &new)
 }
 
@@ -116,7 +148,11 @@ fn patched(source: &str, diff: &[String]) -> String {
 fn commands_run_as_they_are_and_print_the_shown_output() {
     if has(Tool::Python) && has(Tool::Go) {
         let folder = tempfile::tempdir().unwrap();
-        fs::copy(fixture_node("source/flood.go"), folder.path().join("main.go")).unwrap();
+        fs::copy(
+            fixture_node("source/flood.go"),
+            folder.path().join("main.go"),
+        )
+        .unwrap();
         program(&folder.path().join("maelstrom"), MAELSTROM);
         run_examples("README.md", &folder, &[]);
     }
@@ -127,23 +163,41 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
 #[test]
 fn the_walkthrough_leads_from_a_broken_node_to_a_gate() {
     if has(Tool::Go) {
-        run_examples("bench-cli/docs/walkthrough.md", &tempfile::tempdir().unwrap(), &SMALL_LIMITS);
+        run_examples(
+            "bench-cli/docs/walkthrough.md",
+            &tempfile::tempdir().unwrap(),
+            &SMALL_LIMITS,
+        );
     }
 }
 
 fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
     let programs = folder.path().join(".programs");
     fs::create_dir(&programs).unwrap();
-    symlink(assert_cmd::cargo::cargo_bin!("bench-cli"), programs.join("bench-cli")).unwrap();
+    symlink(
+        assert_cmd::cargo::cargo_bin!("bench-cli"),
+        programs.join("bench-cli"),
+    )
+    .unwrap();
     fs::create_dir(folder.path().join("bench-cli")).unwrap();
-    symlink(repository().join("bench-cli/examples"), folder.path().join("bench-cli/examples")).unwrap();
+    symlink(
+        repository().join("bench-cli/examples"),
+        folder.path().join("bench-cli/examples"),
+    )
+    .unwrap();
     // The fakes of Maelstrom's tools come last, so that git is the real one.
     let mut path = std::env::var_os("PATH").unwrap_or_default();
     path.push(":");
     path.push(tools());
-    let path = std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
+    let path =
+        std::env::join_paths([programs].into_iter().chain(std::env::split_paths(&path))).unwrap();
     let mut current = folder.path().to_owned();
-    for Example { diff, commands, shown } in examples(&read(page)) {
+    for Example {
+        diff,
+        commands,
+        shown,
+    } in examples(&read(page))
+    {
         if !diff.is_empty() {
             let file = current.join("main.go");
             let source = fs::read_to_string(&file).unwrap();
@@ -159,16 +213,27 @@ fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
                 continue;
             }
             let mut shell = Command::new("sh");
-            shell.args(["-c", &in_small(command, limits)]).current_dir(&current).envs(GIT_USER);
-            let output = shell.env("PATH", &path).env_remove("MAELSTROM").output().unwrap();
+            shell
+                .args(["-c", &in_small(command, limits)])
+                .current_dir(&current)
+                .envs(GIT_USER);
+            let output = shell
+                .env("PATH", &path)
+                .env_remove("MAELSTROM")
+                .output()
+                .unwrap();
             let said = stdout(&output) + &stderr(&output);
-            let status =
-                command.split_once("# exit status ").map_or(0, |(_, status)| status.parse().unwrap());
+            let status = command
+                .split_once("# exit status ")
+                .map_or(0, |(_, status)| status.parse().unwrap());
             assert_eq!(output.status.code(), Some(status), "{command}\n{said}");
             printed += &said;
         }
         let difference = first_difference(&shown, &printed);
-        assert_eq!(difference, None, "{page} shows a line that {commands:#?} do not print:\n{printed}");
+        assert_eq!(
+            difference, None,
+            "{page} shows a line that {commands:#?} do not print:\n{printed}"
+        );
     }
 }
 
@@ -187,7 +252,11 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
     let sweep = || {
         let out = place.path("out").display().to_string();
         let mut make = Command::new("make");
-        make.args(["sweep", &format!("CARGO={}", place.path("cargo").display()), &format!("OUT={out}")]);
+        make.args([
+            "sweep",
+            &format!("CARGO={}", place.path("cargo").display()),
+            &format!("OUT={out}"),
+        ]);
         make.arg("SWEEP_FLAGS=--engine simulated --strategy hub --batch-timeouts 100,200 --repetitions 1 --time-limit 3s --recovery 1s");
         let output = make.current_dir(repository()).output().unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
@@ -195,8 +264,16 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
     };
     let rows = sweep();
     assert_eq!(rows.lines().count(), 3, "{rows}");
-    for file in ["latency-fit.svg", "latency-fit.png", "report.html", "summary.md"] {
-        assert!(place.path("out").join(file).is_file(), "the sweep left no {file}");
+    for file in [
+        "latency-fit.svg",
+        "latency-fit.png",
+        "report.html",
+        "summary.md",
+    ] {
+        assert!(
+            place.path("out").join(file).is_file(),
+            "the sweep left no {file}"
+        );
     }
     assert_eq!(sweep(), rows, "the second command has nothing left to run");
 }
@@ -205,20 +282,35 @@ fn make_sweep_leaves_a_sweep_that_the_same_command_resumes() {
 fn every_skipped_command_is_still_in_the_readme() {
     let examples = examples(&read("README.md"));
     for (begin, why) in NOT_RUN {
-        let is_there = examples.iter().flat_map(|one| &one.commands).any(|one| one.starts_with(begin));
-        assert!(is_there, "README.md no longer has {begin} ({why}): delete it from NOT_RUN");
+        let is_there = examples
+            .iter()
+            .flat_map(|one| &one.commands)
+            .any(|one| one.starts_with(begin));
+        assert!(
+            is_there,
+            "README.md no longer has {begin} ({why}): delete it from NOT_RUN"
+        );
     }
 }
 
 #[test]
 fn examples_are_read_with_their_output() {
-    let markdown =
-        "a\n```sh\none \\\n  two\nthree # exit status 3\n```\n```text\nx\ny…\n```\n```python\nz\n```\n";
-    let commands = vec!["one \\\n  two".to_owned(), "three # exit status 3".to_owned()];
+    let markdown = "a\n```sh\none \\\n  two\nthree # exit status 3\n```\n```text\nx\ny…\n```\n```python\nz\n```\n";
+    let commands = vec![
+        "one \\\n  two".to_owned(),
+        "three # exit status 3".to_owned(),
+    ];
     let shown = vec!["x".to_owned(), "y…".to_owned()];
     assert_eq!(first_difference(&shown, "w\nx \nz\nyes\n"), None);
     assert_eq!(first_difference(&shown, "yes\nx\n"), Some("y…"));
-    assert_eq!(examples(markdown), [Example { diff: Vec::new(), commands, shown }]);
+    assert_eq!(
+        examples(markdown),
+        [Example {
+            diff: Vec::new(),
+            commands,
+            shown
+        }]
+    );
 }
 
 #[test]
@@ -233,10 +325,20 @@ fn make_sweep_compares_two_strategies_unless_the_node_is_chosen() {
     if !has(Tool::Make) {
         return;
     }
-    for (flags, has_both) in [("", true), ("--force", true), ("--bin x", false), ("--strategy=hub", false)] {
+    for (flags, has_both) in [
+        ("", true),
+        ("--force", true),
+        ("--bin x", false),
+        ("--strategy=hub", false),
+    ] {
         let mut make = Command::new("make");
-        make.args(["-n", "sweep", &format!("SWEEP_FLAGS={flags}")]).current_dir(repository());
-        assert_eq!(stdout(&make.output().unwrap()).contains("--strategy tree,hub"), has_both, "{flags}");
+        make.args(["-n", "sweep", &format!("SWEEP_FLAGS={flags}")])
+            .current_dir(repository());
+        assert_eq!(
+            stdout(&make.output().unwrap()).contains("--strategy tree,hub"),
+            has_both,
+            "{flags}"
+        );
     }
 }
 
@@ -247,24 +349,39 @@ fn the_makefile_does_not_assume_the_target_directory() {
         return;
     }
     for target in ["sweep", "bench"] {
-        let output = Command::new("make").args(["-n", target]).current_dir(repository()).output().unwrap();
-        assert!(output.status.success() && !stdout(&output).contains("target/"), "{}", stdout(&output));
+        let output = Command::new("make")
+            .args(["-n", target])
+            .current_dir(repository())
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success() && !stdout(&output).contains("target/"),
+            "{}",
+            stdout(&output)
+        );
     }
 }
 
 /// A library with other features would be compiled again, with all that depend on it.
 #[test]
 fn make_sweep_builds_each_library_with_the_features_of_the_tests() {
-    let [of_sweep, of_tests] =
-        ["--edges no-dev --features bench-cli/as-in-tests", "--edges normal,build,dev"].map(|flags| {
-            let mut cargo = Command::new(env!("CARGO"));
-            cargo
-                .args("tree --offline --workspace --prefix none --format {p}:{f}".split(' '))
-                .args(flags.split(' '));
-            stdout(&cargo.current_dir(repository()).output().unwrap()).replace(" (*)", "")
-        });
-    let libraries = of_sweep.lines().filter(|line| !line.starts_with("bench-cli "));
-    let rebuilt: Vec<&str> = libraries.filter(|line| !of_tests.lines().any(|same| same == *line)).collect();
+    let [of_sweep, of_tests] = [
+        "--edges no-dev --features bench-cli/as-in-tests",
+        "--edges normal,build,dev",
+    ]
+    .map(|flags| {
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo
+            .args("tree --offline --workspace --prefix none --format {p}:{f}".split(' '))
+            .args(flags.split(' '));
+        stdout(&cargo.current_dir(repository()).output().unwrap()).replace(" (*)", "")
+    });
+    let libraries = of_sweep
+        .lines()
+        .filter(|line| !line.starts_with("bench-cli "));
+    let rebuilt: Vec<&str> = libraries
+        .filter(|line| !of_tests.lines().any(|same| same == *line))
+        .collect();
     assert!(
         of_sweep.contains("tokio") && rebuilt.is_empty(),
         "add their features to as-in-tests: {rebuilt:#?}"

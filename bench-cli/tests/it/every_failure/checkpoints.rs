@@ -26,7 +26,11 @@ impl Checkpoints {
     pub fn record(project: &Project, node: Node) -> Checkpoints {
         let folder = folder_in_memory();
         let cluster = Cluster::new(node, Mishap::None);
-        let mut recorder = Recorder { folder: folder.path(), cluster: &cluster, checkpoints: Vec::new() };
+        let mut recorder = Recorder {
+            folder: folder.path(),
+            cluster: &cluster,
+            checkpoints: Vec::new(),
+        };
         project.narrated_sweep(folder.path(), &cluster, &mut recorder);
         Checkpoints(recorder.checkpoints)
     }
@@ -35,10 +39,18 @@ impl Checkpoints {
     ///
     /// A whole wave is left before that of the run, since a command treats its first wave differently.
     pub fn restore(&self, index: usize, folder: &Path, cluster: &Cluster) {
-        let mut earlier = self.0.iter().rev().filter(|checkpoint| checkpoint.runs.len() <= index);
+        let mut earlier = self
+            .0
+            .iter()
+            .rev()
+            .filter(|checkpoint| checkpoint.runs.len() <= index);
         if let Some(checkpoint) = earlier.nth(1) {
             copy_folder(checkpoint.folder.path(), folder);
-            cluster.history.borrow_mut().runs.clone_from(&checkpoint.runs);
+            cluster
+                .history
+                .borrow_mut()
+                .runs
+                .clone_from(&checkpoint.runs);
         }
     }
 }
@@ -59,7 +71,10 @@ impl Narrator for Recorder<'_> {
     fn planned(&mut self, _: &Agenda, _: Option<&SweepRuns>) -> anyhow::Result<()> {
         let folder = folder_in_memory();
         copy_folder(self.folder, folder.path());
-        self.checkpoints.push(Checkpoint { folder, runs: self.cluster.history.borrow().runs.clone() });
+        self.checkpoints.push(Checkpoint {
+            folder,
+            runs: self.cluster.history.borrow().runs.clone(),
+        });
         Ok(())
     }
 }

@@ -53,7 +53,9 @@ impl Mishap {
     pub fn index(self) -> Option<usize> {
         match self {
             Mishap::None => None,
-            Mishap::LosesOnce(index) | Mishap::LosesAgain(index) | Mishap::Stops(index) => Some(index),
+            Mishap::LosesOnce(index) | Mishap::LosesAgain(index) | Mishap::Stops(index) => {
+                Some(index)
+            }
         }
     }
 }
@@ -81,14 +83,21 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn new(node: Node, mishap: Mishap) -> Cluster {
-        Cluster { node, mishap, history: Rc::default() }
+        Cluster {
+            node,
+            mishap,
+            history: Rc::default(),
+        }
     }
 
     /// Returns whether the configuration that has failed got another run after that.
     pub fn has_tried_again(&self) -> bool {
         let History { runs, failed } = &*self.history.borrow();
         let Some(failed) = failed else { return false };
-        let mut later = runs.iter().skip_while(|run| run.directory != failed.directory).skip(1);
+        let mut later = runs
+            .iter()
+            .skip_while(|run| run.directory != failed.directory)
+            .skip(1);
         later.any(|run| has_same_fate(&failed.run, &run.run))
     }
 
@@ -133,22 +142,43 @@ fn has_same_fate(failed: &RunSpec, run: &RunSpec) -> bool {
 
 /// Returns a correct run. Each hop takes 50 ms on the network, and half a timeout in a node.
 fn measure(node: Node, run: &RunSpec) -> EngineResult {
-    let hops: u32 = if run.settings.topology == Topology::Tree4 { 3 } else { 4 };
+    let hops: u32 = if run.settings.topology == Topology::Tree4 {
+        3
+    } else {
+        4
+    };
     let timeout_ms = run.batch_timeout_ms().unwrap_or(0);
-    let cost = Cost { hops, waited_ms: u64::from(hops) * timeout_ms / 2, network_ms: u64::from(hops) * 50 };
+    let cost = Cost {
+        hops,
+        waited_ms: u64::from(hops) * timeout_ms / 2,
+        network_ms: u64::from(hops) * 50,
+    };
     let median_ms = cost.waited_ms + cost.network_ms + u64::from(run.repetition % 3);
     let median = Duration::from_millis(median_ms);
     let max = median * 3 / 2;
     let mut metrics = example(0, 1).metrics_mut().clone();
     metrics.msgs_per_op = Some(node.waste * 1500.0 / (timeout_ms + 30) as f64);
     metrics.operations = (run.settings.rate * run.settings.time_limit.as_secs_f64()) as u64;
-    metrics.stable = Some(StableLatencies { p0: Duration::ZERO, p50: median, p95: max, p99: max, max });
+    metrics.stable = Some(StableLatencies {
+        p0: Duration::ZERO,
+        p50: median,
+        p95: max,
+        p99: max,
+        max,
+    });
     let nodes = (0..=hops).map(|index| format!("n{index}")).collect();
     let routes = Routes {
         median: cost,
         last_wait_ms: 0,
-        slowest: Slowest { value: 1, nodes, cost },
-        messages: MessageUses { new: 1, ..MessageUses::default() },
+        slowest: Slowest {
+            value: 1,
+            nodes,
+            cost,
+        },
+        messages: MessageUses {
+            new: 1,
+            ..MessageUses::default()
+        },
     };
     let routes = node.follows_topology.then_some(Ok(routes));
     EngineResult {

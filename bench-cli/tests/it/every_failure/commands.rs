@@ -10,7 +10,9 @@ use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::simulation::{self, Simulation};
-use bench_sweep::campaign::sweep::{self, Event, Existing, KeptNode, Observer, Options, StoredSweep};
+use bench_sweep::campaign::sweep::{
+    self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
+};
 use bench_sweep::campaign::tune::TuneSpec;
 use bench_sweep::campaign::{answer, confirm, tune};
 use bench_sweep::spec::description::{Build, SourceTable};
@@ -41,8 +43,15 @@ pub struct Project {
 
 impl Project {
     pub fn new(has_timer: bool) -> Project {
-        let file = SpecFile { limits: LIMITS.to_vec(), ..SpecFile::default() };
-        Project::with(file, has_timer.then_some(&DEFAULT_BATCH_TIMEOUTS.replace("150", "120,150")), 1)
+        let file = SpecFile {
+            limits: LIMITS.to_vec(),
+            ..SpecFile::default()
+        };
+        Project::with(
+            file,
+            has_timer.then_some(&DEFAULT_BATCH_TIMEOUTS.replace("150", "120,150")),
+            1,
+        )
     }
 
     /// Takes the settings and limits of `file`. With `timeouts`, the source has a timer of 120 ms.
@@ -52,7 +61,11 @@ impl Project {
         fs::create_dir(folder.path().join(".git")).unwrap();
         let path = folder.path().join("node.py");
         program(&path, "#!/usr/bin/env python3\nFLUSH_MS = 120\n");
-        let recipe = Recipe { path: &path, command: None, bin: None };
+        let recipe = Recipe {
+            path: &path,
+            command: None,
+            bin: None,
+        };
         let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
         let mut table = SourceTable::default();
         let timeouts = if let Some(timeouts) = timeouts {
@@ -63,13 +76,25 @@ impl Project {
             "none".to_owned()
         };
         file.repetitions = Some(2);
-        file.parameters.insert("batch_timeout".to_owned(), ValueList(timeouts));
+        file.parameters
+            .insert("batch_timeout".to_owned(), ValueList(timeouts));
         file.node.bin = Some(path.clone());
         file.node.env.push(recipe.variable(&source.varied()));
         let spec = file.resolve(EngineKind::Simulated, seed).unwrap();
         table.vary = source.anchors(&spec.first_run().unwrap().values());
-        let node = KeptNode::new(Build { source: Some(table), ..Build::default() }, Some(source));
-        Project { folder, spec, node, has_timer }
+        let node = KeptNode::new(
+            Build {
+                source: Some(table),
+                ..Build::default()
+            },
+            Some(source),
+        );
+        Project {
+            folder,
+            spec,
+            node,
+            has_timer,
+        }
     }
 
     /// Gives the sweep the engine Maelstrom, whose runs the cluster answers like any other.
@@ -81,20 +106,37 @@ impl Project {
     /// Replaces the code below the timer.
     pub fn edit(&mut self, code: &str) {
         let path = self.folder.path().join("node.py");
-        program(&path, &format!("#!/usr/bin/env python3\nFLUSH_MS = 120\n{code}"));
-        let recipe = Recipe { path: &path, command: None, bin: None };
+        program(
+            &path,
+            &format!("#!/usr/bin/env python3\nFLUSH_MS = 120\n{code}"),
+        );
+        let recipe = Recipe {
+            path: &path,
+            command: None,
+            bin: None,
+        };
         let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
         source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
         let table = SourceTable {
             vary: source.anchors(&self.spec.first_run().unwrap().values()),
             ..SourceTable::default()
         };
-        self.node = KeptNode::new(Build { source: Some(table), ..Build::default() }, Some(source));
+        self.node = KeptNode::new(
+            Build {
+                source: Some(table),
+                ..Build::default()
+            },
+            Some(source),
+        );
     }
 
     pub fn run(&self, command: Command, folder: &Path, existing: Existing, cluster: &Cluster) {
         cluster.serve(|stop| {
-            let options = Options { existing, stop, ..self.options(folder) };
+            let options = Options {
+                existing,
+                stop,
+                ..self.options(folder)
+            };
             match command {
                 Command::Sweep => self.sweep(&options, &mut Strict),
                 Command::Tune => self.tune(None, &options),
@@ -103,30 +145,68 @@ impl Project {
         });
     }
 
-    pub fn narrated_sweep(&self, folder: &Path, cluster: &Cluster, narrator: &mut dyn answer::Narrator) {
-        cluster.serve(|stop| self.sweep(&Options { stop, ..self.options(folder) }, narrator));
+    pub fn narrated_sweep(
+        &self,
+        folder: &Path,
+        cluster: &Cluster,
+        narrator: &mut dyn answer::Narrator,
+    ) {
+        cluster.serve(|stop| {
+            self.sweep(
+                &Options {
+                    stop,
+                    ..self.options(folder)
+                },
+                narrator,
+            )
+        });
     }
 
     /// Runs `tune --spec`, which starts from the runs of `given`.
     pub fn tune_from(&self, given: &StoredSweep, folder: &Path, cluster: &Cluster) {
-        cluster.serve(|stop| self.tune(Some(given), &Options { stop, ..self.options(folder) }));
+        cluster.serve(|stop| {
+            self.tune(
+                Some(given),
+                &Options {
+                    stop,
+                    ..self.options(folder)
+                },
+            )
+        });
     }
 
     pub fn options(&self, folder: &Path) -> Options {
         let mut options = Options::new(folder).unwrap();
         options.programs.bench_cli = called().into();
         options.programs.maelstrom = Some(fixtures().join("simulating-maelstrom"));
-        Options { jobs: NonZeroUsize::new(1), preflight: false, kept_node: self.node.clone(), ..options }
+        Options {
+            jobs: NonZeroUsize::new(1),
+            preflight: false,
+            kept_node: self.node.clone(),
+            ..options
+        }
     }
 
     fn sweep(&self, options: &Options, narrator: &mut dyn answer::Narrator) {
-        let freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: true, skips_rest: false };
+        let freedom = Freedom {
+            of_timeouts: true,
+            of_runs: true,
+            of_topology: true,
+            skips_rest: false,
+        };
         let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
-        if let Some(Simulation { question: simulated, options: of_simulation }) =
-            Simulation::before(&question, options).unwrap()
+        if let Some(Simulation {
+            question: simulated,
+            options: of_simulation,
+        }) = Simulation::before(&question, options).unwrap()
         {
             simulation::open(&question, options, narrator).unwrap();
-            if answer::run(&simulated, &of_simulation, &mut Strict).unwrap().0.sweep.stopped {
+            if answer::run(&simulated, &of_simulation, &mut Strict)
+                .unwrap()
+                .0
+                .sweep
+                .stopped
+            {
                 return;
             }
             simulation::store_progress(&question, options).unwrap();
@@ -169,8 +249,14 @@ fn confirm(options: &Options) {
     let conclusions = conclude(&runs, View::new(&LIMITS));
     let chosen = confirm::chosen(&recorded, &conclusions).unwrap();
     let wanted: Vec<&RunSpec> = chosen.iter().map(|(_, runs)| &runs[0].run).collect();
-    let spec = SweepSpec { seed: 77, ..confirm::sweep_over(&recorded, &wanted).unwrap() };
-    let options = Options { directory: options.directory.join(confirm::CONFIRM_FOLDER), ..options.clone() };
+    let spec = SweepSpec {
+        seed: 77,
+        ..confirm::sweep_over(&recorded, &wanted).unwrap()
+    };
+    let options = Options {
+        directory: options.directory.join(confirm::CONFIRM_FOLDER),
+        ..options.clone()
+    };
     sweep::run(&spec, &options, &mut ()).unwrap();
     confirm::keep_failures(&recorded, &options.directory).unwrap();
 }

@@ -52,11 +52,19 @@ impl Case {
     }
 
     fn of_project(project: Project, command: Command, follows_topology: bool) -> Case {
-        let node = Node { follows_topology, waste: 1.0 };
+        let node = Node {
+            follows_topology,
+            waste: 1.0,
+        };
         let cluster = Cluster::new(node, Mishap::None);
         let baseline = execute(&project, command, node, &cluster);
         let wasteful = Node { waste: 3.0, ..node };
-        let rival = execute(&project, Command::Sweep, wasteful, &Cluster::new(wasteful, Mishap::None));
+        let rival = execute(
+            &project,
+            Command::Sweep,
+            wasteful,
+            &Cluster::new(wasteful, Mishap::None),
+        );
         let run_count = cluster.history.borrow().runs.len();
         let finished = Folder::read(baseline.path()).unwrap();
         let checkpoints = if command == Command::Sweep {
@@ -66,7 +74,9 @@ impl Case {
         };
         let case = Case {
             checkpoints,
-            fails_anyway: finished.gates(&finished).map(|(_, gate)| matches!(gate, Gate::Fail(_))),
+            fails_anyway: finished
+                .gates(&finished)
+                .map(|(_, gate)| matches!(gate, Gate::Fail(_))),
             baseline: finished,
             rival: Folder::read(rival.path()).unwrap(),
             _folders: [baseline, rival],
@@ -80,8 +90,17 @@ impl Case {
         };
         // Otherwise a changed sentence would make all checks pass.
         let terminal = case.baseline.terminal();
-        assert_eq!(terminal.recommended().len(), 1 + usize::from(follows_topology), "{}", terminal.text);
-        assert!(terminal.passed().len() > terminal.recommended().len(), "{}", terminal.text);
+        assert_eq!(
+            terminal.recommended().len(),
+            1 + usize::from(follows_topology),
+            "{}",
+            terminal.text
+        );
+        assert!(
+            terminal.passed().len() > terminal.recommended().len(),
+            "{}",
+            terminal.text
+        );
         assert!(!terminal.text.contains("unfinished"), "{}", terminal.text);
         case
     }
@@ -92,7 +111,13 @@ impl Case {
         if let Some(index) = mishap.index() {
             self.checkpoints.restore(index, folder.path(), &cluster);
         }
-        execute_in(folder.path(), &self.project, self.command, self.node, &cluster);
+        execute_in(
+            folder.path(),
+            &self.project,
+            self.command,
+            self.node,
+            &cluster,
+        );
         (folder, cluster)
     }
 
@@ -121,9 +146,13 @@ impl Case {
         // Maelstrom has the last word, so a simulated failure only chooses where it starts.
         if place.starts_with(Design::SIMULATED_FOLDER) {
             let terminal = Folder::read(path).unwrap().terminal();
-            let is_pooled =
-                terminal.text.contains(Design::SIMULATED_FOLDER) || terminal.text.contains("unfinished");
-            self.expect(!is_pooled, &format!("{mishap:?}"), "a simulated run counts as Maelstrom's");
+            let is_pooled = terminal.text.contains(Design::SIMULATED_FOLDER)
+                || terminal.text.contains("unfinished");
+            self.expect(
+                !is_pooled,
+                &format!("{mishap:?}"),
+                "a simulated run counts as Maelstrom's",
+            );
             return cluster;
         }
         let failed = Configuration::of(&run.run);
@@ -134,8 +163,14 @@ impl Case {
         if let Mishap::LosesOnce(_) = mishap {
             self.ask_other_commands(path, failed, &situation);
             if self.command == Command::Sweep {
-                self.project.run(self.command, path, Existing::RetryFailed, &self.healthy());
-                self.ask_readers(path, failed, &format!("{situation}, and --retry-failed"), hides_files);
+                self.project
+                    .run(self.command, path, Existing::RetryFailed, &self.healthy());
+                self.ask_readers(
+                    path,
+                    failed,
+                    &format!("{situation}, and --retry-failed"),
+                    hides_files,
+                );
             }
         }
         cluster
@@ -143,7 +178,9 @@ impl Case {
 
     /// Returns whether the source fails with partitions as it is written. Otherwise only a patch does.
     fn is_design_unfit(&self, failed: Configuration) -> bool {
-        failed.has_partitions && !failed.has_batcher && (self.loses_again || self.command == Command::Tune)
+        failed.has_partitions
+            && !failed.has_batcher
+            && (self.loses_again || self.command == Command::Tune)
     }
 
     fn healthy(&self) -> Cluster {
@@ -152,11 +189,25 @@ impl Case {
 
     fn check_reading(&mut self, reading: &Reading, failed: Configuration, situation: &str) {
         let Reading { reader, text } = reading;
-        self.expect(!reading.passed().contains(&failed), situation, &format!("{reader} passes what failed"));
-        self.expect(names_failure(text), situation, &format!("{reader} lacks the failure or its log"));
+        self.expect(
+            !reading.passed().contains(&failed),
+            situation,
+            &format!("{reader} passes what failed"),
+        );
+        self.expect(
+            names_failure(text),
+            situation,
+            &format!("{reader} lacks the failure or its log"),
+        );
     }
 
-    fn ask_readers(&mut self, path: &Path, failed: Configuration, situation: &str, hides_files: bool) {
+    fn ask_readers(
+        &mut self,
+        path: &Path,
+        failed: Configuration,
+        situation: &str,
+        hides_files: bool,
+    ) {
         let folder = Folder::read(path).unwrap();
         let (terminal, gates) = folder.terminal_and_gates(&self.baseline);
         self.check_reading(&terminal, failed, situation);
@@ -170,16 +221,31 @@ impl Case {
             );
         }
         let (comparison, winner) = folder.beside(&self.rival);
-        self.expect(names_failure(&comparison.text), situation, "plot a b lacks the failure or its log");
+        self.expect(
+            names_failure(&comparison.text),
+            situation,
+            "plot a b lacks the failure or its log",
+        );
         let is_design_unfit = self.is_design_unfit(failed);
-        let unpartitioned = Configuration { has_partitions: false, ..failed };
-        self.expect(!terminal.starred().contains(&unpartitioned), situation, "the table stars what failed");
+        let unpartitioned = Configuration {
+            has_partitions: false,
+            ..failed
+        };
+        self.expect(
+            !terminal.starred().contains(&unpartitioned),
+            situation,
+            "the table stars what failed",
+        );
         self.expect(
             winner.is_none_or(|winner| winner != unpartitioned && !is_design_unfit),
             situation,
             "it is ranked first",
         );
-        self.expect(!folder.to_confirm().contains(&failed), situation, "confirm chooses what failed");
+        self.expect(
+            !folder.to_confirm().contains(&failed),
+            situation,
+            "confirm chooses what failed",
+        );
         self.check_gates(&folder, &gates, failed, situation);
         self.ask_gates_with_two_files(path, &gates, situation);
         if hides_files {
@@ -187,13 +253,27 @@ impl Case {
         }
     }
 
-    fn check_gates(&mut self, folder: &Folder, gates: &Gates, failed: Configuration, situation: &str) {
+    fn check_gates(
+        &mut self,
+        folder: &Folder,
+        gates: &Gates,
+        failed: Configuration,
+        situation: &str,
+    ) {
         for (index, (name, gate)) in gates.iter().enumerate() {
             let is_new_loss = *name == "--fail-on-regression" && self.is_design_unfit(failed);
             let may_pass = !folder.lists(failed) && !is_new_loss;
-            self.expect(may_pass || !matches!(gate, Gate::Pass(_)), situation, &format!("{name} passes"));
+            self.expect(
+                may_pass || !matches!(gate, Gate::Pass(_)),
+                situation,
+                &format!("{name} passes"),
+            );
             let is_named = self.fails_anyway[index] || names_failure(&format!("{gate:?}"));
-            self.expect(is_named, situation, &format!("{name} lacks the failure or its log"));
+            self.expect(
+                is_named,
+                situation,
+                &format!("{name} lacks the failure or its log"),
+            );
         }
     }
 
@@ -207,7 +287,11 @@ impl Case {
         for ((name, gate), (_, of_whole)) in gates.iter().zip(of_whole_folder) {
             let agrees = rank(gate) <= rank(of_whole)
                 && names_failure(&format!("{gate:?}")) == names_failure(&format!("{of_whole:?}"));
-            self.expect(agrees, situation, &format!("{name} forgets the failure with two files"));
+            self.expect(
+                agrees,
+                situation,
+                &format!("{name} forgets the failure with two files"),
+            );
         }
     }
 
@@ -215,12 +299,22 @@ impl Case {
     fn ask_other_commands(&mut self, path: &Path, failed: Configuration, situation: &str) {
         let merged = folder_in_memory();
         merge::merge(merged.path(), &[path.to_owned()], false).unwrap();
-        let reading = Reading { reader: "merge", ..Folder::read(merged.path()).unwrap().terminal() };
+        let reading = Reading {
+            reader: "merge",
+            ..Folder::read(merged.path()).unwrap().terminal()
+        };
         self.check_reading(&reading, failed, situation);
         if self.project.has_timer {
             let tuned = folder_in_memory();
-            self.project.tune_from(&Folder::read(path).unwrap().stored, tuned.path(), &self.healthy());
-            let reading = Reading { reader: "tune --spec", ..Folder::read(tuned.path()).unwrap().terminal() };
+            self.project.tune_from(
+                &Folder::read(path).unwrap().stored,
+                tuned.path(),
+                &self.healthy(),
+            );
+            let reading = Reading {
+                reader: "tune --spec",
+                ..Folder::read(tuned.path()).unwrap().terminal()
+            };
             self.check_reading(&reading, failed, situation);
         }
     }
@@ -236,8 +330,10 @@ impl Case {
                     &format!("{reader} does not say unfinished"),
                 );
             }
-            self.project.run(self.command, path.path(), Existing::Resume, &cluster);
-            let is_same = Folder::read(path.path()).unwrap().terminal().text == self.baseline.terminal().text;
+            self.project
+                .run(self.command, path.path(), Existing::Resume, &cluster);
+            let is_same =
+                Folder::read(path.path()).unwrap().terminal().text == self.baseline.terminal().text;
             self.expect(is_same, &situation, "resuming gives another answer");
             self.expect(
                 cluster.history.borrow().runs.len() == self.run_count,
@@ -250,13 +346,25 @@ impl Case {
     fn readings(&self, path: &Path) -> Vec<Reading> {
         let folder = match Folder::read(path) {
             Ok(folder) => folder,
-            Err(text) => return vec![Reading { reader: "the error", text }],
+            Err(text) => {
+                return vec![Reading {
+                    reader: "the error",
+                    text,
+                }];
+            }
         };
         let mut readings = vec![folder.terminal(), folder.beside(&self.rival).0];
         readings.extend(folder.reports());
         // A failure stands whatever is missing.
-        for (reader, gate) in folder.gates(&self.baseline).into_iter().filter(|(_, gate)| rank(gate) > 0) {
-            readings.push(Reading { reader, text: format!("{gate:?}") });
+        for (reader, gate) in folder
+            .gates(&self.baseline)
+            .into_iter()
+            .filter(|(_, gate)| rank(gate) > 0)
+        {
+            readings.push(Reading {
+                reader,
+                text: format!("{gate:?}"),
+            });
         }
         readings
     }
@@ -276,7 +384,8 @@ impl Case {
             let situation = format!("{situation}, without {name}");
             if let Ok(folder) = Folder::read(path) {
                 let (terminal, gates_without) = folder.terminal_and_gates(&self.baseline);
-                let is_no_better = terminal.passed().is_subset(passed) && terminal.text.contains(LOSS);
+                let is_no_better =
+                    terminal.passed().is_subset(passed) && terminal.text.contains(LOSS);
                 self.expect(
                     is_no_better || terminal.text.contains(&name),
                     &situation,
@@ -298,7 +407,12 @@ impl Case {
     fn check_all(mut self) {
         self.let_each_run_fail();
         self.stop_after_each_run();
-        assert!(self.faults.is_empty(), "{} faults:\n{}", self.faults.len(), self.faults.join("\n"));
+        assert!(
+            self.faults.is_empty(),
+            "{} faults:\n{}",
+            self.faults.len(),
+            self.faults.join("\n")
+        );
     }
 }
 
@@ -311,7 +425,12 @@ fn execute(project: &Project, command: Command, node: Node, cluster: &Cluster) -
 /// The sweep that `confirm` needs has no mishap.
 fn execute_in(folder: &Path, project: &Project, command: Command, node: Node, cluster: &Cluster) {
     if command == Command::Confirm {
-        project.run(Command::Sweep, folder, Existing::Resume, &Cluster::new(node, Mishap::None));
+        project.run(
+            Command::Sweep,
+            folder,
+            Existing::Resume,
+            &Cluster::new(node, Mishap::None),
+        );
     }
     project.run(command, folder, Existing::Resume, cluster);
 }

@@ -36,7 +36,10 @@ impl Folder {
     /// Returns the error message if the folder holds no readable sweep.
     pub fn read(path: &Path) -> Result<Folder, String> {
         let stored = StoredSweep::read(path).map_err(|error| format!("{error:#}"))?;
-        Ok(Folder { runs: SweepRuns::read(&stored), stored })
+        Ok(Folder {
+            runs: SweepRuns::read(&stored),
+            stored,
+        })
     }
 
     fn conclusions(&self) -> Conclusions<'_> {
@@ -51,22 +54,44 @@ impl Folder {
     /// Returns [`Folder::terminal`] and [`Folder::gates`], from the same conclusions.
     pub fn terminal_and_gates(&self, baseline: &Folder) -> (Reading, Gates) {
         let conclusions = self.conclusions();
-        (self.terminal_of(&conclusions), self.gates_of(&conclusions, baseline))
+        (
+            self.terminal_of(&conclusions),
+            self.gates_of(&conclusions, baseline),
+        )
     }
 
     fn terminal_of(&self, conclusions: &Conclusions<'_>) -> Reading {
         let text = short::render(conclusions, Path::new("out"), WIDTH);
-        let name = self.stored.csv.parent().and_then(Path::file_name).unwrap().to_str().unwrap();
-        Reading { reader: "the terminal", text: text.replace(name, "out") }
+        let name = self
+            .stored
+            .csv
+            .parent()
+            .and_then(Path::file_name)
+            .unwrap()
+            .to_str()
+            .unwrap();
+        Reading {
+            reader: "the terminal",
+            text: text.replace(name, "out"),
+        }
     }
 
     /// Returns the terminal with `-v`, `summary.md` and `report.html`.
     pub fn reports(&self) -> [Reading; 3] {
         let conclusions = self.conclusions();
         let mut verbose = full::render(&conclusions, Path::new("out"), WIDTH);
-        verbose.extend(findings::all(&conclusions, None).iter().map(ToString::to_string));
+        verbose.extend(
+            findings::all(&conclusions, None)
+                .iter()
+                .map(ToString::to_string),
+        );
         let StoredSweep { records, spec, .. } = &self.stored;
-        let sweep = Sweep { records, spec: spec.as_ref(), axis: None, limits: &LIMITS };
+        let sweep = Sweep {
+            records,
+            spec: spec.as_ref(),
+            axis: None,
+            limits: &LIMITS,
+        };
         let report = SweepReport {
             title: "out",
             folder: "out",
@@ -77,9 +102,18 @@ impl Folder {
         };
         let page = html::report::render(&report, &conclusions, None).replace('\u{a0}', " ");
         [
-            Reading { reader: "-v", text: verbose },
-            Reading { reader: "summary.md", text: markdown::summary::render(&conclusions, None) },
-            Reading { reader: "report.html", text: page },
+            Reading {
+                reader: "-v",
+                text: verbose,
+            },
+            Reading {
+                reader: "summary.md",
+                text: markdown::summary::render(&conclusions, None),
+            },
+            Reading {
+                reader: "report.html",
+                text: page,
+            },
         ]
     }
 
@@ -92,7 +126,10 @@ impl Folder {
         let before = GatedSweep::new("baseline", &baseline.stored, &baseline.runs);
         let after = GatedSweep::new("out", &self.stored, &self.runs);
         let [threshold, unmet] = ["msgs_per_op > 1000", "unmet"].map(|condition| {
-            (condition, gate::conditions(&after, &[condition.parse().unwrap()], conclusions))
+            (
+                condition,
+                gate::conditions(&after, &[condition.parse().unwrap()], conclusions),
+            )
         });
         let question = (&CompareOptions::default(), &LIMITS[..]);
         let regression = gate::regression(&before, &[after], question, Required::All).remove(0);
@@ -111,23 +148,41 @@ impl Folder {
         text.extend(failures::in_short("out", Path::new("out"), &self.runs));
         text.extend(unfinished::sentence("out", &combined.conclusions()[0].1));
         let rankings = combined.rankings();
-        let winner = rankings[0].winner(MetricDef::MSGS_PER_OP).filter(|winner| winner.sweep == "out");
-        (Reading { reader: "plot a b", text }, winner.map(|winner| Configuration::of(&winner.runs[0].run)))
+        let winner = rankings[0]
+            .winner(MetricDef::MSGS_PER_OP)
+            .filter(|winner| winner.sweep == "out");
+        (
+            Reading {
+                reader: "plot a b",
+                text,
+            },
+            winner.map(|winner| Configuration::of(&winner.runs[0].run)),
+        )
     }
 
     /// Lists the configurations that `confirm` would repeat.
     pub fn to_confirm(&self) -> Vec<Configuration> {
         let chosen = confirm::chosen(&self.stored, &self.conclusions()).unwrap_or_default();
-        chosen.iter().map(|(_, runs)| Configuration::of(&runs[0].run)).collect()
+        chosen
+            .iter()
+            .map(|(_, runs)| Configuration::of(&runs[0].run))
+            .collect()
     }
 
     pub fn lists(&self, configuration: Configuration) -> bool {
-        self.stored.records.iter().any(|row| Configuration::of(&row.run) == configuration)
+        self.stored
+            .records
+            .iter()
+            .any(|row| Configuration::of(&row.run) == configuration)
     }
 }
 
-const AS_IT_IS: Configuration =
-    Configuration { timeout_ms: None, has_batcher: false, is_on_tree: false, has_partitions: false };
+const AS_IT_IS: Configuration = Configuration {
+    timeout_ms: None,
+    has_batcher: false,
+    is_on_tree: false,
+    has_partitions: false,
+};
 
 impl Reading {
     /// Lists the configurations that its sentences recommend.
@@ -135,21 +190,43 @@ impl Reading {
         let mut recommended = BTreeSet::new();
         for verb in [": use ", ": keep your "] {
             recommended.extend(
-                self.timeouts_after(verb).map(|(timeout_ms, _)| Configuration { timeout_ms, ..AS_IT_IS }),
+                self.timeouts_after(verb)
+                    .map(|(timeout_ms, _)| Configuration {
+                        timeout_ms,
+                        ..AS_IT_IS
+                    }),
             );
         }
         for (timeout_ms, rest) in self.timeouts_after(" at ") {
             if rest.starts_with(" ms passes with the fewest") {
-                recommended.insert(Configuration { timeout_ms, ..AS_IT_IS });
+                recommended.insert(Configuration {
+                    timeout_ms,
+                    ..AS_IT_IS
+                });
             }
         }
         for (timeout_ms, _) in self.timeouts_after("one message every ") {
-            recommended.insert(Configuration { timeout_ms, has_batcher: true, ..AS_IT_IS });
+            recommended.insert(Configuration {
+                timeout_ms,
+                has_batcher: true,
+                ..AS_IT_IS
+            });
         }
-        let has_batcher = ["with a batcher", "if your node batched"].iter().any(|it| self.text.contains(it));
+        let has_batcher = ["with a batcher", "if your node batched"]
+            .iter()
+            .any(|it| self.text.contains(it));
         for (timeout_ms, rest) in self.timeouts_after("a tree, every ") {
-            if rest.lines().next().is_some_and(|sentence| sentence.contains("within 3e")) {
-                recommended.insert(Configuration { timeout_ms, has_batcher, is_on_tree: true, ..AS_IT_IS });
+            if rest
+                .lines()
+                .next()
+                .is_some_and(|sentence| sentence.contains("within 3e"))
+            {
+                recommended.insert(Configuration {
+                    timeout_ms,
+                    has_batcher,
+                    is_on_tree: true,
+                    ..AS_IT_IS
+                });
             }
         }
         recommended
@@ -175,8 +252,15 @@ impl Reading {
 
     /// Lists the configurations whose rows have a star.
     pub fn starred(&self) -> BTreeSet<Configuration> {
-        let rows = self.text.lines().filter(|line| line.trim_end().ends_with('★'));
-        Reading { reader: self.reader, text: rows.collect::<Vec<_>>().join("\n") }.passed()
+        let rows = self
+            .text
+            .lines()
+            .filter(|line| line.trim_end().ends_with('★'));
+        Reading {
+            reader: self.reader,
+            text: rows.collect::<Vec<_>>().join("\n"),
+        }
+        .passed()
     }
 
     /// Iterates over the numbers that follow `words`, each with the text after it.

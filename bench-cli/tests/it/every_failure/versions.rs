@@ -13,11 +13,20 @@ use crate::common::{folder_in_memory, records};
 fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
     Relocation::complete(folder).unwrap();
     let history = History::read(folder, true, None);
-    let request =
-        Request { spec: &project.spec, options: &project.options(folder), challenge: None, has_seed: false };
-    for relocation in Succession::new(&history, request).unwrap().relocations(|_| false) {
+    let request = Request {
+        spec: &project.spec,
+        options: &project.options(folder),
+        challenge: None,
+        has_seed: false,
+    };
+    for relocation in Succession::new(&history, request)
+        .unwrap()
+        .relocations(|_| false)
+    {
         relocation.begin(folder, files).unwrap();
-        let Some(left) = files.checked_sub(relocation.entry_count() + 1) else { return true };
+        let Some(left) = files.checked_sub(relocation.entry_count() + 1) else {
+            return true;
+        };
         Relocation::complete(folder).unwrap();
         files = left;
     }
@@ -27,7 +36,13 @@ fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
 /// Returns the number of runs that the sweep has made.
 fn sweep(project: &Project, folder: &Path, mishap: Mishap) -> usize {
     make_way(project, folder, usize::MAX);
-    let cluster = Cluster::new(Node { follows_topology: false, waste: 1.0 }, mishap);
+    let cluster = Cluster::new(
+        Node {
+            follows_topology: false,
+            waste: 1.0,
+        },
+        mishap,
+    );
     project.run(Command::Sweep, folder, Existing::Resume, &cluster);
     cluster.history.borrow().runs.len()
 }
@@ -48,7 +63,10 @@ fn a_kill_between_any_two_renames_loses_no_sweep() {
         project.edit("");
         let was_killed = make_way(&project, &folder, files_before_kill);
         assert_eq!(before_edit + sweep(&project, &folder, Mishap::None), whole);
-        let [earlier] = History::read(&folder, true, None).earlier.try_into().unwrap();
+        let [earlier] = History::read(&folder, true, None)
+            .earlier
+            .try_into()
+            .unwrap();
         assert_eq!(records(&earlier.folder), edited_rows);
         if !was_killed {
             return assert!(files_before_kill > 10);

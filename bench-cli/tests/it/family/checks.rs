@@ -12,7 +12,12 @@ use test_family::{Bug, Design};
 
 use super::subject::{Size, Subject, Swept};
 
-const DEFAULT: Freedom = Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: false };
+const DEFAULT: Freedom = Freedom {
+    of_timeouts: true,
+    of_runs: true,
+    of_topology: false,
+    skips_rest: false,
+};
 
 /// A value has room to spare if all its runs stay below this share of each limit.
 const ROOMY: f64 = 0.8;
@@ -33,7 +38,10 @@ impl Examination {
         let subject = Subject::new(design, size, seed);
         let plain = subject.plain_sweep();
         let default = subject.planned_sweep(DEFAULT);
-        let answer_only = subject.planned_sweep(Freedom { skips_rest: true, ..DEFAULT });
+        let answer_only = subject.planned_sweep(Freedom {
+            skips_rest: true,
+            ..DEFAULT
+        });
         let mut examination = Examination {
             design,
             faults: Vec::new(),
@@ -62,33 +70,66 @@ impl Examination {
         let fails = has_failed(&plain.runs);
         let always_loses = matches!(
             self.design.bug,
-            Some(Bug::LosesEarly | Bug::LosesLate | Bug::Has(Habit::SendsNothing | Habit::SendsOneWay))
+            Some(
+                Bug::LosesEarly
+                    | Bug::LosesLate
+                    | Bug::Has(Habit::SendsNothing | Habit::SendsOneWay)
+            )
         );
         self.expect(fails || !always_loses, "the plain sweep misses its loss");
-        self.expect(has_failed(&default.runs) == fails, "the default disagrees on whether it fails");
+        self.expect(
+            has_failed(&default.runs) == fails,
+            "the default disagrees on whether it fails",
+        );
         let mut failed_rows = plain.runs.grid().iter().filter(|row| !row.is_ok());
-        let fails_as_written =
-            failed_rows.any(|row| row.run.batch_timeout.is_none() || plain.runs.is_as_written(&row.run));
-        let agrees = if has_failed(&answer_only.runs) { fails } else { !fails_as_written };
+        let fails_as_written = failed_rows
+            .any(|row| row.run.batch_timeout.is_none() || plain.runs.is_as_written(&row.run));
+        let agrees = if has_failed(&answer_only.runs) {
+            fails
+        } else {
+            !fails_as_written
+        };
         self.expect(agrees, "--answer-only disagrees on whether it fails");
     }
 
-    fn compare_gates(&mut self, subject: &Subject, plain: &Swept, default: &Swept, answer_only: &Swept) {
+    fn compare_gates(
+        &mut self,
+        subject: &Subject,
+        plain: &Swept,
+        default: &Swept,
+        answer_only: &Swept,
+    ) {
         // This is what `--fail-if` does on the sweep's own command line.
-        let unabridged =
-            default.runs.gaps.abridged.map(|_| subject.planned_sweep(Freedom { of_runs: false, ..DEFAULT }));
+        let unabridged = default.runs.gaps.abridged.map(|_| {
+            subject.planned_sweep(Freedom {
+                of_runs: false,
+                ..DEFAULT
+            })
+        });
         let gated = unabridged.as_ref().unwrap_or(default);
-        let most = plain.runs.grid().iter().filter_map(RunRecord::msgs_per_op).fold(0.0, f64::max);
+        let most = plain
+            .runs
+            .grid()
+            .iter()
+            .filter_map(RunRecord::msgs_per_op)
+            .fold(0.0, f64::max);
         for factor in [0.7, 1.1] {
             let condition = format!("msgs_per_op > {}", factor * most);
             let status = plain.exit_status(&condition);
-            self.expect(gated.exit_status(&condition) == status, "sweep --fail-if disagrees on msgs_per_op");
+            self.expect(
+                gated.exit_status(&condition) == status,
+                "sweep --fail-if disagrees on msgs_per_op",
+            );
             self.expect(
                 [status, 4].contains(&default.exit_status(&condition)),
                 "plot --fail-if contradicts on msgs_per_op",
             );
             // A storm has no row, and so passes no gate.
-            let expected = if answer_only.runs.storm().is_some() { 4 } else { 0 };
+            let expected = if answer_only.runs.storm().is_some() {
+                4
+            } else {
+                0
+            };
             let of_answer = answer_only.exit_status(&condition);
             self.expect(
                 status != 0 || of_answer == expected,
@@ -98,22 +139,35 @@ impl Examination {
         // A search may meet the limits at a value that is not listed, and may refute a listed one that is close to them.
         if has_roomy_value(plain, subject) && !has_failed(&plain.runs) {
             for swept in [gated, default, answer_only] {
-                self.expect(swept.exit_status("unmet") == 0, "--fail-if unmet does not pass");
+                self.expect(
+                    swept.exit_status("unmet") == 0,
+                    "--fail-if unmet does not pass",
+                );
             }
         }
     }
 
     fn check_figures(&mut self, subject: &Subject, swept: &Swept, name: &str) {
         let conclusions = swept.conclusions();
-        let curves =
-            [&conclusions].into_iter().chain(conclusions.with_batcher()).flat_map(|design| design.curves());
-        for shown in curves.flat_map(|curve| curve.rows()).flat_map(|row| &row.runs) {
+        let curves = [&conclusions]
+            .into_iter()
+            .chain(conclusions.with_batcher())
+            .flat_map(|design| design.curves());
+        for shown in curves
+            .flat_map(|curve| curve.rows())
+            .flat_map(|row| &row.runs)
+        {
             let whole = subject.whole_run(shown.run.clone());
-            let is_same = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX].iter().all(|metric| {
-                metric.of(shown).map(|value| metric.show(value))
-                    == metric.of(&whole).map(|value| metric.show(value))
-            });
-            self.expect(is_same, &format!("{name} shows figures that are not those of a whole run"));
+            let is_same = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX]
+                .iter()
+                .all(|metric| {
+                    metric.of(shown).map(|value| metric.show(value))
+                        == metric.of(&whole).map(|value| metric.show(value))
+                });
+            self.expect(
+                is_same,
+                &format!("{name} shows figures that are not those of a whole run"),
+            );
         }
     }
 
@@ -121,15 +175,24 @@ impl Examination {
         let conclusions = swept.conclusions();
         let answer = conclusions.decisions().find_map(|(_, decision)| {
             let as_it_is = decision.as_it_is().filter(|_| decision.is_met());
-            decision.recommendation().map(|answer| &answer.best).or(as_it_is)
+            decision
+                .recommendation()
+                .map(|answer| &answer.best)
+                .or(as_it_is)
         });
         let Some(answer) = answer else {
             return self.expect(
                 !has_roomy_value(plain, subject),
-                &format!("{name} finds no value, though one has room:\n{}", swept.last_screen()),
+                &format!(
+                    "{name} finds no value, though one has room:\n{}",
+                    swept.last_screen()
+                ),
             );
         };
-        let mut fresh = RunSpec { seed: Some(4711), ..answer.run().clone() };
+        let mut fresh = RunSpec {
+            seed: Some(4711),
+            ..answer.run().clone()
+        };
         self.has_recommendation = true;
         self.misses_fresh_run |= !subject.limits.are_met_by(&subject.whole_run(fresh.clone()));
         if subject.limits.challenge().is_empty() {
@@ -142,7 +205,10 @@ impl Examination {
             let timeout = record.run.batch_timeout;
             self.expect(
                 record.is_ok(),
-                &format!("{name} passes {timeout:?}, which is {} with partitions", record.measured.status),
+                &format!(
+                    "{name} passes {timeout:?}, which is {} with partitions",
+                    record.measured.status
+                ),
             );
         } else {
             let never_loses = self.design.resends() && self.design.bug.is_none();
@@ -151,7 +217,10 @@ impl Examination {
     }
 
     fn check_causes(&mut self, plain: &Swept, default: &Swept) {
-        for attempt in [plain, default].iter().flat_map(|swept| swept.runs.attempts()) {
+        for attempt in [plain, default]
+            .iter()
+            .flat_map(|swept| swept.runs.attempts())
+        {
             for cause in &attempt.record.causes().0 {
                 let is_planted = self.design.has(cause.habit);
                 let is_true = match cause.habit {
@@ -163,7 +232,10 @@ impl Examination {
                     _ => false,
                 };
                 self.has_found_cause |= is_planted;
-                self.expect(is_planted || is_true, &format!("it is accused of {:?}", cause.habit));
+                self.expect(
+                    is_planted || is_true,
+                    &format!("it is accused of {:?}", cause.habit),
+                );
             }
         }
     }
@@ -171,9 +243,16 @@ impl Examination {
 
 fn has_roomy_value(plain: &Swept, subject: &Subject) -> bool {
     let conclusions = plain.conclusions();
-    let mut candidates = conclusions.decisions().flat_map(|(_, decision)| decision.candidates());
+    let mut candidates = conclusions
+        .decisions()
+        .flat_map(|(_, decision)| decision.candidates());
     candidates.any(|candidate| {
         candidate.failure.is_none()
-            && subject.limits.goal().loads(&candidate.runs).iter().all(|(_, load)| *load < ROOMY)
+            && subject
+                .limits
+                .goal()
+                .loads(&candidate.runs)
+                .iter()
+                .all(|(_, load)| *load < ROOMY)
     })
 }

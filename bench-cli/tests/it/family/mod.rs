@@ -18,16 +18,31 @@ use self::subject::Size;
 
 /// The smallest runs whose look and probes are short.
 const SMALL: Size = Size {
-    settings: &[("node_count", "4"), ("rate", "50"), ("time_limit", "6s"), ("recovery", "4s")],
+    settings: &[
+        ("node_count", "4"),
+        ("rate", "50"),
+        ("time_limit", "6s"),
+        ("recovery", "4s"),
+    ],
     timeouts: "120,300,800",
     limits: Limits::CHALLENGES[1],
 };
 
 /// As at the size of 3e, a node that does not batch has too many messages. Only a challenge asks for partitions.
-const SMALL_AND_TIGHT: Size =
-    Size { limits: Limits { name: "", msgs_per_op: Some(2.0), ..SMALL.limits }, ..SMALL };
+const SMALL_AND_TIGHT: Size = Size {
+    limits: Limits {
+        name: "",
+        msgs_per_op: Some(2.0),
+        ..SMALL.limits
+    },
+    ..SMALL
+};
 
-const CHALLENGE: Size = Size { settings: &[], timeouts: "120,300,500,800", limits: Limits::CHALLENGES[1] };
+const CHALLENGE: Size = Size {
+    settings: &[],
+    timeouts: "120,300,500,800",
+    limits: Limits::CHALLENGES[1],
+};
 
 /// A recommended value should pass 95 % of fresh runs, so a large sample has some misses.
 const MISS_PERCENT: usize = 5;
@@ -35,7 +50,11 @@ const MISS_PERCENT: usize = 5;
 /// Gives the tight limits to the nodes that may need a batcher, or have too many messages for their timer.
 fn small(design: Design) -> &'static Size {
     let is_costly = design.sends == Sends::AtOnce || design.replies == Replies::WithNextBatch;
-    if is_costly && !design.has(Habit::OmitsValue) { &SMALL_AND_TIGHT } else { &SMALL }
+    if is_costly && !design.has(Habit::OmitsValue) {
+        &SMALL_AND_TIGHT
+    } else {
+        &SMALL
+    }
 }
 
 /// `miss_percent` of the recommended values may miss in a fresh run.
@@ -50,20 +69,43 @@ fn examine(designs: &[Design], size: fn(Design) -> &'static Size, seed: u64, mis
             true
         },
     );
-    let planted = designs.iter().filter(|design| matches!(design.bug, Some(Bug::Has(_)))).count();
-    let found = examinations.iter().filter(|examination| examination.has_found_cause).count();
-    let faulty = examinations.iter().filter(|examination| !examination.faults.is_empty()).count();
+    let planted = designs
+        .iter()
+        .filter(|design| matches!(design.bug, Some(Bug::Has(_))))
+        .count();
+    let found = examinations
+        .iter()
+        .filter(|examination| examination.has_found_cause)
+        .count();
+    let faulty = examinations
+        .iter()
+        .filter(|examination| !examination.faults.is_empty())
+        .count();
     println!(
         "{faulty} of {} nodes have a wrong result; {found} of {planted} planted causes are found",
         designs.len()
     );
-    let missed = examinations.iter().filter(|examination| examination.misses_fresh_run);
+    let missed = examinations
+        .iter()
+        .filter(|examination| examination.misses_fresh_run);
     let missed: Vec<Design> = missed.map(|examination| examination.design).collect();
-    let recommended = examinations.iter().filter(|examination| examination.has_recommendation).count();
-    println!("{} of {recommended} recommended values miss in a fresh run", missed.len());
-    let faults: Vec<String> = examinations.into_iter().flat_map(|examination| examination.faults).collect();
+    let recommended = examinations
+        .iter()
+        .filter(|examination| examination.has_recommendation)
+        .count();
+    println!(
+        "{} of {recommended} recommended values miss in a fresh run",
+        missed.len()
+    );
+    let faults: Vec<String> = examinations
+        .into_iter()
+        .flat_map(|examination| examination.faults)
+        .collect();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
-    assert!(100 * missed.len() <= miss_percent * recommended, "{missed:#?}");
+    assert!(
+        100 * missed.len() <= miss_percent * recommended,
+        "{missed:#?}"
+    );
     assert!(5 * found >= 4 * planted);
 }
 
@@ -90,7 +132,12 @@ fn statistical_no_correct_node_is_accused() {
 #[test]
 #[ignore = "slow: make statistical"]
 fn statistical_other_samples_keep_their_verdicts() {
-    examine(&[3, 4].map(sample::with_each_pair).concat(), small, 3, MISS_PERCENT);
+    examine(
+        &[3, 4].map(sample::with_each_pair).concat(),
+        small,
+        3,
+        MISS_PERCENT,
+    );
 }
 
 #[test]

@@ -15,8 +15,12 @@ const SIZE: Size = Size {
     timeouts: "120,300,800",
     limits: Limits::CHALLENGES[1],
 };
-const ANSWER_ONLY: Freedom =
-    Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: true };
+const ANSWER_ONLY: Freedom = Freedom {
+    of_timeouts: true,
+    of_runs: true,
+    of_topology: false,
+    skips_rest: true,
+};
 const SEEDS: u64 = 20;
 
 #[derive(Debug)]
@@ -39,9 +43,18 @@ fn examine(design: Design, seed: u64) -> Option<Finding> {
         run.batch_timeout = unfitness.record.run.batch_timeout;
     }
     run.settings.nemesis.faults = Faults::partition();
-    let runs = (1..=SEEDS).map(|seed| subject.whole_run(RunSpec { seed: Some(seed), ..run.clone() }));
+    let runs = (1..=SEEDS).map(|seed| {
+        subject.whole_run(RunSpec {
+            seed: Some(seed),
+            ..run.clone()
+        })
+    });
     let losses = runs.filter(|record| record.has_lost_values()).count();
-    Some(Finding { design, is_accused: decision.unfitness().is_some(), losses })
+    Some(Finding {
+        design,
+        is_accused: decision.unfitness().is_some(),
+        losses,
+    })
 }
 
 /// Takes `each` designs for each way of repairing, the correct one included.
@@ -60,13 +73,20 @@ fn hold_against_oracle(each: usize, seed: u64) {
             None => by_bug.push((design.bug, vec![design])),
         }
     }
-    let designs = by_bug.iter().flat_map(|(_, designs)| designs.iter().take(each));
+    let designs = by_bug
+        .iter()
+        .flat_map(|(_, designs)| designs.iter().take(each));
     let mut findings = Vec::new();
     let collect = |finding: Option<Finding>| {
         findings.extend(finding);
         true
     };
-    in_parallel(cores().get(), designs, |design| examine(*design, seed), collect);
+    in_parallel(
+        cores().get(),
+        designs,
+        |design| examine(*design, seed),
+        collect,
+    );
     for (bug, _) in &by_bug {
         let of_bug = || findings.iter().filter(|finding| finding.design.bug == *bug);
         let losing = of_bug().filter(|finding| finding.losses > 0).count();
@@ -77,8 +97,13 @@ fn hold_against_oracle(each: usize, seed: u64) {
         );
         assert_eq!(losing > 0, bug.is_some(), "{findings:#?}");
     }
-    findings
-        .retain(|finding| if finding.is_accused { finding.design.bug.is_none() } else { finding.losses > 0 });
+    findings.retain(|finding| {
+        if finding.is_accused {
+            finding.design.bug.is_none()
+        } else {
+            finding.losses > 0
+        }
+    });
     assert!(findings.is_empty(), "{findings:#?}");
 }
 

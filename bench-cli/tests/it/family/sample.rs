@@ -18,9 +18,18 @@ fn pairs(design: Design) -> Vec<Pair> {
         Some(Bug::Repairs(repair)) => 3 + repair as u8,
         Some(Bug::Has(habit)) => 7 + habit as u8,
     };
-    let choices = [design.peers as u8, design.sends as u8, design.content as u8, design.replies as u8, bug];
-    let fields = (0..choices.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
-    fields.map(|fields| fields.map(|field| (field, choices[field]))).collect()
+    let choices = [
+        design.peers as u8,
+        design.sends as u8,
+        design.content as u8,
+        design.replies as u8,
+        bug,
+    ];
+    let fields =
+        (0..choices.len()).flat_map(|second| (0..second).map(move |first| [first, second]));
+    fields
+        .map(|fields| fields.map(|field| (field, choices[field])))
+        .collect()
 }
 
 pub fn shuffled(seed: u64) -> Vec<Design> {

@@ -57,28 +57,61 @@ pub struct Swept {
 
 impl Engine {
     fn result(&self, run: &RunSpec, files: Files) -> EngineResult {
-        let key = (RunSpec { seed: run.seed, ..run.identity() }, files.clone());
-        self.results.borrow_mut().entry(key).or_insert_with(|| self.simulate(run, files)).clone()
+        let key = (
+            RunSpec {
+                seed: run.seed,
+                ..run.identity()
+            },
+            files.clone(),
+        );
+        self.results
+            .borrow_mut()
+            .entry(key)
+            .or_insert_with(|| self.simulate(run, files))
+            .clone()
     }
 
     fn simulate(&self, run: &RunSpec, files: Files) -> EngineResult {
         let timers = if run.has_batcher() {
             Timers {
-                own: run.parameters.first().and_then(|(_, value)| value.as_duration()),
+                own: run
+                    .parameters
+                    .first()
+                    .and_then(|(_, value)| value.as_duration()),
                 batcher: run.batch_timeout,
             }
         } else {
-            Timers { own: run.batch_timeout, batcher: None }
+            Timers {
+                own: run.batch_timeout,
+                batcher: None,
+            }
         };
-        let Recording { history, journal, counts, tally } =
-            test_family::run(self.design, timers, &run.settings, self.whole, run.seed.unwrap(), files);
+        let Recording {
+            history,
+            journal,
+            counts,
+            tally,
+        } = test_family::run(
+            self.design,
+            timers,
+            &run.settings,
+            self.whole,
+            run.seed.unwrap(),
+            files,
+        );
         stand_in::measure(&run.settings, history, &journal, counts, tally)
     }
 
     fn serve(&self, request: &RunRequest) -> EngineResult {
         let read = |file| fs::read_to_string(request.directory.join(file)).ok();
         let budget = read(budget::FILE).map(|messages| messages.parse().unwrap());
-        self.result(&request.run, Files { budget, plan: read(PLAN_FILE) })
+        self.result(
+            &request.run,
+            Files {
+                budget,
+                plan: read(PLAN_FILE),
+            },
+        )
     }
 }
 
@@ -107,10 +140,19 @@ impl ProjectKey {
     }
 
     fn new_project(self) -> Project {
-        let ProjectKey { size, has_timer, seed } = self;
-        let mut file = SpecFile { limits: vec![size.limits], ..SpecFile::default() };
+        let ProjectKey {
+            size,
+            has_timer,
+            seed,
+        } = self;
+        let mut file = SpecFile {
+            limits: vec![size.limits],
+            ..SpecFile::default()
+        };
         file.parameters.extend(
-            size.settings.iter().map(|&(name, value)| (name.to_owned(), ValueList(value.to_owned()))),
+            size.settings
+                .iter()
+                .map(|&(name, value)| (name.to_owned(), ValueList(value.to_owned()))),
         );
         Project::with(file, has_timer.then_some(size.timeouts), seed)
     }
@@ -118,16 +160,32 @@ impl ProjectKey {
 
 impl Subject {
     pub fn new(design: Design, size: &Size, seed: u64) -> Subject {
-        let project = ProjectKey { size: *size, has_timer: design.has_timer(), seed }.project();
+        let project = ProjectKey {
+            size: *size,
+            has_timer: design.has_timer(),
+            seed,
+        }
+        .project();
         let whole = project.spec.first_run().unwrap().settings.time_limit;
-        Subject { project, engine: Engine { design, whole, results: Rc::default() }, limits: size.limits }
+        Subject {
+            project,
+            engine: Engine {
+                design,
+                whole,
+                results: Rc::default(),
+            },
+            limits: size.limits,
+        }
     }
 
     /// Makes `run` without any shortcut.
     pub fn whole_run(&self, run: RunSpec) -> RunRecord {
         let outcome = self.engine.result(&run, Files::default()).outcome;
-        let measured =
-            Measured { status: outcome.status(), figures: outcome.metrics().cloned(), ..Measured::default() };
+        let measured = Measured {
+            status: outcome.status(),
+            figures: outcome.metrics().cloned(),
+            ..Measured::default()
+        };
         RunRecord { run, measured }
     }
 
@@ -141,7 +199,10 @@ impl Subject {
             let mut question =
                 answer::question(&self.project.spec, vec![self.limits], freedom, options).unwrap();
             question.ends_at_failure = true;
-            answer::run(&question, options, &mut Strict).unwrap().0.sweep
+            answer::run(&question, options, &mut Strict)
+                .unwrap()
+                .0
+                .sweep
         })
     }
 
@@ -160,7 +221,12 @@ impl Subject {
             torn_line: None,
             unread_latencies: 0,
         };
-        Swept { runs: SweepRuns::read(&stored), stored, limits: [self.limits], _folder: folder }
+        Swept {
+            runs: SweepRuns::read(&stored),
+            stored,
+            limits: [self.limits],
+            _folder: folder,
+        }
     }
 }
 

@@ -10,8 +10,12 @@ use test_family::{Content, Design, Replies, Sends};
 use super::SMALL;
 use super::subject::{Subject, Swept};
 
-const ANSWER_ONLY: Freedom =
-    Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: true };
+const ANSWER_ONLY: Freedom = Freedom {
+    of_timeouts: true,
+    of_runs: true,
+    of_topology: false,
+    skips_rest: true,
+};
 const SEEDS: u64 = 10;
 
 fn sweep(design: Design, seed: u64) -> Swept {
@@ -22,12 +26,15 @@ fn differ_in(metrics: &[Metric], before: &Swept, after: &Swept) -> bool {
     let steps = pair(&before.runs, &after.runs, SMALL.limits)
         .unwrap()
         .steps(&[Metric::MsgsPerOp, Metric::P50], NEGLIGIBLE);
-    steps.iter().any(|step| metrics.contains(&step.metric) && step.significance == Significance::BeyondNoise)
+    steps.iter().any(|step| {
+        metrics.contains(&step.metric) && step.significance == Significance::BeyondNoise
+    })
 }
 
 fn are_near(before: &Swept, after: &Swept) -> bool {
     let change = pair(&before.runs, &after.runs, SMALL.limits).unwrap();
-    let [before, after] = [change.before, change.after].map(|side| side.run().batch_timeout.unwrap());
+    let [before, after] =
+        [change.before, change.after].map(|side| side.run().batch_timeout.unwrap());
     before.max(after).div_duration_f64(before.min(after)) <= MAX_SEARCH_SPREAD
 }
 
@@ -36,16 +43,27 @@ fn are_near(before: &Swept, after: &Swept) -> bool {
 fn statistical_equal_code_is_rarely_called_different_and_twice_the_messages_are_found() {
     let mut designs = Design::all();
     designs.retain(|design| design.bug.is_none() && design.sends != Sends::AtOnce);
-    designs.retain(|design| design.content == Content::WholeState && design.replies == Replies::None);
+    designs
+        .retain(|design| design.content == Content::WholeState && design.replies == Replies::None);
     let [mut pairs, mut near, mut alarms, mut found] = [0_u32; 4];
     for design in designs {
         for seed in 1..=SEEDS {
             let before = sweep(design, 100 * seed);
             let again = sweep(design, 100 * seed + 50);
-            let with_replies = sweep(Design { replies: Replies::AtOnce, ..design }, 100 * seed + 50);
+            let with_replies = sweep(
+                Design {
+                    replies: Replies::AtOnce,
+                    ..design
+                },
+                100 * seed + 50,
+            );
             pairs += 1;
             near += u32::from(are_near(&before, &again));
-            alarms += u32::from(differ_in(&[Metric::MsgsPerOp, Metric::P50], &before, &again));
+            alarms += u32::from(differ_in(
+                &[Metric::MsgsPerOp, Metric::P50],
+                &before,
+                &again,
+            ));
             found += u32::from(differ_in(&[Metric::MsgsPerOp], &before, &with_replies));
         }
     }

@@ -14,7 +14,11 @@ use crate::common::{self, bench_cli};
 
 fn bench(args: &[&str], folder: &Path) -> Output {
     let output = bench_cli().args(args).current_dir(folder).output().unwrap();
-    assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{args:?}: {}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     output
 }
 
@@ -35,7 +39,10 @@ fn the_command_in_the_report_repeats_the_sweep() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
-    assert!(!report.contains(place.path().to_str().unwrap()), "the report has an absolute path");
+    assert!(
+        !report.contains(place.path().to_str().unwrap()),
+        "the report has an absolute path"
+    );
     let command = between(&report, "<pre><code>bench-cli ", "</code></pre>");
     let again = format!("{command} --out again --no-plots");
     bench(&again.split_whitespace().collect::<Vec<_>>(), place.path());
@@ -48,10 +55,14 @@ fn the_command_in_the_report_repeats_the_sweep() {
 fn other_formats_hold_the_same_rows() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree");
-    bench(&["plot", "out/sweep.csv", "--format", "json,markdown"], place.path());
+    bench(
+        &["plot", "out/sweep.csv", "--format", "json,markdown"],
+        place.path(),
+    );
     let out = place.path().join("out");
     let json = fs::read_to_string(out.join("sweep.json")).unwrap();
-    let json: Vec<serde_json::Map<String, serde_json::Value>> = serde_json::from_str(&json).unwrap();
+    let json: Vec<serde_json::Map<String, serde_json::Value>> =
+        serde_json::from_str(&json).unwrap();
     let records = common::records(&out);
     assert_eq!(json.len(), records.len());
     for (object, record) in json.iter().zip(&records) {
@@ -68,7 +79,10 @@ fn other_formats_hold_the_same_rows() {
     }
     let markdown = fs::read_to_string(out.join("summary.md")).unwrap();
     assert_eq!(
-        markdown.lines().filter(|line| line.starts_with("| tree | ")).count(),
+        markdown
+            .lines()
+            .filter(|line| line.starts_with("| tree | "))
+            .count(),
         3 + 4,
         "medians and fits; all three are on the front, so it has no table"
     );
@@ -120,7 +134,10 @@ fn the_report_works_in_a_browser_without_console_errors() {
     failed.measured.status = Status::Crashed;
     failed.measured.reason = attack.to_owned();
     failed.measured.log = "runs/a b/log.txt".to_owned();
-    common::write_csv(&out.join("sweep.csv"), &[with_failure.clone(), vec![failed]].concat());
+    common::write_csv(
+        &out.join("sweep.csv"),
+        &[with_failure.clone(), vec![failed]].concat(),
+    );
     bench(&["plot", "out/sweep.csv"], place.path());
 
     let report = fs::read_to_string(out.join("report.html")).unwrap();
@@ -133,22 +150,35 @@ fn the_report_works_in_a_browser_without_console_errors() {
             && document.contains("<title>tree, hub · simulated · ")
             && document.contains(" UTC – out</title>")
     );
-    assert!(document.contains("&lt;script&gt;document.title"), "{document}");
+    assert!(
+        document.contains("&lt;script&gt;document.title"),
+        "{document}"
+    );
 
     let seen = between(&document, "data-seen=\"", "\"").replace("&quot;", "\"");
     let seen: serde_json::Value = serde_json::from_str(&seen).unwrap();
     let run = seen["run"].as_str().unwrap();
     let axis = Parameter::BatchTimeout;
-    let row =
-        with_failure.iter().find(|row| names::run_name(&axis, &row.series(), "", &row.run) == run).unwrap();
-    assert!(seen["hover"].as_str().unwrap().ends_with(&describe("", row)), "{seen}");
+    let row = with_failure
+        .iter()
+        .find(|row| names::run_name(&axis, &row.series(), "", &row.run) == run)
+        .unwrap();
+    assert!(
+        seen["hover"]
+            .as_str()
+            .unwrap()
+            .ends_with(&describe("", row)),
+        "{seen}"
+    );
     assert_eq!(
         (&seen["marked"], &seen["left"], &seen["scripts"]),
         (&1.into(), &true.into(), &2.into()),
         "{seen}"
     );
-    let mut timeouts: Vec<u64> =
-        common::records(&out).iter().map(|row| row.batch_timeout_ms().unwrap()).collect();
+    let mut timeouts: Vec<u64> = common::records(&out)
+        .iter()
+        .map(|row| row.batch_timeout_ms().unwrap())
+        .collect();
     timeouts.sort_unstable();
     let texts = |numbers: &[u64]| numbers.iter().map(u64::to_string).collect::<Vec<_>>();
     assert_eq!(seen["sorted"][0], serde_json::json!(texts(&timeouts)));
@@ -164,7 +194,8 @@ fn the_report_works_in_a_browser_without_console_errors() {
 fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
-    let sweep = "sweep --engine simulated --batch-timeouts 50,100,200,300,500,800 --seed 1 --out out";
+    let sweep =
+        "sweep --engine simulated --batch-timeouts 50,100,200,300,500,800 --seed 1 --out out";
     bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     let columns = r##"<script>
@@ -188,11 +219,20 @@ fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
 
     // Plots cover most of the screenshot, so they must be dark, too.
     let screen = Pixmap::load_png(screen).unwrap();
-    let light = screen.pixels().iter().filter(|pixel| pixel.green() > 128).count();
-    assert!(light * 10 < screen.pixels().len(), "{light} pixels are light");
+    let light = screen
+        .pixels()
+        .iter()
+        .filter(|pixel| pixel.green() > 128)
+        .count();
+    assert!(
+        light * 10 < screen.pixels().len(),
+        "{light} pixels are light"
+    );
 
     let paper = fs::read(paper).unwrap();
-    let pages = String::from_utf8_lossy(&paper).matches("/Type /Page\n").count();
+    let pages = String::from_utf8_lossy(&paper)
+        .matches("/Type /Page\n")
+        .count();
     assert_eq!(pages, 7);
 }
 
@@ -216,8 +256,14 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
         </script></body>"##;
     let page = place.path().join("phone.html");
     fs::write(&page, report.replace("</body>", columns)).unwrap();
-    let (document, _) =
-        opened_with(&chromium, &format!("file://{}", page.display()), &["--window-size=500,900"]);
+    let (document, _) = opened_with(
+        &chromium,
+        &format!("file://{}", page.display()),
+        &["--window-size=500,900"],
+    );
     let seen = between(&document, "data-seen=\"", "\"");
-    assert!(seen.starts_with("series timeout") && seen.ends_with(" 3d 3e"), "{seen}");
+    assert!(
+        seen.starts_with("series timeout") && seen.ends_with(" 3d 3e"),
+        "{seen}"
+    );
 }

@@ -6,7 +6,11 @@ use crate::common::assert_cli;
 
 #[test]
 fn a_soak_of_no_runs_is_refused() {
-    assert_cli().args(["soak", "--runs", "0"]).assert().code(2).stderr(predicate::str::contains("--runs"));
+    assert_cli()
+        .args(["soak", "--runs", "0"])
+        .assert()
+        .code(2)
+        .stderr(predicate::str::contains("--runs"));
 }
 
 #[test]

@@ -8,29 +8,56 @@ use crate::common::{built_node, example_node, fixture_node, program, without_plo
 
 /// Runs bench-cli in `folder`. Returns its stdout and stderr together, and its exit status.
 pub(super) fn run(words: &[&str], folder: &Path) -> (String, i32) {
-    let output = without_plots(words.iter().copied()).current_dir(folder).output().unwrap();
-    let text = [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+    let output = without_plots(words.iter().copied())
+        .current_dir(folder)
+        .output()
+        .unwrap();
+    let text =
+        [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
     (text.concat(), output.status.code().unwrap())
 }
 
 /// Searches with one job. Other tests keep the cores busy, so runs that start ahead and are discarded would only cost time.
 pub(super) fn soak(node: &Path, flags: &str, folder: &Path) -> (String, i32) {
     let node = node.display().to_string();
-    run(&[&["soak", "--jobs", "1", "--bin", &node], &*flags.split(' ').collect::<Vec<_>>()].concat(), folder)
+    run(
+        &[
+            &["soak", "--jobs", "1", "--bin", &node],
+            &*flags.split(' ').collect::<Vec<_>>(),
+        ]
+        .concat(),
+        folder,
+    )
 }
 
 /// Runs the command on the last line of the output of `soak`.
 pub(super) fn repeat(text: &str, folder: &Path) -> (String, i32) {
-    let command = text.trim_end().lines().last().and_then(|line| line.strip_prefix("To repeat this run: "));
+    let command = text
+        .trim_end()
+        .lines()
+        .last()
+        .and_then(|line| line.strip_prefix("To repeat this run: "));
     let words = shlex::split(command.expect(text)).unwrap();
-    run(&words[1..].iter().map(String::as_str).collect::<Vec<_>>(), folder)
+    run(
+        &words[1..].iter().map(String::as_str).collect::<Vec<_>>(),
+        folder,
+    )
 }
 
 /// Extracts the count before `word` from the line that describes the smallest run.
 pub(super) fn number_of(word: &str, text: &str) -> usize {
-    let sizes = text.lines().find(|line| line.contains(" (at first ")).expect(text);
-    let words: Vec<&str> = sizes.split([' ', ',']).filter(|part| !part.is_empty()).collect();
-    let place = words.iter().position(|part| part.trim_end_matches('s') == word).expect(sizes);
+    let sizes = text
+        .lines()
+        .find(|line| line.contains(" (at first "))
+        .expect(text);
+    let words: Vec<&str> = sizes
+        .split([' ', ','])
+        .filter(|part| !part.is_empty())
+        .collect();
+    let place = words
+        .iter()
+        .position(|part| part.trim_end_matches('s') == word)
+        .expect(sizes);
     words[place - 1].parse().unwrap()
 }
 
@@ -47,12 +74,20 @@ fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
     );
     assert_eq!(status, 1, "{text}");
     assert!(text.contains("offset"), "{text}");
-    assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 0, "{text}");
+    assert!(
+        number_of("operation", &text) < 20 && number_of("fault", &text) == 0,
+        "{text}"
+    );
     assert!(folder.path().join("store/latest/history.edn").exists());
     let (again, status) = repeat(&text, folder.path());
     assert_eq!(status, 1, "{again}");
-    let headline =
-        text.split_once("(at first").unwrap().1.lines().find(|line| line.contains("offset")).unwrap();
+    let headline = text
+        .split_once("(at first")
+        .unwrap()
+        .1
+        .lines()
+        .find(|line| line.contains("offset"))
+        .unwrap();
     assert!(again.contains(headline), "{text}\n{again}");
 }
 
@@ -69,16 +104,38 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
         folder.path(),
     );
     assert_eq!(status, 1, "{text}");
-    assert!(text.contains("n0 killed") && text.contains(" when it was killed."), "{text}");
-    assert!(text.contains("--kill-after-output n0:") || text.contains("--replay "), "{text}");
+    assert!(
+        text.contains("n0 killed") && text.contains(" when it was killed."),
+        "{text}"
+    );
+    assert!(
+        text.contains("--kill-after-output n0:") || text.contains("--replay "),
+        "{text}"
+    );
     let page = std::fs::read_to_string(folder.path().join("store/latest/run.html")).unwrap();
-    let title = page.split_once("<title>").unwrap().1.split_once("</title>").unwrap().0;
-    assert!(text.trim_end().ends_with(title.trim_start_matches("bench-cli")), "{title}: {text}");
-    assert!(number_of("operation", &text) < 20 && number_of("fault", &text) == 1, "{text}");
+    let title = page
+        .split_once("<title>")
+        .unwrap()
+        .1
+        .split_once("</title>")
+        .unwrap()
+        .0;
+    assert!(
+        text.trim_end()
+            .ends_with(title.trim_start_matches("bench-cli")),
+        "{title}: {text}"
+    );
+    assert!(
+        number_of("operation", &text) < 20 && number_of("fault", &text) == 1,
+        "{text}"
+    );
     let (again, status) = repeat(&text, folder.path());
     assert_eq!(status, 1, "{again}");
-    let (text, status) =
-        soak(&fixture_node("workloads/stored.py"), &format!("{flags} --runs 20 -- first"), folder.path());
+    let (text, status) = soak(
+        &fixture_node("workloads/stored.py"),
+        &format!("{flags} --runs 20 -- first"),
+        folder.path(),
+    );
     assert_eq!(status, 0, "{text}");
 }
 
@@ -87,14 +144,20 @@ fn shrinking_keeps_to_its_limit() {
     let folder = tempfile::tempdir().unwrap();
     let (node, starts) = (folder.path().join("node"), folder.path().join("starts"));
     // With this batch timeout, the node forwards nothing before a run ends.
-    let script = format!("echo >> {starts:?}\nBATCH_TIMEOUT_MS=900000 exec {:?}", built_node());
+    let script = format!(
+        "echo >> {starts:?}\nBATCH_TIMEOUT_MS=900000 exec {:?}",
+        built_node()
+    );
     program(&node, &format!("#!/bin/sh\n{script}\n"));
     let runs_with = |limit: usize| {
         std::fs::write(&starts, "").unwrap();
         let flags = "-w broadcast --node-count 2 --nemesis none --rate 20 --runs 1 --shrink-runs";
         let (text, status) = soak(&node, &format!("{flags} {limit}"), folder.path());
         let runs = std::fs::read(&starts).unwrap().len() / 2;
-        assert!(status == 1 && text.contains("The smallest run") == (limit > 0), "{text}");
+        assert!(
+            status == 1 && text.contains("The smallest run") == (limit > 0),
+            "{text}"
+        );
         assert_eq!(repeat(&text, folder.path()).1, 1, "{text}");
         runs
     };
@@ -123,7 +186,10 @@ fn a_search_without_a_failure_says_what_was_tried() {
         folder.path(),
     );
     assert_eq!(status, 0, "{text}");
-    assert!(text.contains("12 runs passed in ") && text.contains("with no faults (add"), "{text}");
+    assert!(
+        text.contains("12 runs passed in ") && text.contains("with no faults (add"),
+        "{text}"
+    );
     assert!(!folder.path().join("store").exists());
 }
 
@@ -139,21 +205,43 @@ fn invalid_flags_are_refused_with_a_hint() {
         ("soak --bin x -w kafka --shrink-runs many", "--shrink-runs"),
         ("soak --shrink-runs 0", "--bin"),
         ("soak --bin x -w lin-kv --concurrency 1", "--concurrency"),
-        ("soak --bin x -w echo --node-count 2000 --concurrency 1000n", "give at most 1000000"),
-        ("sweep --engine simulated --node-count 2000 --concurrency 1000n --dry-run", "give at most 1000000"),
+        (
+            "soak --bin x -w echo --node-count 2000 --concurrency 1000n",
+            "give at most 1000000",
+        ),
+        (
+            "sweep --engine simulated --node-count 2000 --concurrency 1000n --dry-run",
+            "give at most 1000000",
+        ),
         (
             "sweep --engine simulated --node-count 1,2000 --concurrency 1n,1000n --dry-run",
             "give at most 1000000",
         ),
     ] {
         let (text, status) = run(&words.split(' ').collect::<Vec<_>>(), folder.path());
-        assert!(status == 2 && text.contains(hint), "{words}: {status} {text}");
+        assert!(
+            status == 2 && text.contains(hint),
+            "{words}: {status} {text}"
+        );
     }
     let (text, status) = run(&["soak", "--bin", "./missing", "-w", "echo"], folder.path());
-    assert!(status == 2 && text.contains("does not exist"), "{status} {text}");
+    assert!(
+        status == 2 && text.contains("does not exist"),
+        "{status} {text}"
+    );
     for (kill, hint) in [("n7:1", "there is no node \"n7\""), ("n1", "such as n1:57")] {
-        let (text, status) =
-            run(&["test", "-w", "echo", "--bin", "x", "--kill-after-output", kill], folder.path());
+        let (text, status) = run(
+            &[
+                "test",
+                "-w",
+                "echo",
+                "--bin",
+                "x",
+                "--kill-after-output",
+                kill,
+            ],
+            folder.path(),
+        );
         assert!(status == 254 && text.contains(hint), "{status} {text}");
     }
 }
@@ -172,8 +260,14 @@ fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
         folder.path(),
     );
     assert!(status == 1 && text.contains("Vanished key: "), "{text}");
-    for (said, _) in [repeat(&text, folder.path()), run(&["check", "store/latest"], folder.path())] {
-        assert!(said.contains(":workload {:valid? true") && said.contains("Vanished key: "), "{said}");
+    for (said, _) in [
+        repeat(&text, folder.path()),
+        run(&["check", "store/latest"], folder.path()),
+    ] {
+        assert!(
+            said.contains(":workload {:valid? true") && said.contains("Vanished key: "),
+            "{said}"
+        );
     }
     let (text, status) = soak(
         &fixture_node("workloads/registers.py"),

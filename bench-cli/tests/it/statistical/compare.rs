@@ -28,7 +28,11 @@ fn measure(folder: &Path, name: &str, seed: u32, percent: u64) -> Vec<RunRecord>
          --node-count 10 --time-limit 10s --repetitions {repetitions} --seed {seed} --out {name} -q"
     );
     let output = bench(folder, &args);
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     common::records(&folder.join(name))
 }
 
@@ -48,33 +52,49 @@ fn sweep(rows: &[RunRecord], number: u32) -> Vec<RunRecord> {
 }
 
 fn regressions(before: &[RunRecord], after: &[RunRecord]) -> Vec<Difference> {
-    let differences =
-        compare(&CompareOptions::default(), &Series::group(before), &[Series::group(after)]).remove(0);
+    let differences = compare(
+        &CompareOptions::default(),
+        &Series::group(before),
+        &[Series::group(after)],
+    )
+    .remove(0);
     assert!(differences.len() > 30, "{differences:?}");
-    differences.into_iter().filter(Difference::is_regression).collect()
+    differences
+        .into_iter()
+        .filter(Difference::is_regression)
+        .collect()
 }
 
 /// Asserts that where one sweep predicts that a limit is met, at least 95 % of the other sweeps' runs meet
 /// it.
 fn advice_holds(rows: &[RunRecord]) {
     // At a batch timeout of 400 ms, the maximum is about 500 ms, so some runs miss this limit.
-    let limit = Limits { max: Some(Duration::from_millis(502)), ..Limits::default() };
+    let limit = Limits {
+        max: Some(Duration::from_millis(502)),
+        ..Limits::default()
+    };
     let (mut promised, mut kept) = (0, 0);
     for number in 0..SWEEPS {
         let own = sweep(rows, number);
         for one in Advice::on(&Series::group(&own), limit).meeting() {
             let like_it = |row: &&RunRecord| {
-                (row.series(), row.batch_timeout_ms().unwrap()) == (one.series.clone(), one.timeout_ms())
+                (row.series(), row.batch_timeout_ms().unwrap())
+                    == (one.series.clone(), one.timeout_ms())
             };
-            let others =
-                rows.iter().filter(like_it).filter(|row| (row.run.repetition - 1) / REPETITIONS != number);
+            let others = rows
+                .iter()
+                .filter(like_it)
+                .filter(|row| (row.run.repetition - 1) / REPETITIONS != number);
             let outcomes: Vec<bool> = others.map(|row| limit.are_met_by(row)).collect();
             promised += outcomes.len();
             kept += outcomes.iter().filter(|&&met| met).count();
         }
     }
     println!("{kept} of {promised}");
-    assert!(promised > 300 && kept as f64 >= 0.95 * promised as f64, "{kept} of {promised}");
+    assert!(
+        promised > 300 && kept as f64 >= 0.95 * promised as f64,
+        "{kept} of {promised}"
+    );
 }
 
 fn write(folder: &Path, name: &str, rows: &[RunRecord]) {
@@ -86,12 +106,17 @@ fn write(folder: &Path, name: &str, rows: &[RunRecord]) {
 fn a_slowdown_of_a_tenth_is_found_false_alarms_are_rare_and_predictions_hold() {
     let place = tempfile::tempdir().unwrap();
     let honest = measure(place.path(), "honest", 1, 100);
-    let slow: Vec<RunRecord> =
-        measure(place.path(), "slow", 100_001, 110).into_iter().map(as_asked).collect();
+    let slow: Vec<RunRecord> = measure(place.path(), "slow", 100_001, 110)
+        .into_iter()
+        .map(as_asked)
+        .collect();
 
     for number in 0..SWEEPS {
         let found = regressions(&sweep(&honest, number), &sweep(&slow, number));
-        assert!(!found.is_empty(), "the slowdown between the sweeps {number} was not found");
+        assert!(
+            !found.is_empty(),
+            "the slowdown between the sweeps {number} was not found"
+        );
     }
     let pairs = (0..SWEEPS).map(|number| (number, (number + 1) % SWEEPS));
     let alarms: Vec<Vec<Difference>> = pairs
@@ -107,9 +132,18 @@ fn a_slowdown_of_a_tenth_is_found_false_alarms_are_rare_and_predictions_hold() {
     write(place.path(), "same.csv", &sweep(&honest, 1));
     write(place.path(), "slow.csv", &sweep(&slow, 0));
     let status = |args: &str| bench(place.path(), args).status.code();
-    assert_eq!(status("compare before.csv same.csv --fail-on-regression"), Some(0));
-    assert_eq!(status("compare before.csv slow.csv --fail-on-regression"), Some(3));
+    assert_eq!(
+        status("compare before.csv same.csv --fail-on-regression"),
+        Some(0)
+    );
+    assert_eq!(
+        status("compare before.csv slow.csv --fail-on-regression"),
+        Some(3)
+    );
     assert_eq!(status("compare before.csv slow.csv"), Some(0));
-    assert_eq!(status("plot before.csv same.csv slow.csv --fail-on-regression"), Some(3));
+    assert_eq!(
+        status("plot before.csv same.csv slow.csv --fail-on-regression"),
+        Some(3)
+    );
     assert!(place.path().join("comparison.svg").is_file());
 }

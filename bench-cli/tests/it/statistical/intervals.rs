@@ -26,20 +26,33 @@ pub fn check(strategy: &str, sweeps: &[Vec<RunRecord>]) -> bool {
     for metric in Metric::LIMITED {
         // Fewer limits than three give the narrowest intervals.
         let predictions = pairs().flat_map(|(own, next)| {
-            assess(&own[0], &Limits::default()).into_iter().flat_map(move |one| {
-                let predicted = one.predicted(metric).unwrap();
-                let further = next[0].at(one.x).map(move |run| metric.of(run).unwrap());
-                further.map(move |value| (value - predicted.mean).abs() <= predicted.margin.unwrap())
-            })
+            assess(&own[0], &Limits::default())
+                .into_iter()
+                .flat_map(move |one| {
+                    let predicted = one.predicted(metric).unwrap();
+                    let further = next[0].at(one.x).map(move |run| metric.of(run).unwrap());
+                    further.map(move |value| {
+                        (value - predicted.mean).abs() <= predicted.margin.unwrap()
+                    })
+                })
         });
-        results.push(holds(&format!("{strategy}, prediction of {}", metric.label()), predictions));
+        results.push(holds(
+            &format!("{strategy}, prediction of {}", metric.label()),
+            predictions,
+        ));
     }
 
     // A limit that a tenth of the runs at some timeout miss is where a pass is most often wrong.
     let close_limits = all[0].by_x().into_iter().map(|point| {
-        let mut maxima: Vec<_> = all[0].at(point.x).filter_map(|run| run.latency(Quantile::Max)).collect();
+        let mut maxima: Vec<_> = all[0]
+            .at(point.x)
+            .filter_map(|run| run.latency(Quantile::Max))
+            .collect();
         maxima.sort_unstable();
-        Limits { max: Some(maxima[maxima.len() * 9 / 10]), ..Limits::default() }
+        Limits {
+            max: Some(maxima[maxima.len() * 9 / 10]),
+            ..Limits::default()
+        }
     });
     let passes = close_limits.chain(Limits::CHALLENGES).flat_map(|limits| {
         pairs().filter_map(move |(own, next)| {
@@ -47,7 +60,10 @@ pub fn check(strategy: &str, sweeps: &[Vec<RunRecord>]) -> bool {
             Some(next[0].at(x).map(move |run| limits.are_met_by(run)))
         })
     });
-    results.push(holds(&format!("{strategy}, recommended pass"), passes.flatten()));
+    results.push(holds(
+        &format!("{strategy}, recommended pass"),
+        passes.flatten(),
+    ));
 
     results.iter().all(|holds| *holds)
 }

@@ -34,11 +34,15 @@ fn max_percent(rate: f64) -> f64 {
 /// Fits sweeps of `timeouts` that are drawn from `pool`. A sweep whose runs are all equal has no line.
 fn fits(pool: &Series<'_>, quantile: Quantile, timeouts: &[u64], repetitions: usize) -> Vec<Fit> {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
-    let pools: Vec<Vec<&RunRecord>> =
-        timeouts.iter().map(|&ms| pool.at(ms as f64).filter(|run| run.is_ok()).collect()).collect();
+    let pools: Vec<Vec<&RunRecord>> = timeouts
+        .iter()
+        .map(|&ms| pool.at(ms as f64).filter(|run| run.is_ok()).collect())
+        .collect();
     let mut sweep = pool.clone();
     let fit = |_| {
-        let draws = pools.iter().flat_map(|runs| std::iter::repeat_n(runs, repetitions));
+        let draws = pools
+            .iter()
+            .flat_map(|runs| std::iter::repeat_n(runs, repetitions));
         sweep.records = draws.map(|runs| *runs.choose(&mut rng).unwrap()).collect();
         Fit::of(&sweep, quantile).ok()
     };
@@ -50,21 +54,40 @@ fn percent(fits: &[Fit], is_counted: impl Fn(&Fit) -> bool) -> f64 {
 }
 
 fn slope_coverage(fits: &[Fit], truth: f64) -> f64 {
-    percent(fits, |fit| (fit.line.slope - truth).abs() <= fit.line.slope_margin())
+    percent(fits, |fit| {
+        (fit.line.slope - truth).abs() <= fit.line.slope_margin()
+    })
 }
 
 /// Returns the median margin, relative to 1.96 standard deviations of the slopes.
 fn width(fits: &[Fit], truth: f64) -> f64 {
-    let variance = fits.iter().map(|fit| (fit.line.slope - truth).powi(2)).sum::<f64>() / fits.len() as f64;
-    Spread::of(fits.iter().map(|fit| fit.line.slope_margin())).unwrap().median / (1.96 * variance.sqrt())
+    let variance = fits
+        .iter()
+        .map(|fit| (fit.line.slope - truth).powi(2))
+        .sum::<f64>()
+        / fits.len() as f64;
+    Spread::of(fits.iter().map(|fit| fit.line.slope_margin()))
+        .unwrap()
+        .median
+        / (1.96 * variance.sqrt())
 }
 
 /// Returns the runs with the same noise, but with their means moved onto `line`. Their latency becomes `max`.
-fn straightened(pool: &Series<'_>, quantile: Quantile, means: &[(f64, f64)], line: &Line) -> Vec<RunRecord> {
-    let runs = means.iter().flat_map(|&(x, mean)| pool.at(x).map(move |run| (run, line.at(x) - mean)));
+fn straightened(
+    pool: &Series<'_>,
+    quantile: Quantile,
+    means: &[(f64, f64)],
+    line: &Line,
+) -> Vec<RunRecord> {
+    let runs = means
+        .iter()
+        .flat_map(|&(x, mean)| pool.at(x).map(move |run| (run, line.at(x) - mean)));
     runs.filter_map(|(run, shift)| {
         let ms = (milliseconds(run.latency(quantile)?) + shift).max(0.0);
-        Some(run.clone().with(|run| run.stable_mut().max = Duration::from_secs_f64(ms / 1e3)))
+        Some(
+            run.clone()
+                .with(|run| run.stable_mut().max = Duration::from_secs_f64(ms / 1e3)),
+        )
     })
     .collect()
 }
@@ -72,23 +95,44 @@ fn straightened(pool: &Series<'_>, quantile: Quantile, means: &[(f64, f64)], lin
 /// Prints the figures of sweeps with `repetitions` runs per timeout, and returns whether they are within their limits.
 fn check(case: &str, pool: &Series<'_>, quantile: Quantile, repetitions: usize) -> bool {
     let groups = Groups::of(&pool.points(quantile));
-    let means: Vec<(f64, f64)> = groups.as_slice().iter().map(|group| (group.x, group.mean())).collect();
+    let means: Vec<(f64, f64)> = groups
+        .as_slice()
+        .iter()
+        .map(|group| (group.x, group.mean()))
+        .collect();
     let truth = Line::fit(&means).unwrap();
     let is_bent = |fit: &Fit| fit.is_linear() == Some(false);
 
     let all = fits(pool, quantile, &TIMEOUTS, repetitions);
     let (slopes, width) = (slope_coverage(&all, truth.slope), width(&all, truth.slope));
-    let intercepts =
-        percent(&all, |fit| (fit.line.intercept - truth.intercept).abs() <= fit.line.intercept_margin());
-    let bend = means.iter().map(|&(x, mean)| 100.0 * (truth.at(x) / mean - 1.0).abs()).fold(0.0, f64::max);
+    let intercepts = percent(&all, |fit| {
+        (fit.line.intercept - truth.intercept).abs() <= fit.line.intercept_margin()
+    });
+    let bend = means
+        .iter()
+        .map(|&(x, mean)| 100.0 * (truth.at(x) / mean - 1.0).abs())
+        .fold(0.0, f64::max);
     let found = percent(&all, is_bent);
 
     let straight = straightened(pool, quantile, &means, &truth);
-    let straight = fits(&Series::group(&straight)[0], Quantile::Max, &TIMEOUTS, repetitions);
-    let (if_straight, false_bends) = (slope_coverage(&straight, truth.slope), percent(&straight, is_bent));
+    let straight = fits(
+        &Series::group(&straight)[0],
+        Quantile::Max,
+        &TIMEOUTS,
+        repetitions,
+    );
+    let (if_straight, false_bends) = (
+        slope_coverage(&straight, truth.slope),
+        percent(&straight, is_bent),
+    );
 
     let (first, last) = (means[0], means[means.len() - 1]);
-    let ends = fits(pool, quantile, &[first.0 as u64, last.0 as u64], repetitions);
+    let ends = fits(
+        pool,
+        quantile,
+        &[first.0 as u64, last.0 as u64],
+        repetitions,
+    );
     let of_ends = slope_coverage(&ends, (last.1 - first.1) / (last.0 - first.0));
 
     println!(
@@ -98,7 +142,12 @@ fn check(case: &str, pool: &Series<'_>, quantile: Quantile, repetitions: usize) 
     );
     let misses = 100.0 - slopes.min(intercepts);
     let has_faults = !pool.records[0].settings().nemesis.faults.is_empty();
-    false_bends <= max_percent(if has_faults { FALSE_BENDS_WITH_FAULTS } else { ERROR_RATE })
+    false_bends
+        <= max_percent(if has_faults {
+            FALSE_BENDS_WITH_FAULTS
+        } else {
+            ERROR_RATE
+        })
         && (repetitions < ASSERTED_RUNS || misses <= max_percent(ERROR_RATE))
 }
 
@@ -112,7 +161,10 @@ fn the_line_of_each_node_and_latency_holds() {
         ("partition", "--strategy hub,tree --nemesis partition"),
     ];
     if has(Tool::Go) {
-        pools.push(("go", "--bin ./own --node-count 3 --time-limit 4s --recovery 2s --rate 50"));
+        pools.push((
+            "go",
+            "--bin ./own --node-count 3 --time-limit 4s --recovery 2s --rate 50",
+        ));
         pools.push((
             "ticker",
             "--bin ./ticker --node-count 4 --topology line --time-limit 6s --recovery 5s --rate 30",
@@ -120,12 +172,21 @@ fn the_line_of_each_node_and_latency_holds() {
     }
     let mut failed = Vec::new();
     for (name, flags) in pools {
-        let records = runs(&format!("pool-{name}"), &format!("{flags} --keep none"), POOL_RUNS);
+        let records = runs(
+            &format!("pool-{name}"),
+            &format!("{flags} --keep none"),
+            POOL_RUNS,
+        );
         for pool in Series::group(&records) {
-            let cases = Quantile::ALL
-                .map(|quantile| (format!("{name}, {}, {}", pool.name, quantile.label()), quantile));
+            let cases = Quantile::ALL.map(|quantile| {
+                (
+                    format!("{name}, {}, {}", pool.name, quantile.label()),
+                    quantile,
+                )
+            });
             for (case, quantile) in cases {
-                let holds = [REPETITIONS, ASSERTED_RUNS].map(|runs| check(&case, &pool, quantile, runs));
+                let holds =
+                    [REPETITIONS, ASSERTED_RUNS].map(|runs| check(&case, &pool, quantile, runs));
                 failed.extend((holds != [true; 2]).then_some(case));
             }
         }

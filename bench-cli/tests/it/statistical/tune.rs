@@ -26,7 +26,9 @@ fn grid(timeouts: impl Iterator<Item = u64>, topologies: &[&str]) -> SweepSpec {
 fn measure(mut spec: SweepSpec, repetitions: u32, seed: u64) -> Vec<RunRecord> {
     let place = tempfile::tempdir().unwrap();
     (spec.grid.repetitions, spec.seed) = (repetitions, seed);
-    sweep::run(&spec, &Options::new(place.path()).unwrap(), &mut ()).unwrap().records
+    sweep::run(&spec, &Options::new(place.path()).unwrap(), &mut ())
+        .unwrap()
+        .records
 }
 
 /// Sweeps the whole grid, and returns the configuration that meets the limits with the fewest messages.
@@ -43,18 +45,35 @@ fn best_of(grid: &SweepSpec, limits: &Limits) -> SweepSpec {
 fn messages_of(setting: SweepSpec, limits: &Limits) -> (f64, usize) {
     let fresh = measure(setting, FRESH, 77_777);
     let messages = fresh.iter().filter_map(RunRecord::msgs_per_op).sum::<f64>();
-    (messages / f64::from(FRESH), fresh.iter().filter(|record| !limits.are_met_by(record)).count())
+    (
+        messages / f64::from(FRESH),
+        fresh
+            .iter()
+            .filter(|record| !limits.are_met_by(record))
+            .count(),
+    )
 }
 
 /// Tunes with a budget of `runs`. Returns the recommended configuration and the number of runs used.
 fn tuned(grid: &SweepSpec, limits: &Limits, runs: usize, seed: u64) -> (SweepSpec, usize) {
     let place = tempfile::tempdir().unwrap();
-    let mut sweep = SweepSpec { seed, ..grid.clone() };
+    let mut sweep = SweepSpec {
+        seed,
+        ..grid.clone()
+    };
     sweep.grid.repetitions = tune::check_runs(EngineKind::Simulated);
     let budget = Some(Budget::Runs(runs));
-    let spec = TuneSpec { sweep, limits: *limits, minimize: Metric::MsgsPerOp, budget };
+    let spec = TuneSpec {
+        sweep,
+        limits: *limits,
+        minimize: Metric::MsgsPerOp,
+        budget,
+    };
     let found = tune::run(&spec, &Options::new(place.path()).unwrap(), &mut ()).unwrap();
-    (found.recommended.unwrap().sweep, found.searched.records.len() + found.checks)
+    (
+        found.recommended.unwrap().sweep,
+        found.searched.records.len() + found.checks,
+    )
 }
 
 fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
@@ -64,7 +83,13 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
         "the grid's best: {messages:.3} msgs/op, {over} of {FRESH} runs over a limit: {:?}",
         best.command(None)
     );
-    let all = SweepSpec { grid: Grid { repetitions: 5, ..grid.grid.clone() }, ..grid.clone() };
+    let all = SweepSpec {
+        grid: Grid {
+            repetitions: 5,
+            ..grid.grid.clone()
+        },
+        ..grid.clone()
+    };
     let all = all.runs().unwrap().len();
     for seed in 0..20 {
         let (setting, runs) = tuned(grid, limits, all / 4, 1000 * seed);
@@ -74,7 +99,10 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
         println!(
             "seed {seed}: {tuned:.3} msgs/op ({more:+.1} %), {over} of {FRESH} runs over a limit; {runs} of {all} runs: {command}"
         );
-        assert!(runs <= all / 4 && tuned <= 1.03 * messages && over <= 2, "seed {seed}");
+        assert!(
+            runs <= all / 4 && tuned <= 1.03 * messages && over <= 2,
+            "seed {seed}"
+        );
     }
 }
 
@@ -83,10 +111,18 @@ fn within_three_percent(grid: &SweepSpec, limits: &Limits) {
 #[ignore = "slow: make statistical"]
 fn a_quarter_of_the_runs_finds_the_best_setting() {
     let mut grid = grid((50..=400).step_by(50), &["line", "tree2", "total"]);
-    for (name, value) in [("node_count", "5"), ("rate", "50"), ("time_limit", "3s"), ("latency", "20ms")] {
+    for (name, value) in [
+        ("node_count", "5"),
+        ("rate", "50"),
+        ("time_limit", "3s"),
+        ("latency", "20ms"),
+    ] {
         grid.grid.give(name, value).unwrap();
     }
-    let limits = Limits { max: Some(Duration::from_millis(300)), ..Limits::default() };
+    let limits = Limits {
+        max: Some(Duration::from_millis(300)),
+        ..Limits::default()
+    };
     within_three_percent(&grid, &limits);
 }
 

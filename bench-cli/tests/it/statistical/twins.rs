@@ -33,9 +33,13 @@ fn in_place<T>(work: impl FnOnce(&Path) -> T) -> T {
 
 fn measure(place: &Path, faults: &str, flags: &str) -> Vec<RunRecord> {
     fs::create_dir_all(place).unwrap();
-    let all =
-        format!("--nemesis {faults} --batch-timeout 200,400,800 --runs {SEEDS} --seed 1 --out {faults}");
-    let output = bench(place, &format!("sweep --engine simulated {flags} {all} --keep none --no-plots -q"));
+    let all = format!(
+        "--nemesis {faults} --batch-timeout 200,400,800 --runs {SEEDS} --seed 1 --out {faults}"
+    );
+    let output = bench(
+        place,
+        &format!("sweep --engine simulated {flags} {all} --keep none --no-plots -q"),
+    );
     assert!(output.status.success(), "{}", stderr(&output));
     common::records(&place.join(faults))
 }
@@ -47,19 +51,29 @@ fn with_longer_timeout(folder: &Path) -> Vec<RunRecord> {
     let runs = spec.runs().unwrap();
     spec.grid.give("batch_timeout", "201,401,801").unwrap();
     let mut longer = spec.runs().unwrap();
-    longer.iter_mut().zip(runs).for_each(|(longer, run)| longer.seed = run.seed);
-    let options = Options { preflight: false, ..Options::new(folder.with_extension("longer")).unwrap() };
-    let mut records = sweep::run_chosen(&spec, Some(longer), &options, &mut ()).unwrap().records;
-    records
+    longer
         .iter_mut()
-        .for_each(|record| record.run.batch_timeout = record.run.batch_timeout.map(|it| it - EXTRA));
+        .zip(runs)
+        .for_each(|(longer, run)| longer.seed = run.seed);
+    let options = Options {
+        preflight: false,
+        ..Options::new(folder.with_extension("longer")).unwrap()
+    };
+    let mut records = sweep::run_chosen(&spec, Some(longer), &options, &mut ())
+        .unwrap()
+        .records;
+    records.iter_mut().for_each(|record| {
+        record.run.batch_timeout = record.run.batch_timeout.map(|it| it - EXTRA)
+    });
     records
 }
 
 /// Returns a sweep of the runs with these indices among the seeds.
 fn draw(pool: &[RunRecord], seeds: impl IntoIterator<Item = usize>) -> Vec<RunRecord> {
     let runs = (1..).zip(seeds).flat_map(|(repetition, seed)| {
-        let own = pool.iter().filter(move |run| run.run.repetition as usize == seed + 1);
+        let own = pool
+            .iter()
+            .filter(move |run| run.run.repetition as usize == seed + 1);
         own.map(move |run| run.clone().with(|run| run.run.repetition = repetition))
     });
     runs.collect()
@@ -82,20 +96,33 @@ fn shares(what: &str, gates: &[Gate]) -> [f64; 3] {
 
 /// Returns the number of runs that an undecided gate asks for.
 fn asked_runs(gate: &Gate) -> Option<usize> {
-    let Gate::Undecided(doubt) = gate else { return None };
-    doubt.commands[0].text.split(' ').skip_while(|word| *word != "--runs").nth(1)?.parse().ok()
+    let Gate::Undecided(doubt) = gate else {
+        return None;
+    };
+    doubt.commands[0]
+        .text
+        .split(' ')
+        .skip_while(|word| *word != "--runs")
+        .nth(1)?
+        .parse()
+        .ok()
 }
 
 /// Returns whether the error rates are low enough, where `after` differs from `before` by a harmless change.
 fn check(name: &str, before: &[RunRecord], after: &[RunRecord]) -> bool {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
-    let sweeps: Vec<_> =
-        (0..SWEEPS).map(|_| index::sample(&mut rng, SEEDS, 2 * REPETITIONS).into_vec()).collect();
+    let sweeps: Vec<_> = (0..SWEEPS)
+        .map(|_| index::sample(&mut rng, SEEDS, 2 * REPETITIONS).into_vec())
+        .collect();
     let of_twins = |what: &str, after: &[RunRecord]| {
-        let twins =
-            |seeds: &Vec<usize>| [before, after].map(|pool| draw(pool, seeds[..REPETITIONS].to_vec()));
-        let gates: Vec<Gate> =
-            sweeps.iter().map(twins).map(|[before, after]| gate(&before, &after)).collect();
+        let twins = |seeds: &Vec<usize>| {
+            [before, after].map(|pool| draw(pool, seeds[..REPETITIONS].to_vec()))
+        };
+        let gates: Vec<Gate> = sweeps
+            .iter()
+            .map(twins)
+            .map(|[before, after]| gate(&before, &after))
+            .collect();
         shares(&format!("{name}, {what}"), &gates)
     };
     let [same, ..] = of_twins("no change", before);
@@ -117,8 +144,10 @@ fn check(name: &str, before: &[RunRecord], after: &[RunRecord]) -> bool {
         after.iter_mut().for_each(|run| run.run.seed = None);
         gate(&before, &after)
     };
-    let what =
-        format!("{name}, after the commands to decide (median runs: {:?})", asked.get(asked.len() / 2));
+    let what = format!(
+        "{name}, after the commands to decide (median runs: {:?})",
+        asked.get(asked.len() / 2)
+    );
     let [.., still_undecided] = shares(&what, &asked.iter().map(extended).collect::<Vec<_>>());
 
     same > 99.9
@@ -134,7 +163,11 @@ fn twins_of_hub_show_doublings_and_pass_harmless_changes() {
         FAULTS.map(|faults| {
             let place = place.join("twins-hub");
             let before = measure(&place, faults, "--strategy hub");
-            check(&format!("hub, {faults}"), &before, &with_longer_timeout(&place.join(faults)))
+            check(
+                &format!("hub, {faults}"),
+                &before,
+                &with_longer_timeout(&place.join(faults)),
+            )
         })
     });
     assert_eq!(holds, [true; 2]);
@@ -148,19 +181,29 @@ fn twins_of_a_node_in_go_show_doublings_and_pass_harmless_changes() {
     }
     let source = fs::read_to_string(example_node("broadcast.go")).unwrap();
     let edits = [
-        ("time.After(n.batchTimeout)", "time.After(n.batchTimeout + time.Millisecond)"),
-        ("n.peers = append(n.peers, id)", "n.peers = append([]string{id}, n.peers...)"),
+        (
+            "time.After(n.batchTimeout)",
+            "time.After(n.batchTimeout + time.Millisecond)",
+        ),
+        (
+            "n.peers = append(n.peers, id)",
+            "n.peers = append([]string{id}, n.peers...)",
+        ),
     ];
     assert!(edits.iter().all(|(old, _)| source.contains(old)));
-    let edited = edits.iter().fold(source.clone(), |source, (old, new)| source.replace(old, new));
+    let edited = edits.iter().fold(source.clone(), |source, (old, new)| {
+        source.replace(old, new)
+    });
     let holds = in_place(|place| {
         let places = [("twins-before", &source), ("twins-after", &edited)].map(|(name, source)| {
             let place = place.join(name);
             if !place.join("own").exists() {
                 fs::create_dir_all(&place).unwrap();
                 fs::write(place.join("main.go"), source).unwrap();
-                let build =
-                    Command::new("go").args(["build", "-o", "own", "main.go"]).current_dir(&place).status();
+                let build = Command::new("go")
+                    .args(["build", "-o", "own", "main.go"])
+                    .current_dir(&place)
+                    .status();
                 assert!(build.unwrap().success());
             }
             place

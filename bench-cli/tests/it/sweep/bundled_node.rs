@@ -20,7 +20,16 @@ fn alone() -> (TempDir, PathBuf) {
 fn sweeps(engine: &[&str]) {
     let (folder, copy) = alone();
     let mut command = Command::new(&copy);
-    command.args(["sweep", "--no-plots", "--out", "out", "--batch-timeouts", "50", "--repetitions", "1"]);
+    command.args([
+        "sweep",
+        "--no-plots",
+        "--out",
+        "out",
+        "--batch-timeouts",
+        "50",
+        "--repetitions",
+        "1",
+    ]);
     command
         .args("--node-count 3 --time-limit 1s --recovery 1s --strategy tree --engine".split(' '))
         .args(engine);
@@ -30,7 +39,10 @@ fn sweeps(engine: &[&str]) {
     assert_eq!((records.len(), records[0].is_ok()), (1, true));
     assert_eq!(records[0].series(), "tree");
     // The recorded arguments do not include the subcommand `node`.
-    assert_eq!(records[0].run.args, ["--batch-timeout", "50ms", "--strategy", "tree"]);
+    assert_eq!(
+        records[0].run.args,
+        ["--batch-timeout", "50ms", "--strategy", "tree"]
+    );
 }
 
 #[test]
@@ -47,13 +59,27 @@ fn a_copy_of_bench_cli_sweeps_with_the_embedded_runner() {
 fn real_maelstrom_gets_bench_cli_as_the_node_s_program() {
     let (folder, copy) = alone();
     let mut command = Command::new(&copy);
-    command.args(["sweep", "--engine", "maelstrom", "--maelstrom"]).arg(crate::common::fake());
-    let output = command.args(["--batch-timeouts", "50", "--dry-run"]).current_dir(folder.path()).output();
+    command
+        .args(["sweep", "--engine", "maelstrom", "--maelstrom"])
+        .arg(crate::common::fake());
+    let output = command
+        .args(["--batch-timeouts", "50", "--dry-run"])
+        .current_dir(folder.path())
+        .output();
     let shown = stdout(&output.unwrap());
     // Linux resolves symbolic links in the path of the current executable, and macOS does not.
-    let expected =
-        |bin: &Path| format!("--bin {} -- node --batch-timeout 50ms --strategy hub", bin.display());
-    assert!([copy.canonicalize().unwrap(), copy].iter().any(|bin| shown.contains(&expected(bin))), "{shown}");
+    let expected = |bin: &Path| {
+        format!(
+            "--bin {} -- node --batch-timeout 50ms --strategy hub",
+            bin.display()
+        )
+    };
+    assert!(
+        [copy.canonicalize().unwrap(), copy]
+            .iter()
+            .any(|bin| shown.contains(&expected(bin))),
+        "{shown}"
+    );
 }
 
 #[test]
@@ -61,7 +87,13 @@ fn the_subcommand_node_has_the_flags_of_glomers_node() {
     let (_folder, copy) = alone();
     let help = |command: &mut Command| stdout(&command.arg("--help").output().unwrap());
     let own = help(&mut Command::new(crate::common::built_node()));
-    assert_eq!(help(Command::new(&copy).arg("node")), own.replace("Usage: glomers-node", "Usage: node"));
-    let wrong = Command::new(&copy).args(["node", "--strategy", "none"]).output().unwrap();
+    assert_eq!(
+        help(Command::new(&copy).arg("node")),
+        own.replace("Usage: glomers-node", "Usage: node")
+    );
+    let wrong = Command::new(&copy)
+        .args(["node", "--strategy", "none"])
+        .output()
+        .unwrap();
     assert_eq!(wrong.status.code(), Some(2));
 }

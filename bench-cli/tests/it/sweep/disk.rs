@@ -13,8 +13,23 @@ use crate::common::{self, Place, stderr, tools};
 fn keep_selects_which_runs_keep_their_files() {
     for (keep, kept) in [("all", &[50, 200][..]), ("failed", &[50]), ("none", &[])] {
         let place = Place::new();
-        let args = ["--batch-timeouts", "50,200", "--repetitions", "1", "--keep", keep];
-        assert_eq!(place.sweep(&args).env("FAKE_50", "crash").status().unwrap().code(), Some(1));
+        let args = [
+            "--batch-timeouts",
+            "50,200",
+            "--repetitions",
+            "1",
+            "--keep",
+            keep,
+        ];
+        assert_eq!(
+            place
+                .sweep(&args)
+                .env("FAKE_50", "crash")
+                .status()
+                .unwrap()
+                .code(),
+            Some(1)
+        );
         for row in place.records() {
             let ms = row.batch_timeout_ms().unwrap();
             assert_eq!(
@@ -22,7 +37,11 @@ fn keep_selects_which_runs_keep_their_files() {
                 kept.contains(&ms),
                 "{keep} {ms}"
             );
-            assert_eq!(!row.measured.log.is_empty(), kept.contains(&ms), "{keep} {ms}");
+            assert_eq!(
+                !row.measured.log.is_empty(),
+                kept.contains(&ms),
+                "{keep} {ms}"
+            );
         }
     }
 }
@@ -39,9 +58,16 @@ fn an_unwritable_output_folder_is_named() {
         ("/dev/null/x", "cannot make the folder /dev/null/x"),
         ("/proc/x", "cannot make the folder /proc/x"),
     ] {
-        let output = place.bench(&["sweep", "--engine", "simulated", "--out", out]).output().unwrap();
+        let output = place
+            .bench(&["sweep", "--engine", "simulated", "--out", out])
+            .output()
+            .unwrap();
         assert_eq!(output.status.code(), Some(1), "{out}");
-        assert!(stderr(&output).contains(problem), "{out}: {}", stderr(&output));
+        assert!(
+            stderr(&output).contains(problem),
+            "{out}: {}",
+            stderr(&output)
+        );
     }
     assert_eq!(fs::read_to_string(place.path("file")).unwrap(), "kept");
 }
@@ -57,14 +83,27 @@ fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
     fs::write(&csv, lines.join("\n") + "\n").unwrap();
     // A limit on the file size stands in for a full disk.
     let length = fs::metadata(&csv).unwrap().len();
-    let script = format!("trap '' XFSZ; ulimit -f {}; exec \"$0\" \"$@\"", (length / 512).max(1));
+    let script = format!(
+        "trap '' XFSZ; ulimit -f {}; exec \"$0\" \"$@\"",
+        (length / 512).max(1)
+    );
     let mut limited = Command::new("sh");
     let sweep = place.sweep(&args);
-    limited.args(["-c", &script]).arg(sweep.get_program()).args(sweep.get_args());
-    let output = limited.env("PATH", tools()).current_dir(place.0.path()).output().unwrap();
+    limited
+        .args(["-c", &script])
+        .arg(sweep.get_program())
+        .args(sweep.get_args());
+    let output = limited
+        .env("PATH", tools())
+        .current_dir(place.0.path())
+        .output()
+        .unwrap();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let said = stderr(&output);
-    assert!(said.contains("cannot write to out/sweep.csv") && said.contains("to resume it: "), "{said}");
+    assert!(
+        said.contains("cannot write to out/sweep.csv") && said.contains("to resume it: "),
+        "{said}"
+    );
     assert_eq!(fs::read_to_string(&csv).unwrap(), lines.join("\n") + "\n");
     assert!(place.sweep(&args).status().unwrap().success());
     assert_eq!(place.records().len(), 4);
@@ -79,8 +118,25 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
     fs::create_dir(place.path("out")).unwrap();
     // The tmpfs fills up while rows are written. Its files are copied out before the mount namespace ends.
     let script = "mount -t tmpfs -o size=40k none out && \"$0\" \"$@\"; status=$?; cp out/sweep.csv kept.csv; cp out/sweep.toml kept.toml; cp out/latencies.csv .; exit $status";
-    let sweep = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--node-count", "3"];
-    let many = ["--repetitions", "100", "--batch-timeouts", "50", "--seed", "1"];
+    let sweep = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--out",
+        "out",
+        "--time-limit",
+        "1s",
+        "--node-count",
+        "3",
+    ];
+    let many = [
+        "--repetitions",
+        "100",
+        "--batch-timeouts",
+        "50",
+        "--seed",
+        "1",
+    ];
     let output = Command::new("unshare")
         .args(["-rm", "sh", "-c", script])
         .arg(place.bench(&[]).get_program())
@@ -91,17 +147,32 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
         .unwrap();
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    let is_named = |file| said.contains(&format!("cannot write to out/{file}: No space left on device"));
-    assert!(["sweep.csv", "latencies.csv", "routes.csv"].into_iter().any(is_named), "{said}");
+    let is_named = |file| {
+        said.contains(&format!(
+            "cannot write to out/{file}: No space left on device"
+        ))
+    };
+    assert!(
+        ["sweep.csv", "latencies.csv", "routes.csv"]
+            .into_iter()
+            .any(is_named),
+        "{said}"
+    );
     assert!(said.contains("to resume it: "), "{said}");
     let read = csv_file::read(&place.path("kept.csv")).unwrap();
     assert_eq!(read.torn_line, None);
     let (latencies, _) = bench_sweep::record::distribution::read(place.0.path());
     assert!(
-        read.records.iter().all(|record| latencies.contains_key(&record.run.identity())),
+        read.records
+            .iter()
+            .all(|record| latencies.contains_key(&record.run.identity())),
         "a row lacks its latencies"
     );
-    assert!((10..100).contains(&read.records.len()), "{} rows", read.records.len());
+    assert!(
+        (10..100).contains(&read.records.len()),
+        "{} rows",
+        read.records.len()
+    );
     // On a larger disk the same command resumes the sweep.
     fs::rename(place.path("kept.csv"), place.path("out/sweep.csv")).unwrap();
     fs::rename(place.path("kept.toml"), place.path("out/sweep.toml")).unwrap();
@@ -137,16 +208,26 @@ fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
             "1",
         ])
         .args(
-            "--time-limit 1s --recovery 1s --batch-timeouts 20,50,80,110 --repetitions 2 --seed 1".split(' '),
+            "--time-limit 1s --recovery 1s --batch-timeouts 20,50,80,110 --repetitions 2 --seed 1"
+                .split(' '),
         )
         .current_dir(place.0.path())
         .output()
         .unwrap();
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains("no space left") || said.contains("No space left"), "{said}");
-    let records = csv_file::read(&place.path("kept.csv")).expect(&said).records;
-    assert_eq!(records.iter().filter(|record| record.is_ok()).count(), 8, "{said}");
+    assert!(
+        said.contains("no space left") || said.contains("No space left"),
+        "{said}"
+    );
+    let records = csv_file::read(&place.path("kept.csv"))
+        .expect(&said)
+        .records;
+    assert_eq!(
+        records.iter().filter(|record| record.is_ok()).count(),
+        8,
+        "{said}"
+    );
 }
 
 #[test]
@@ -162,8 +243,20 @@ fn nothing_is_written_outside_the_output_directory() {
     let node = common::built_node();
     let bin = if node.exists() { node } else { common::cat() };
     let output = place
-        .bench(&["sweep", "--engine", "embedded", "--out", "out", "--node-count", "2", "--time-limit", "1s"])
-        .args("--recovery 1s --repetitions 1 --batch-timeouts 50 --run-timeout 20s --bin".split(' '))
+        .bench(&[
+            "sweep",
+            "--engine",
+            "embedded",
+            "--out",
+            "out",
+            "--node-count",
+            "2",
+            "--time-limit",
+            "1s",
+        ])
+        .args(
+            "--recovery 1s --repetitions 1 --batch-timeouts 50 --run-timeout 20s --bin".split(' '),
+        )
         .arg(bin)
         .env("HOME", place.path("home"))
         .env("TMPDIR", place.path("tmp"))
@@ -173,9 +266,14 @@ fn nothing_is_written_outside_the_output_directory() {
     assert!(stderr(&output).contains("[1/1]"), "{}", stderr(&output));
     let listed = |folder: &str| {
         let entries = fs::read_dir(place.path(folder)).unwrap();
-        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect::<Vec<_>>()
+        entries
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .collect::<Vec<_>>()
     };
-    assert_eq!([listed("home"), listed("tmp")], [Vec::<String>::new(), Vec::new()]);
+    assert_eq!(
+        [listed("home"), listed("tmp")],
+        [Vec::<String>::new(), Vec::new()]
+    );
     assert_eq!(listed("work"), ["out"]);
     read_only("home", 0o755);
 }

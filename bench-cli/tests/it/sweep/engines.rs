@@ -11,8 +11,24 @@ fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("sweep");
     assert_cli()
-        .args(["sweep", "--engine", "simulated", "--strategy", "hub", "--batch-timeouts", "100,200,400"])
-        .args(["--repetitions", "3", "--seed", "1", "--time-limit", "5s", "--out"])
+        .args([
+            "sweep",
+            "--engine",
+            "simulated",
+            "--strategy",
+            "hub",
+            "--batch-timeouts",
+            "100,200,400",
+        ])
+        .args([
+            "--repetitions",
+            "3",
+            "--seed",
+            "1",
+            "--time-limit",
+            "5s",
+            "--out",
+        ])
         .arg(&out)
         .assert()
         .success();
@@ -25,8 +41,14 @@ fn an_in_process_sweep_writes_rows_and_plots_but_no_run_folders() {
 #[test]
 fn settings_that_an_engine_lacks_are_refused() {
     for (args, reason) in [
-        (&["--engine", "simulated", "--node-args", "--x"][..], "in this process, which cannot be given"),
-        (&["--engine", "embedded", "--noise", "busy"], "use --engine simulated"),
+        (
+            &["--engine", "simulated", "--node-args", "--x"][..],
+            "in this process, which cannot be given",
+        ),
+        (
+            &["--engine", "embedded", "--noise", "busy"],
+            "use --engine simulated",
+        ),
     ] {
         let folder = tempfile::tempdir().unwrap();
         assert_cli()
@@ -44,7 +66,10 @@ fn settings_that_an_engine_lacks_are_refused() {
 fn auto_chooses_an_engine_that_accepts_the_sweep() {
     let place = Place::new();
     let maelstrom = place.path("maelstrom");
-    program(&maelstrom, "#!/bin/sh\necho '  --nemesis FAULTS  Faults to inject: partition'");
+    program(
+        &maelstrom,
+        "#!/bin/sh\necho '  --nemesis FAULTS  Faults to inject: partition'",
+    );
     for (flags, has_maelstrom, engine) in [
         ("--node-env A=1", false, "embedded"),
         ("--node-args=--strategy=hub", false, "embedded"),
@@ -53,9 +78,17 @@ fn auto_chooses_an_engine_that_accepts_the_sweep() {
         ("--nemesis kill --node-env A=1", true, "embedded"),
         ("--node-env A=1", true, "maelstrom"),
     ] {
-        let mut command =
-            place.bench(&["sweep", "--dry-run", "--batch-timeout", "100", "--repetitions", "1"]);
-        command.args(flags.split(' ')).envs(has_maelstrom.then_some(("MAELSTROM", &maelstrom)));
+        let mut command = place.bench(&[
+            "sweep",
+            "--dry-run",
+            "--batch-timeout",
+            "100",
+            "--repetitions",
+            "1",
+        ]);
+        command
+            .args(flags.split(' '))
+            .envs(has_maelstrom.then_some(("MAELSTROM", &maelstrom)));
         let output = command.output().unwrap();
         let plan = stdout(&output);
         let chosen = match () {
@@ -63,15 +96,28 @@ fn auto_chooses_an_engine_that_accepts_the_sweep() {
             () if plan.contains("maelstrom test") => "maelstrom",
             () => "simulated",
         };
-        assert!(output.status.success() && chosen == engine, "{flags}: {plan}{}", stderr(&output));
+        assert!(
+            output.status.success() && chosen == engine,
+            "{flags}: {plan}{}",
+            stderr(&output)
+        );
     }
 }
 
 #[test]
 fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
-    for (workload, estimate) in [("kafka", "about 31s"), ("g-counter", "about 31s"), ("echo", "about 21s")] {
-        let flags = "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --repetitions 1 --dry-run -w";
-        assert_cli().args(flags.split(' ')).arg(workload).assert().stderr(predicate::str::contains(estimate));
+    for (workload, estimate) in [
+        ("kafka", "about 31s"),
+        ("g-counter", "about 31s"),
+        ("echo", "about 21s"),
+    ] {
+        let flags =
+            "sweep --engine embedded --bin /bin/cat --batch-timeout 1 --repetitions 1 --dry-run -w";
+        assert_cli()
+            .args(flags.split(' '))
+            .arg(workload)
+            .assert()
+            .stderr(predicate::str::contains(estimate));
     }
 }
 
@@ -79,10 +125,17 @@ fn the_estimate_of_a_run_in_real_time_includes_its_recovery() {
 fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
     let place = Place::new();
     fs::create_dir_all(place.path("maelstrom/lib")).unwrap();
-    program(&place.path("maelstrom/maelstrom"), "#!/bin/sh\nexec java -jar lib/maelstrom.jar \"$@\"\n");
+    program(
+        &place.path("maelstrom/maelstrom"),
+        "#!/bin/sh\nexec java -jar lib/maelstrom.jar \"$@\"\n",
+    );
     let runs = || {
         let mut sweep = place.bench(&["sweep", "--dry-run"]);
-        let output = sweep.env_remove("MAELSTROM").env("PATH", "").output().unwrap();
+        let output = sweep
+            .env_remove("MAELSTROM")
+            .env("PATH", "")
+            .output()
+            .unwrap();
         stderr(&output) + &stdout(&output)
     };
     let said = runs();
@@ -93,9 +146,17 @@ fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
 
 #[test]
 fn each_engine_names_the_other_where_that_helps() {
-    let under_maelstrom =
-        |runs| stderr(&Place::new().sweep(&["--batch-timeout", "50", "--runs", runs]).output().unwrap());
-    assert!(under_maelstrom("5").contains("\nfaster: --") && !under_maelstrom("1").contains("faster:"));
+    let under_maelstrom = |runs| {
+        stderr(
+            &Place::new()
+                .sweep(&["--batch-timeout", "50", "--runs", runs])
+                .output()
+                .unwrap(),
+        )
+    };
+    assert!(
+        under_maelstrom("5").contains("\nfaster: --") && !under_maelstrom("1").contains("faster:")
+    );
     let place = Place::new();
     let mut sweep = place.bench(&[
         "sweep",
@@ -110,6 +171,15 @@ fn each_engine_names_the_other_where_that_helps() {
     ]);
     let mut said = || stdout(&sweep.output().unwrap());
     assert!(!said().contains("to confirm it"));
-    let said = stdout(&sweep.env("MAELSTROM", fake()).env("PATH", tools()).output().unwrap());
-    assert!(said.contains(" confirm out --engine maelstrom --runs 3 --limit 3e\n"), "{said}");
+    let said = stdout(
+        &sweep
+            .env("MAELSTROM", fake())
+            .env("PATH", tools())
+            .output()
+            .unwrap(),
+    );
+    assert!(
+        said.contains(" confirm out --engine maelstrom --runs 3 --limit 3e\n"),
+        "{said}"
+    );
 }

@@ -21,21 +21,42 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
         let place = Place::new();
         let (mut sweep, node) = hanging(&place, &[]);
         let pid = sweep.id().to_string();
-        assert!(Command::new("kill").args([&format!("-{signal}"), &pid]).status().unwrap().success());
+        assert!(
+            Command::new("kill")
+                .args([&format!("-{signal}"), &pid])
+                .status()
+                .unwrap()
+                .success()
+        );
         assert_eq!(sweep.wait().unwrap().code(), Some(130), "{signal}");
         assert!(!is_running(&node), "{signal}");
-        let ended: Vec<u64> = place.records().iter().map(|row| row.batch_timeout_ms().unwrap()).collect();
+        let ended: Vec<u64> = place
+            .records()
+            .iter()
+            .map(|row| row.batch_timeout_ms().unwrap())
+            .collect();
         assert_eq!(ended, [50], "{signal}");
-        let said: Vec<String> =
-            BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap).collect();
-        let [.., kept, command] = &said[..] else { panic!("{said:?}") };
+        let said: Vec<String> = BufReader::new(sweep.stderr.take().unwrap())
+            .lines()
+            .map(Result::unwrap)
+            .collect();
+        let [.., kept, command] = &said[..] else {
+            panic!("{said:?}")
+        };
         assert!(kept.contains("1 of 3 runs is in out/sweep.csv"), "{said:?}");
         // The printed command resumes the sweep.
         let mut again = Command::new("sh");
-        again.args(["-c", command]).current_dir(place.0.path()).env("PATH", common::tools());
+        again
+            .args(["-c", command])
+            .current_dir(place.0.path())
+            .env("PATH", common::tools());
         let again = again.output().unwrap();
         assert!(again.status.success(), "{}", stderr(&again));
-        let ended: Vec<u64> = place.records().iter().map(|row| row.batch_timeout_ms().unwrap()).collect();
+        let ended: Vec<u64> = place
+            .records()
+            .iter()
+            .map(|row| row.batch_timeout_ms().unwrap())
+            .collect();
         assert_eq!(ended, [50, 100, 200], "{signal}");
     }
 }
@@ -43,7 +64,13 @@ fn an_interrupted_sweep_keeps_its_rows_and_leaves_no_process() {
 /// Starts a sweep in a Slurm job, and returns once a signal has ended its second run.
 fn lose_a_node_in_a_job(place: &Place) -> Child {
     let started = place.path("started");
-    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    assert!(
+        Command::new("mkfifo")
+            .arg(&started)
+            .status()
+            .unwrap()
+            .success()
+    );
     let sweep = place
         .sweep(&["--batch-timeouts", "50,100", "--repetitions", "1"])
         .envs([("FAKE_100", "terminated"), ("SLURM_JOB_ID", "7")])
@@ -57,7 +84,11 @@ fn lose_a_node_in_a_job(place: &Place) -> Child {
 }
 
 fn statuses(place: &Place) -> Vec<Status> {
-    place.records().iter().map(|row| row.measured.status).collect()
+    place
+        .records()
+        .iter()
+        .map(|row| row.measured.status)
+        .collect()
 }
 
 #[test]
@@ -82,7 +113,13 @@ fn a_node_that_dies_in_a_slurm_job_that_goes_on_has_crashed() {
 fn an_inherited_ignore_of_sighup_is_respected() {
     let place = Place::new();
     let started = place.path("started");
-    assert!(Command::new("mkfifo").arg(&started).status().unwrap().success());
+    assert!(
+        Command::new("mkfifo")
+            .arg(&started)
+            .status()
+            .unwrap()
+            .success()
+    );
     let sweep = place.sweep(&["--batch-timeouts", "50,100", "--repetitions", "1"]);
     let mut sweep = Command::new("sh")
         .args(["-c", "trap '' HUP; exec \"$0\" \"$@\""])
@@ -101,10 +138,19 @@ fn an_inherited_ignore_of_sighup_is_respected() {
     kill("HUP", &pid);
     kill("TERM", &pid);
     assert_eq!(sweep.wait().unwrap().code(), Some(130));
-    let lines: Vec<String> =
-        BufReader::new(sweep.stderr.take().unwrap()).lines().map(Result::unwrap).collect();
+    let lines: Vec<String> = BufReader::new(sweep.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap)
+        .collect();
     // Only SIGTERM may have been logged as a request to stop.
-    assert_eq!(lines.iter().filter(|line| line.contains("asked to stop")).count(), 1, "{lines:?}");
+    assert_eq!(
+        lines
+            .iter()
+            .filter(|line| line.contains("asked to stop"))
+            .count(),
+        1,
+        "{lines:?}"
+    );
 }
 
 #[test]
@@ -115,10 +161,16 @@ fn a_run_that_hangs_is_killed_at_its_deadline_and_recorded() {
     assert!(!is_running(&node));
     let rows = place.records();
     assert_eq!(
-        rows.iter().map(|row| row.measured.status).collect::<Vec<_>>(),
+        rows.iter()
+            .map(|row| row.measured.status)
+            .collect::<Vec<_>>(),
         [Status::Ok, Status::TimedOut, Status::Ok]
     );
-    assert!(rows[1].measured.reason.starts_with("killed after 4 s"), "{}", rows[1].measured.reason);
+    assert!(
+        rows[1].measured.reason.starts_with("killed after 4 s"),
+        "{}",
+        rows[1].measured.reason
+    );
 }
 
 #[test]
@@ -127,7 +179,10 @@ fn a_sweep_that_is_killed_leaves_no_process() {
     let (mut sweep, node) = hanging(&place, &[]);
     sweep.kill().unwrap();
     sweep.wait().unwrap();
-    assert!(is_gone_soon(&node), "the node {node} has outlived the sweep");
+    assert!(
+        is_gone_soon(&node),
+        "the node {node} has outlived the sweep"
+    );
     assert_eq!(place.records().len(), 1);
 }
 
@@ -143,19 +198,33 @@ fn nodes_that_do_not_end_at_the_first_signal_are_killed_later() {
 /// Lists the ids of the child processes of `pid`.
 #[cfg(linux)]
 fn children(pid: u32) -> Vec<String> {
-    let output = Command::new("ps").args(["-o", "pid=", "--ppid", &pid.to_string()]).output().unwrap();
-    common::stdout(&output).split_whitespace().map(str::to_owned).collect()
+    let output = Command::new("ps")
+        .args(["-o", "pid=", "--ppid", &pid.to_string()])
+        .output()
+        .unwrap();
+    common::stdout(&output)
+        .split_whitespace()
+        .map(str::to_owned)
+        .collect()
 }
 
 /// Kills a sweep and all its guard processes, so that nothing cleans up its nodes.
 #[cfg(linux)]
 fn kill_with_guards(sweep: &mut Child) {
     let guard = |pid: &String| {
-        fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == "bench-guard")
+        fs::read_to_string(format!("/proc/{pid}/comm"))
+            .is_ok_and(|name| name.trim() == "bench-guard")
     };
     let of_sweep = children(sweep.id());
-    let of_runs = of_sweep.iter().flat_map(|run| children(run.parse().unwrap()));
-    let guards: Vec<String> = of_sweep.iter().cloned().chain(of_runs).filter(guard).collect();
+    let of_runs = of_sweep
+        .iter()
+        .flat_map(|run| children(run.parse().unwrap()));
+    let guards: Vec<String> = of_sweep
+        .iter()
+        .cloned()
+        .chain(of_runs)
+        .filter(guard)
+        .collect();
     assert!(!guards.is_empty());
     for guard in &guards {
         kill("KILL", guard);
@@ -173,7 +242,15 @@ fn nodes_that_outlive_a_sweep_and_its_guard_are_ended_by_the_next_start() {
     assert!(is_running(&node), "somebody else has cleaned up");
     // A sweep into another folder leaves the node alone.
     let args = ["--batch-timeouts", "50,100,200", "--repetitions", "1"];
-    let elsewhere = ["sweep", "--engine", "simulated", "--batch-timeouts", "50", "--out", "elsewhere"];
+    let elsewhere = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--batch-timeouts",
+        "50",
+        "--out",
+        "elsewhere",
+    ];
     assert!(place.bench(&elsewhere).status().unwrap().success());
     assert!(is_running(&node));
     let again = place.sweep(&args).output().unwrap();
@@ -194,7 +271,15 @@ fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start
     let node = "#!/bin/sh\ntrap '' TERM HUP INT\necho $$ >>\"$PIDS\"\nexec sleep 1000\n";
     common::program(&place.path("node.sh"), node);
     let sweep = |timeout: &str| {
-        let mut sweep = place.bench(&["sweep", "--engine", "embedded", "--out", "out", "--node-count", "3"]);
+        let mut sweep = place.bench(&[
+            "sweep",
+            "--engine",
+            "embedded",
+            "--out",
+            "out",
+            "--node-count",
+            "3",
+        ]);
         sweep.args([
             "--bin",
             "node.sh",
@@ -212,21 +297,33 @@ fn nodes_that_outlive_an_embedded_run_and_all_guards_are_ended_by_the_next_start
     let mut killed = sweep("100s").spawn().unwrap();
     let running = || {
         let said = fs::read_to_string(&pids).unwrap_or_default();
-        said.lines().filter(|pid| is_running(pid)).map(str::to_owned).collect::<Vec<_>>()
+        said.lines()
+            .filter(|pid| is_running(pid))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
     };
     let begin = Instant::now();
     while running().len() < 3 {
-        assert!(begin.elapsed() < Duration::from_secs(60), "nodes do not start");
+        assert!(
+            begin.elapsed() < Duration::from_secs(60),
+            "nodes do not start"
+        );
         std::thread::sleep(Duration::from_millis(50));
     }
-    let run =
-        children(killed.id()).into_iter().find(|pid| !children(pid.parse().unwrap()).is_empty()).unwrap();
+    let run = children(killed.id())
+        .into_iter()
+        .find(|pid| !children(pid.parse().unwrap()).is_empty())
+        .unwrap();
     kill_with_guards(&mut killed);
     kill("KILL", &run);
     let nodes = running();
     assert_eq!(nodes.len(), 3);
     let again = sweep("1s").output().unwrap();
-    assert!(stderr(&again).contains("ended 3 processes that an earlier, killed run"), "{}", stderr(&again));
+    assert!(
+        stderr(&again).contains("ended 3 processes that an earlier, killed run"),
+        "{}",
+        stderr(&again)
+    );
     for node in nodes {
         assert!(!is_running(&node));
     }
@@ -246,7 +343,11 @@ fn a_process_that_leaves_its_group_does_not_outlive_its_run() {
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     // The stray process is killed when its run ends, not only when the guard exits.
-    assert!(stderr(&output).contains("left by the run in "), "{}", stderr(&output));
+    assert!(
+        stderr(&output).contains("left by the run in "),
+        "{}",
+        stderr(&output)
+    );
     let stray = fs::read_to_string(&started).unwrap();
     assert!(is_gone_soon(stray.trim()), "{stray}");
 }
@@ -256,7 +357,15 @@ fn a_run_is_retried_if_maelstrom_lost_replies_but_not_if_nodes_were_silent() {
     for (case, ended, attempts) in [("unheard", Status::Ok, 2), ("silent", Status::Invalid, 1)] {
         let place = Place::new();
         let output = place
-            .sweep(&["--batch-timeouts", "50", "--repetitions", "1", "--node-count", "3", "-v"])
+            .sweep(&[
+                "--batch-timeouts",
+                "50",
+                "--repetitions",
+                "1",
+                "--node-count",
+                "3",
+                "-v",
+            ])
             .env("FAKE_50", case)
             .env("FAKE_STARTED", place.path("started"))
             .output()
@@ -282,7 +391,10 @@ fn rust_log_shows_runs_and_processes() {
     let run = |level: Option<&str>, args: &[&str]| {
         let place = Place::new();
         let mut sweep = place.sweep(&["--batch-timeouts", "50,200", "--repetitions", "1"]);
-        sweep.args(args).env("FAKE_50", "hang").env("FAKE_STARTED", "/dev/null");
+        sweep
+            .args(args)
+            .env("FAKE_50", "hang")
+            .env("FAKE_STARTED", "/dev/null");
         match level {
             Some(level) => sweep.env("RUST_LOG", level),
             None => sweep.env_remove("RUST_LOG"),
@@ -302,7 +414,13 @@ fn rust_log_shows_runs_and_processes() {
     }
     assert!(!info.contains("DEBUG"), "{info}");
     let debug = run(Some("bench_cli::supervise=debug"), &[]);
-    assert!(debug.contains("DEBUG bench_cli::supervise::group: started process group "), "{debug}");
-    assert!(debug.contains("DEBUG bench_cli::supervise::group: ending process group "), "{debug}");
+    assert!(
+        debug.contains("DEBUG bench_cli::supervise::group: started process group "),
+        "{debug}"
+    );
+    assert!(
+        debug.contains("DEBUG bench_cli::supervise::group: ending process group "),
+        "{debug}"
+    );
     assert!(!debug.contains("scheduler"), "{debug}");
 }

@@ -28,15 +28,19 @@ const WAYS: &[(&str, &[&str], bool, Option<i32>)] = &[
 fn processes(place: &Path, sweep: Option<u32>) -> BTreeMap<String, Vec<i32>> {
     let mark = format!(" {}/", place.display());
     let mut found: BTreeMap<String, Vec<i32>> = BTreeMap::new();
-    let numbers =
-        fs::read_dir("/proc").unwrap().filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let numbers = fs::read_dir("/proc")
+        .unwrap()
+        .filter_map(|entry| entry.ok()?.file_name().into_string().ok());
     for process in numbers.filter_map(|name| name.parse::<i32>().ok()) {
         let read = |name: &str| fs::read(format!("/proc/{process}/{name}")).unwrap_or_default();
         let environment = String::from_utf8_lossy(&read("environ")).into_owned();
         let stat = String::from_utf8_lossy(&read("stat")).into_owned();
-        let parent = stat.rsplit_once(") ").and_then(|(_, rest)| rest.split(' ').nth(1)?.parse::<u32>().ok());
-        let is_marked =
-            environment.split('\0').any(|entry| entry.starts_with("BENCH_CLI_RUN=") && entry.contains(&mark));
+        let parent = stat
+            .rsplit_once(") ")
+            .and_then(|(_, rest)| rest.split(' ').nth(1)?.parse::<u32>().ok());
+        let is_marked = environment
+            .split('\0')
+            .any(|entry| entry.starts_with("BENCH_CLI_RUN=") && entry.contains(&mark));
         let is_child = sweep.is_some() && (parent == sweep || u32::try_from(process).ok() == sweep);
         if is_marked || is_child {
             let name = String::from_utf8_lossy(&read("comm")).trim().to_owned();
@@ -47,20 +51,31 @@ fn processes(place: &Path, sweep: Option<u32>) -> BTreeMap<String, Vec<i32>> {
 }
 
 fn shown(processes: &BTreeMap<String, Vec<i32>>) -> String {
-    let each = processes.iter().map(|(name, all)| format!("{} {name}", all.len()));
+    let each = processes
+        .iter()
+        .map(|(name, all)| format!("{} {name}", all.len()));
     let all: Vec<String> = each.collect();
-    if all.is_empty() { "none".to_owned() } else { all.join(", ") }
+    if all.is_empty() {
+        "none".to_owned()
+    } else {
+        all.join(", ")
+    }
 }
 
 fn sweep(place: &Place) -> Command {
     let node = common::built_node();
     // Each node has a child process that would outlive it.
-    let wrapper = format!("#!/bin/sh\nsleep 1000 &\nexec '{}' \"$@\"\n", node.display());
+    let wrapper = format!(
+        "#!/bin/sh\nsleep 1000 &\nexec '{}' \"$@\"\n",
+        node.display()
+    );
     // A rewritten script would count as another build, and the sweep would not resume.
     if !place.path("node.sh").exists() {
         common::program(&place.path("node.sh"), &wrapper);
     }
-    let mut sweep = place.bench(&["sweep", "--engine", "embedded", "--out", "out", "--jobs", "1", "--bin"]);
+    let mut sweep = place.bench(&[
+        "sweep", "--engine", "embedded", "--out", "out", "--jobs", "1", "--bin",
+    ]);
     sweep.arg("node.sh").args([
         "--node-count",
         &NODES.to_string(),
@@ -69,7 +84,10 @@ fn sweep(place: &Place) -> Command {
         "--repetitions",
         "1",
     ]);
-    sweep.args(["--batch-timeouts", "50,100"]).stdout(Stdio::null()).stderr(Stdio::piped());
+    sweep
+        .args(["--batch-timeouts", "50,100"])
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped());
     sweep
 }
 
@@ -77,14 +95,21 @@ fn sweep(place: &Place) -> Command {
 fn wait_for(what: &str, mut condition: impl FnMut() -> bool) {
     let begin = Instant::now();
     while !condition() {
-        assert!(begin.elapsed() < Duration::from_secs(60), "there are no {what}");
+        assert!(
+            begin.elapsed() < Duration::from_secs(60),
+            "there are no {what}"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
 }
 
 fn kill(signal: &str, process: i32) {
     assert!(
-        Command::new("kill").args([&format!("-{signal}"), &process.to_string()]).status().unwrap().success()
+        Command::new("kill")
+            .args([&format!("-{signal}"), &process.to_string()])
+            .status()
+            .unwrap()
+            .success()
     );
 }
 
@@ -96,10 +121,16 @@ fn interrupt(
     guards: bool,
 ) -> ExitStatus {
     if guards {
-        let of_runs = ["bench-guard", "bench-cli"].iter().filter_map(|name| running.get(*name)).flatten();
-        let others: Vec<&i32> =
-            of_runs.filter(|&&process| u32::try_from(process).ok() != Some(sweep.id())).collect();
-        others.into_iter().for_each(|&process| kill("KILL", process));
+        let of_runs = ["bench-guard", "bench-cli"]
+            .iter()
+            .filter_map(|name| running.get(*name))
+            .flatten();
+        let others: Vec<&i32> = of_runs
+            .filter(|&&process| u32::try_from(process).ok() != Some(sweep.id()))
+            .collect();
+        others
+            .into_iter()
+            .for_each(|&process| kill("KILL", process));
     }
     for (number, signal) in signals.iter().enumerate() {
         // The sweep may have exited before the second signal.
@@ -119,7 +150,11 @@ fn line(&(name, signals, guards, expected): &(&str, &[&str], bool, Option<i32>))
     let rows = || csv_file::read(&csv).map_or(0, |read| read.records.len());
     wait_for("finished rows", || rows() == 1);
     let now = || processes(place.0.path(), Some(child.id()));
-    wait_for("nodes", || now().get("glomers-node").is_some_and(|nodes| nodes.len() == NODES));
+    wait_for("nodes", || {
+        now()
+            .get("glomers-node")
+            .is_some_and(|nodes| nodes.len() == NODES)
+    });
     let before = now();
     let status = interrupt(&mut child, signals, &before, guards);
     assert_eq!(status.code(), expected, "{name}");
@@ -143,7 +178,10 @@ fn line(&(name, signals, guards, expected): &(&str, &[&str], bool, Option<i32>))
     let again = sweep(&place).output().unwrap();
     assert!(again.status.success(), "{name}: {}", stderr(&again));
     let said = stderr(&again);
-    let ended = said.lines().find(|line| line.starts_with("ended ")).unwrap_or("–");
+    let ended = said
+        .lines()
+        .find(|line| line.starts_with("ended "))
+        .unwrap_or("–");
     let ended = ended.split(" that ").next().unwrap();
     assert!(processes(place.0.path(), None).is_empty(), "{name}");
     let left = files.iter().filter(|file| file.contains("-r")).count();
@@ -162,8 +200,14 @@ fn line(&(name, signals, guards, expected): &(&str, &[&str], bool, Option<i32>))
 #[ignore = "takes a minute; see the top of the file"]
 fn every_kind_of_interruption_leaves_nothing_behind() {
     let lines: Vec<String> = std::thread::scope(|scope| {
-        let started: Vec<_> = WAYS.iter().map(|way| scope.spawn(move || line(way))).collect();
-        started.into_iter().map(|line| line.join().unwrap()).collect()
+        let started: Vec<_> = WAYS
+            .iter()
+            .map(|way| scope.spawn(move || line(way)))
+            .collect();
+        started
+            .into_iter()
+            .map(|line| line.join().unwrap())
+            .collect()
     });
     let mut table = "# Interrupted sweeps\n\nA sweep of two runs on the embedded runner, \
                      25 nodes with a child each, interrupted in its second run; \
@@ -174,6 +218,10 @@ fn every_kind_of_interruption_leaves_nothing_behind() {
     table.extend(lines);
     println!("{table}");
     if let Some(path) = std::env::var_os("INTERRUPTION_TABLE") {
-        fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path), table).unwrap();
+        fs::write(
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path),
+            table,
+        )
+        .unwrap();
     }
 }

@@ -22,14 +22,28 @@ fn a_second_signal_interrupts_the_drawing_of_plots() {
     // Writing the plot to a FIFO without a reader blocks forever.
     let plot = place.path().join("out/frontier.svg");
     fs::remove_file(&plot).unwrap();
-    assert!(Command::new("mkfifo").arg(&plot).status().unwrap().success());
-    let mut again = sweep(place.path(), args).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    assert!(
+        Command::new("mkfifo")
+            .arg(&plot)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let mut again = sweep(place.path(), args)
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
     let pid = again.id().to_string();
     let interrupt = || Command::new("kill").args(["-INT", &pid]).status().unwrap();
-    let mut said = BufReader::new(again.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let mut said = BufReader::new(again.stdout.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
     assert!(said.any(|line| line.ends_with("Times are in ms.")));
     assert!(interrupt().success());
-    let mut noted = BufReader::new(again.stderr.take().unwrap()).lines().map(Result::unwrap);
+    let mut noted = BufReader::new(again.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
     assert!(noted.any(|line| line.contains("press Ctrl-C again")));
     assert!(interrupt().success());
     assert_eq!(again.wait().unwrap().code(), Some(130));
@@ -40,14 +54,23 @@ fn a_dry_run_lists_the_first_of_many_runs() {
     let place = tempfile::tempdir().unwrap();
     let run = |args: &str| sweep(place.path(), args).arg("--dry-run").output().unwrap();
     let output = run("--batch-timeouts 1..=1000:1 --latency 1..=1000:1 --out out");
-    let (listed, said) =
-        (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
+    let (listed, said) = (
+        String::from_utf8(output.stdout).unwrap(),
+        String::from_utf8(output.stderr).unwrap(),
+    );
     assert_eq!(listed.lines().count(), 1000, "{said}");
-    assert!(said.contains("the first 1000 runs") && said.contains("1000000 runs, "), "{said}");
+    assert!(
+        said.contains("the first 1000 runs") && said.contains("1000000 runs, "),
+        "{said}"
+    );
     // The listed runs have the same seeds as in a grid that is listed in full.
-    let all = String::from_utf8(run("--batch-timeouts 1..=1000:1 --latency 1 --out out").stdout).unwrap();
-    let seeds =
-        |text: &str| text.lines().map(|line| line.rsplit(' ').next().unwrap().to_owned()).collect::<Vec<_>>();
+    let all =
+        String::from_utf8(run("--batch-timeouts 1..=1000:1 --latency 1 --out out").stdout).unwrap();
+    let seeds = |text: &str| {
+        text.lines()
+            .map(|line| line.rsplit(' ').next().unwrap().to_owned())
+            .collect::<Vec<_>>()
+    };
     assert_eq!(seeds(&listed), seeds(&all));
 }
 
@@ -55,8 +78,12 @@ fn a_dry_run_lists_the_first_of_many_runs() {
 #[ignore = "slow: make statistical"]
 fn a_page_of_20000_runs_stays_small() {
     let place = tempfile::tempdir().unwrap();
-    let small =
-        sweep(place.path(), "--batch-timeouts 50,100,200 --strategy tree,hub --out out").output().unwrap();
+    let small = sweep(
+        place.path(),
+        "--batch-timeouts 50,100,200 --strategy tree,hub --out out",
+    )
+    .output()
+    .unwrap();
     assert!(small.status.success());
     let csv = place.path().join("out/sweep.csv");
     let text = fs::read_to_string(&csv).unwrap();
@@ -71,15 +98,28 @@ fn a_page_of_20000_runs_stays_small() {
         row.join(",") + "\n"
     });
     fs::write(&csv, format!("{names}\n{}", repeated.collect::<String>())).unwrap();
-    let output = bench_cli().args(["plot", "out"]).current_dir(place.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let output = bench_cli()
+        .args(["plot", "out"])
+        .current_dir(place.path())
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
     assert!(
         fs::read_to_string(place.path().join("out/summary.md"))
             .unwrap()
             .contains("20000 of 20000 runs correct")
     );
     for entry in fs::read_dir(place.path().join("out")).unwrap() {
-        let (name, length) = entry.map(|one| (one.file_name(), one.metadata().unwrap().len())).unwrap();
-        assert!(name == "sweep.csv" || length < 5_000_000, "{name:?} has {length} bytes");
+        let (name, length) = entry
+            .map(|one| (one.file_name(), one.metadata().unwrap().len()))
+            .unwrap();
+        assert!(
+            name == "sweep.csv" || length < 5_000_000,
+            "{name:?} has {length} bytes"
+        );
     }
 }

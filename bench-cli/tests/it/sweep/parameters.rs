@@ -19,7 +19,8 @@ fn gossip(place: &Place, args: &[&str]) -> Command {
     let mut sweep = place.bench(&["sweep", "--out", "out", "--engine", "embedded", "--bin"]);
     sweep.arg(node).args(args);
     sweep.args(
-        "--node-count 3 --time-limit 1s --recovery 1s --rate 10 --latency 10ms --seed 1".split_whitespace(),
+        "--node-count 3 --time-limit 1s --recovery 1s --rate 10 --latency 10ms --seed 1"
+            .split_whitespace(),
     );
     sweep
 }
@@ -29,8 +30,18 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let place = Place::new();
     let sweep = |fanout: &str, period: &str| {
         // The runs are too short to show that each parameter has an effect.
-        let mut sweep = gossip(&place, &["--repetitions", "2", "--jobs", "8", "--skip-preflight"]);
-        sweep.args(["--param", fanout, "--param", period, "--node-args", "{fanout} {period_ms} 500"]);
+        let mut sweep = gossip(
+            &place,
+            &["--repetitions", "2", "--jobs", "8", "--skip-preflight"],
+        );
+        sweep.args([
+            "--param",
+            fanout,
+            "--param",
+            period,
+            "--node-args",
+            "{fanout} {period_ms} 500",
+        ]);
         sweep
     };
     let output = sweep("fanout=1..=2", "period=50ms,0.1s").output().unwrap();
@@ -42,46 +53,92 @@ fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     assert!(args.contains(&"2 100 500".to_owned()), "{args:?}");
     // Records are in the order in which runs ended.
     let fanouts = [1, 2].map(|fanout| ("fanout".to_owned(), Value::count(fanout)));
-    assert!(rows.iter().all(|row| fanouts.contains(&row.run.parameters[0])));
+    assert!(
+        rows.iter()
+            .all(|row| fanouts.contains(&row.run.parameters[0]))
+    );
     let csv = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
-    assert!(csv.lines().next().unwrap().contains(",warning,param_fanout,param_period_ms,"), "{csv}");
-    assert!(place.path("out/runs/gossip-fanout2-period100ms-r1").is_dir());
+    assert!(
+        csv.lines()
+            .next()
+            .unwrap()
+            .contains(",warning,param_fanout,param_period_ms,"),
+        "{csv}"
+    );
+    assert!(
+        place
+            .path("out/runs/gossip-fanout2-period100ms-r1")
+            .is_dir()
+    );
     let spec = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
-    assert!(spec.contains("period = [\"50ms\", \"0.1s\"]") && !spec.contains("batch_timeout"), "{spec}");
+    assert!(
+        spec.contains("period = [\"50ms\", \"0.1s\"]") && !spec.contains("batch_timeout"),
+        "{spec}"
+    );
     // --x makes another parameter the horizontal axis.
-    let plot = |x: &str| place.bench(&["plot", "out", "-v", "--x", x]).output().unwrap();
+    let plot = |x: &str| {
+        place
+            .bench(&["plot", "out", "-v", "--x", x])
+            .output()
+            .unwrap()
+    };
     let said = stdout(&plot("period"));
-    assert!(said.contains("gossip, fanout 1") && said.contains("period (ms)"), "{said}");
+    assert!(
+        said.contains("gossip, fanout 1") && said.contains("period (ms)"),
+        "{said}"
+    );
     let drawn = fs::read_to_string(place.path("out/latency-fit.svg")).unwrap();
-    assert!(drawn.contains("Latency against period") && drawn.contains("period (ms)"), "{drawn}");
+    assert!(
+        drawn.contains("Latency against period") && drawn.contains("period (ms)"),
+        "{drawn}"
+    );
     assert!(place.path("out/effects.png").exists());
     // A sweep stores --x in sweep.toml, where later plots and resumed sweeps find it.
     assert!(!spec.contains("x = "), "{spec}");
-    let resumed = sweep("fanout=1..=2", "period=50ms,0.1s").args(["--x", "period", "-v"]).output().unwrap();
+    let resumed = sweep("fanout=1..=2", "period=50ms,0.1s")
+        .args(["--x", "period", "-v"])
+        .output()
+        .unwrap();
     assert!(resumed.status.success(), "{}", stderr(&resumed));
     let spec = fs::read_to_string(place.path("out/sweep.toml")).unwrap();
     assert!(spec.contains("x = \"period\""), "{spec}");
-    for args in [&["plot", "out", "-v"][..], &["sweep", "--spec", "out", "--out", "out", "-v"]] {
+    for args in [
+        &["plot", "out", "-v"][..],
+        &["sweep", "--spec", "out", "--out", "out", "-v"],
+    ] {
         let said = stdout(&place.bench(args).output().unwrap());
-        assert!(said.contains("gossip, fanout 1") && said.contains("period (ms)"), "{said}");
+        assert!(
+            said.contains("gossip, fanout 1") && said.contains("period (ms)"),
+            "{said}"
+        );
     }
     let refused = plot("perod");
     assert_eq!(refused.status.code(), Some(2));
     let said = stderr(&refused);
-    assert!(said.contains("cannot be the axis of these runs; those that vary are: fanout, period"), "{said}");
+    assert!(
+        said.contains("cannot be the axis of these runs; those that vary are: fanout, period"),
+        "{said}"
+    );
     // More values extend the sweep, however they are spelled. Fewer values are refused.
     let output = sweep("fanout=1..=3", "period=50ms,100ms").output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert_eq!(place.records().len(), 12);
     let refused = sweep("fanout=3", "period=50ms,100ms").output().unwrap();
-    assert!(stderr(&refused).contains("fanout: 1, 2, 3 there, 3 now"), "{}", stderr(&refused));
+    assert!(
+        stderr(&refused).contains("fanout: 1, 2, 3 there, 3 now"),
+        "{}",
+        stderr(&refused)
+    );
 }
 
 #[test]
 fn placeholders_and_parameters_need_each_other() {
     let place = Place::new();
     for (args, problem) in [
-        (&["--param", "fanout=2"][..], "nothing uses the parameter fanout"),
+        (
+            &["--param", "fanout=2"][..],
+            "nothing uses the parameter fanout",
+        ),
         (
             &["--node-args", "{fanout}"],
             "{fanout} is not a placeholder; there are {batch_timeout_ms} (as in 50)",
@@ -91,7 +148,11 @@ fn placeholders_and_parameters_need_each_other() {
         (&["--param", "period_ms=50"], "as in period=50ms"),
     ] {
         let output = gossip(&place, args).output().unwrap();
-        assert!(!output.status.success() && stderr(&output).contains(problem), "{}", stderr(&output));
+        assert!(
+            !output.status.success() && stderr(&output).contains(problem),
+            "{}",
+            stderr(&output)
+        );
     }
 }
 
@@ -103,28 +164,56 @@ fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
     }
     let place = Place::new();
     let node = fixtures().join("nodes/batching.py");
-    let slow =
-        format!("#!/bin/sh\nexport BATCH_TIMEOUT_MS=${{BATCH_TIMEOUT_MS}}000\nexec '{}'\n", node.display());
+    let slow = format!(
+        "#!/bin/sh\nexport BATCH_TIMEOUT_MS=${{BATCH_TIMEOUT_MS}}000\nexec '{}'\n",
+        node.display()
+    );
     program(&place.path("slow"), &slow);
-    let mut sweep = place.bench(&["sweep", "--out", "out", "--engine", "embedded", "--bin", "slow"]);
-    sweep.args(["--batch-timeouts", "50,100", "--repetitions", "1", "--jobs", "2", "--node-count", "3"]);
-    let output =
-        sweep.args("--time-limit 1s --recovery 1s --rate 20 --latency 10ms".split(' ')).output().unwrap();
+    let mut sweep = place.bench(&[
+        "sweep", "--out", "out", "--engine", "embedded", "--bin", "slow",
+    ]);
+    sweep.args([
+        "--batch-timeouts",
+        "50,100",
+        "--repetitions",
+        "1",
+        "--jobs",
+        "2",
+        "--node-count",
+        "3",
+    ]);
+    let output = sweep
+        .args("--time-limit 1s --recovery 1s --rate 20 --latency 10ms".split(' '))
+        .output()
+        .unwrap();
     // Undo the line wrapping.
-    let said = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
+    let said = stdout(&output)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     assert_eq!(output.status.code(), Some(1), "{said}{}", stderr(&output));
-    let hint =
-        "slow: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
+    let hint = "slow: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
     assert!(said.contains(hint), "{said}");
     // The same reason is at the top of the log, on the terminal and in the report.
     let log = fs::read_to_string(place.path("out/runs/slow-50ms-r1/log.txt")).unwrap();
     let first = log.lines().next().unwrap();
-    assert!(first.starts_with("This run is not ok (invalid): "), "{first}");
+    assert!(
+        first.starts_with("This run is not ok (invalid): "),
+        "{first}"
+    );
     let reason = first.split("(invalid): ").nth(1).unwrap();
-    assert!(reason.contains(" values lost; n") && reason.contains(" values, broadcast from 0."), "{reason}");
+    assert!(
+        reason.contains(" values lost; n") && reason.contains(" values, broadcast from 0."),
+        "{reason}"
+    );
     // The report has no-break spaces between numbers and units.
-    let report = fs::read_to_string(place.path("out/report.html")).unwrap().replace('\u{a0}', " ");
-    assert!(said.contains(reason) && report.contains(reason), "{reason}\n{said}");
+    let report = fs::read_to_string(place.path("out/report.html"))
+        .unwrap()
+        .replace('\u{a0}', " ");
+    assert!(
+        said.contains(reason) && report.contains(reason),
+        "{reason}\n{said}"
+    );
 }
 
 /// Runs the Python example of `docs/files.md`, and checks the column types, for a node without a strategy or
@@ -135,15 +224,43 @@ fn pandas_reads_every_type_and_groups_the_rows_of_a_foreign_node() {
         return;
     }
     let place = Place::new();
-    let mut sweep =
-        gossip(&place, &["--repetitions", "1", "--jobs", "8", "--skip-preflight", "--label", "my node"]);
-    sweep.args(["--param", "fanout=1,2", "--param", "period=50ms,0.1s", "--param", "mode=push"]);
-    sweep.args(["--node-args", "{fanout} {period_ms} 500", "--node-env", "MODE={mode}"]);
+    let mut sweep = gossip(
+        &place,
+        &[
+            "--repetitions",
+            "1",
+            "--jobs",
+            "8",
+            "--skip-preflight",
+            "--label",
+            "my node",
+        ],
+    );
+    sweep.args([
+        "--param",
+        "fanout=1,2",
+        "--param",
+        "period=50ms,0.1s",
+        "--param",
+        "mode=push",
+    ]);
+    sweep.args([
+        "--node-args",
+        "{fanout} {period_ms} 500",
+        "--node-env",
+        "MODE={mode}",
+    ]);
     let output = sweep.output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     let readme = fixtures().join("../../docs/files.md");
     let readme = fs::read_to_string(readme).unwrap();
-    let documented = readme.split("```python\n").nth(1).unwrap().split("```").next().unwrap();
+    let documented = readme
+        .split("```python\n")
+        .nth(1)
+        .unwrap()
+        .split("```")
+        .next()
+        .unwrap();
     let types = "
 import pandas.api.types as types
 assert types.is_integer_dtype(runs.param_fanout) and types.is_integer_dtype(runs.param_period_ms), runs.dtypes
@@ -155,21 +272,45 @@ assert len(settings) == 4 and set(settings.pareto) <= {'both', 'median', 'max', 
 assert types.is_integer_dtype(settings.param_fanout), settings.dtypes
 ";
     let mut python = Command::new("python3");
-    let read = python.args(["-c", &format!("{documented}{types}")]).current_dir(place.path("out")).output();
+    let read = python
+        .args(["-c", &format!("{documented}{types}")])
+        .current_dir(place.path("out"))
+        .output();
     let read = read.unwrap();
     assert!(read.status.success(), "{}", stderr(&read));
     let grouped = stdout(&read);
-    assert!(grouped.lines().any(|line| line.starts_with("my node")), "{grouped}");
+    assert!(
+        grouped.lines().any(|line| line.starts_with("my node")),
+        "{grouped}"
+    );
 }
 
 #[test]
 fn durations_in_a_list_with_words_are_treated_as_words_with_a_note() {
     let place = Place::new();
-    let list = ["--param", "flush=never,50ms", "--node-args", "{flush}", "--repetitions", "1"];
+    let list = [
+        "--param",
+        "flush=never,50ms",
+        "--node-args",
+        "{flush}",
+        "--repetitions",
+        "1",
+    ];
     let output = place.sweep(&list).output().unwrap();
     let said = stderr(&output);
-    assert!(said.contains("--param flush: its list has words, so 50ms is a word, too"), "{said}");
-    let durations = ["--param", "flush=10ms,50ms", "--node-args", "{flush}", "--repetitions", "1", "--force"];
+    assert!(
+        said.contains("--param flush: its list has words, so 50ms is a word, too"),
+        "{said}"
+    );
+    let durations = [
+        "--param",
+        "flush=10ms,50ms",
+        "--node-args",
+        "{flush}",
+        "--repetitions",
+        "1",
+        "--force",
+    ];
     let said = stderr(&place.sweep(&durations).output().unwrap());
     assert!(!said.contains("is a word"), "{said}");
 }
@@ -183,7 +324,9 @@ fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     let long = "x".repeat(60);
     let mut sweep = place.bench(&["sweep", "--out", "out", "-w", "echo", "--bin"]);
     sweep.arg(fixtures().join("nodes/workloads/echo.py"));
-    sweep.args("--node-count 1 --time-limit 1 --batch-timeout 1,2 --repetitions 1 --keep all".split(' '));
+    sweep.args(
+        "--node-count 1 --time-limit 1 --batch-timeout 1,2 --repetitions 1 --keep all".split(' '),
+    );
     // The node ignores both parameters.
     sweep.args([
         "--skip-preflight",
@@ -195,8 +338,19 @@ fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     let output = sweep.output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert_eq!(fs::read_dir(place.path("out/runs")).unwrap().count(), 8);
-    let files = fs::read_dir(place.path("out")).unwrap().map(|file| file.unwrap().file_name());
+    let files = fs::read_dir(place.path("out"))
+        .unwrap()
+        .map(|file| file.unwrap().file_name());
     // An SVG and a PNG of each series.
-    assert_eq!(files.filter(|name| name.to_string_lossy().starts_with("latency-fit-")).count(), 8);
-    assert!(!stdout(&output).contains("latencies.csv"), "{}", stdout(&output));
+    assert_eq!(
+        files
+            .filter(|name| name.to_string_lossy().starts_with("latency-fit-"))
+            .count(),
+        8
+    );
+    assert!(
+        !stdout(&output).contains("latencies.csv"),
+        "{}",
+        stdout(&output)
+    );
 }

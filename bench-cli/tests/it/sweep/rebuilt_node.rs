@@ -16,8 +16,22 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
     );
     common::program(&place.path("maelstrom"), &maelstrom);
     place
-        .bench(&["sweep", "--out", "out", "--bin", "./node", "--batch-timeouts", "50,100,200"])
-        .args(["--repetitions", "1", "--skip-preflight", "--maelstrom", "./maelstrom"])
+        .bench(&[
+            "sweep",
+            "--out",
+            "out",
+            "--bin",
+            "./node",
+            "--batch-timeouts",
+            "50,100,200",
+        ])
+        .args([
+            "--repetitions",
+            "1",
+            "--skip-preflight",
+            "--maelstrom",
+            "./maelstrom",
+        ])
         .args(more)
         .env("PATH", tools())
         .output()
@@ -27,10 +41,18 @@ fn sweep(place: &Place, change: &str, more: &[&str]) -> std::process::Output {
 /// Returns each run's batch timeout, whether it used the copy of the node, and its number of attempts.
 fn runs(place: &Place) -> Vec<(u64, bool, u32)> {
     let of = |record: &bench_sweep::record::RunRecord| {
-        let arguments =
-            fs::read_to_string(place.path("out").join(&record.measured.log).with_file_name("arguments"));
+        let arguments = fs::read_to_string(
+            place
+                .path("out")
+                .join(&record.measured.log)
+                .with_file_name("arguments"),
+        );
         let is_copy = arguments.unwrap().contains("/out/node-copy/node\n");
-        (record.batch_timeout_ms().unwrap(), is_copy, record.measured.attempts)
+        (
+            record.batch_timeout_ms().unwrap(),
+            is_copy,
+            record.measured.attempts,
+        )
     };
     place.records().iter().map(of).collect()
 }
@@ -45,9 +67,15 @@ fn a_sweep_continues_with_a_copy_of_a_binary_that_is_built_again() {
         let output = sweep(&place, change, &[]);
         let said = stderr(&output);
         assert!(output.status.success(), "{said}");
-        assert!(said.contains("node was changed or removed; the sweep continues with a copy"), "{said}");
+        assert!(
+            said.contains("node was changed or removed; the sweep continues with a copy"),
+            "{said}"
+        );
         // The run during which the node changed is repeated last.
-        assert_eq!(runs(&place), [(50, false, 1), (200, true, 1), (100, true, 2)]);
+        assert_eq!(
+            runs(&place),
+            [(50, false, 1), (200, true, 1), (100, true, 2)]
+        );
         assert!(!place.path("out/node-copy").exists());
     }
 }
@@ -60,12 +88,23 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     let output = sweep(&place, "echo >>node", &[]);
     let said = stderr(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.contains("node was changed or removed while its sweep was running"), "{said}");
+    assert!(
+        said.contains("node was changed or removed while its sweep was running"),
+        "{said}"
+    );
     assert_eq!(runs(&place), [(50, false, 1)]);
     let later = SystemTime::now() + Duration::from_secs(3600);
-    fs::File::options().write(true).open(place.path("node")).unwrap().set_modified(later).unwrap();
+    fs::File::options()
+        .write(true)
+        .open(place.path("node"))
+        .unwrap()
+        .set_modified(later)
+        .unwrap();
     let edited = stderr(&sweep(&place, "false", &[]));
-    assert!(edited.contains("its earlier sweep is now out.v1"), "{edited}");
+    assert!(
+        edited.contains("its earlier sweep is now out.v1"),
+        "{edited}"
+    );
     copy_program(&place.path("first"), &place.path("node"));
     let undone = sweep(&place, "false", &[]);
     assert!(
@@ -73,5 +112,8 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
         "{}",
         stderr(&undone)
     );
-    assert_eq!(runs(&place), [(50, false, 1), (100, false, 1), (200, false, 1)]);
+    assert_eq!(
+        runs(&place),
+        [(50, false, 1), (100, false, 1), (200, false, 1)]
+    );
 }

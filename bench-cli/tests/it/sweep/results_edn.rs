@@ -18,7 +18,12 @@ fn recorded() -> Vec<(String, PathBuf)> {
     let mut runs: Vec<(String, PathBuf)> = std::fs::read_dir(common::recorded())
         .unwrap()
         .map(|entry| entry.unwrap())
-        .map(|entry| (entry.file_name().into_string().unwrap(), entry.path().join("results.edn")))
+        .map(|entry| {
+            (
+                entry.file_name().into_string().unwrap(),
+                entry.path().join("results.edn"),
+            )
+        })
         .filter(|(_, path)| path.exists())
         .collect();
     runs.sort();
@@ -49,11 +54,15 @@ fn float(edn: &Edn<'_>, path: &[&'static str]) -> Option<f64> {
 
 /// Returns the stable latencies in ms, sorted by quantile.
 fn latencies(edn: &Edn<'_>) -> Option<Vec<u64>> {
-    let Edn::Map(map) = get(edn, &["workload", "stable-latencies"])? else { panic!("no map") };
+    let Edn::Map(map) = get(edn, &["workload", "stable-latencies"])? else {
+        panic!("no map")
+    };
     let mut pairs: Vec<(f64, u64)> = map
         .iter()
         .map(|(key, value)| {
-            let Edn::Int(value) = value else { panic!("{value:?}") };
+            let Edn::Int(value) = value else {
+                panic!("{value:?}")
+            };
             let key = match key {
                 Edn::Int(key) => *key as f64,
                 Edn::Double(key) => f64::from(*key),
@@ -78,14 +87,28 @@ fn an_independent_parser_finds_the_same_metrics() {
             Some(Edn::Key(key)) if key == "unknown" => Validity::Unknown,
             other => panic!("{name}: {other:?}"),
         };
-        let stable = metrics
-            .stable
-            .map(|s| [s.p0, s.p50, s.p95, s.p99, s.max].map(|latency| latency.as_millis() as u64).to_vec());
+        let stable = metrics.stable.map(|s| {
+            [s.p0, s.p50, s.p95, s.p99, s.max]
+                .map(|latency| latency.as_millis() as u64)
+                .to_vec()
+        });
         assert_eq!(metrics.validity, validity, "{name}");
         assert_eq!(stable, latencies(&edn), "{name}");
-        assert_eq!(metrics.msgs_per_op, float(&edn, &["net", "servers", "msgs-per-op"]), "{name}");
-        assert_eq!(metrics.msgs_per_op_all, float(&edn, &["net", "all", "msgs-per-op"]), "{name}");
-        assert_eq!(metrics.ok_fraction, float(&edn, &["availability", "ok-fraction"]), "{name}");
+        assert_eq!(
+            metrics.msgs_per_op,
+            float(&edn, &["net", "servers", "msgs-per-op"]),
+            "{name}"
+        );
+        assert_eq!(
+            metrics.msgs_per_op_all,
+            float(&edn, &["net", "all", "msgs-per-op"]),
+            "{name}"
+        );
+        assert_eq!(
+            metrics.ok_fraction,
+            float(&edn, &["availability", "ok-fraction"]),
+            "{name}"
+        );
         for (metric, path) in [
             (metrics.operations, ["stats", "count"]),
             (metrics.fail_count, ["stats", "fail-count"]),
@@ -104,13 +127,21 @@ fn an_independent_parser_finds_the_same_metrics() {
 fn recorded_runs_have_the_status_with_which_they_ended() {
     let outcome = |name: &str| {
         let path = recorded().into_iter().find(|run| run.0 == name).unwrap().1;
-        Outcome::of(results::read(&path, WorkloadKind::Broadcast).unwrap(), TEN, || None)
+        Outcome::of(
+            results::read(&path, WorkloadKind::Broadcast).unwrap(),
+            TEN,
+            || None,
+        )
     };
     assert_eq!(outcome("article-T200").status(), Status::Ok);
     assert_eq!(outcome("article-T200").reason(), "");
     for (name, status, reason) in [
         ("fail-lost", Status::Invalid, "15 of 21 values lost"),
-        ("fail-noread", Status::Invalid, ":stats is invalid; :workload is unknown"),
+        (
+            "fail-noread",
+            Status::Invalid,
+            ":stats is invalid; :workload is unknown",
+        ),
         ("availability", Status::Invalid, ":availability is invalid"),
         ("rate0", Status::Unknown, ":workload is unknown"),
         (
@@ -120,42 +151,68 @@ fn recorded_runs_have_the_status_with_which_they_ended() {
         ),
     ] {
         let outcome = outcome(name);
-        assert_eq!((outcome.status(), outcome.reason()), (status, reason), "{name}");
+        assert_eq!(
+            (outcome.status(), outcome.reason()),
+            (status, reason),
+            "{name}"
+        );
     }
 }
 
 #[test]
 fn values_that_only_final_reads_miss_are_lost() {
-    let path = recorded().into_iter().find(|run| run.0 == "article-T800").unwrap().1;
+    let path = recorded()
+        .into_iter()
+        .find(|run| run.0 == "article-T800")
+        .unwrap()
+        .1;
     let metrics = results::read(&path, WorkloadKind::Broadcast).unwrap();
     let stable = metrics.stable.unwrap();
     let at = |max| Metrics {
         stable: Some(bench_sweep::record::StableLatencies { max, ..stable }),
         ..metrics.clone()
     };
-    assert_eq!(Outcome::of(at(TEN), TEN, || None).status(), Status::LostValues);
-    assert_eq!(Outcome::of(at(TEN), TEN, || Some(3)).status(), Status::LostValues);
+    assert_eq!(
+        Outcome::of(at(TEN), TEN, || None).status(),
+        Status::LostValues
+    );
+    assert_eq!(
+        Outcome::of(at(TEN), TEN, || Some(3)).status(),
+        Status::LostValues
+    );
     // A partition delayed the value for that long, but the final reads saw it.
     assert_eq!(Outcome::of(at(TEN), TEN, || Some(0)).status(), Status::Ok);
-    assert_eq!(Outcome::of(at(TEN - Duration::from_millis(1)), TEN, || None).status(), Status::Ok);
+    assert_eq!(
+        Outcome::of(at(TEN - Duration::from_millis(1)), TEN, || None).status(),
+        Status::Ok
+    );
 }
 
 fn error_for(content: &[u8]) -> String {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("results.edn");
     std::fs::write(&path, content).unwrap();
-    let error = results::read(&path, WorkloadKind::Broadcast).unwrap_err().to_string();
+    let error = results::read(&path, WorkloadKind::Broadcast)
+        .unwrap_err()
+        .to_string();
     assert!(error.contains(&path.display().to_string()), "{error}");
     error
 }
 
 #[test]
 fn a_truncated_file_is_refused() {
-    let path = recorded().into_iter().find(|run| run.0 == "pass").unwrap().1;
+    let path = recorded()
+        .into_iter()
+        .find(|run| run.0 == "pass")
+        .unwrap()
+        .1;
     let text = std::fs::read_to_string(path).unwrap();
     let end = text.trim_end().len();
     for cut in (0..end).step_by(7) {
-        assert!(error_for(&text.as_bytes()[..cut]).contains("EDN"), "cut at {cut}");
+        assert!(
+            error_for(&text.as_bytes()[..cut]).contains("EDN"),
+            "cut at {cut}"
+        );
     }
 }
 
@@ -168,16 +225,26 @@ fn other_files_than_results_are_refused() {
     assert!(error_for(b"engine,strategy\nembedded,hub\n").contains("not well-formed EDN"));
     let huge = vec![b' '; (64 << 20) + 1];
     assert!(error_for(&huge).contains("larger than 64 MiB"));
-    let missing =
-        results::read(Path::new("no/such/results.edn"), WorkloadKind::Broadcast).unwrap_err().to_string();
-    assert!(missing.starts_with("cannot read no/such/results.edn"), "{missing}");
+    let missing = results::read(Path::new("no/such/results.edn"), WorkloadKind::Broadcast)
+        .unwrap_err()
+        .to_string();
+    assert!(
+        missing.starts_with("cannot read no/such/results.edn"),
+        "{missing}"
+    );
 }
 
 #[test]
 fn a_file_of_fifty_megabytes_is_read() {
-    let path = recorded().into_iter().find(|run| run.0 == "article-T200").unwrap().1;
+    let path = recorded()
+        .into_iter()
+        .find(|run| run.0 == "article-T200")
+        .unwrap()
+        .1;
     let text = std::fs::read_to_string(&path).unwrap();
-    let many: String = (0..2_700_000).map(|n| format!("{} ", 10_i64.pow(17) + n)).collect();
+    let many: String = (0..2_700_000)
+        .map(|n| format!("{} ", 10_i64.pow(17) + n))
+        .collect();
     let grown = text.replacen(":never-read ()", &format!(":never-read ({many})"), 1);
     assert!(grown.len() > 50_000_000);
     let directory = tempfile::tempdir().unwrap();

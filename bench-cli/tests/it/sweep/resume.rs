@@ -16,10 +16,18 @@ fn an_earlier_sweep_is_replaced_only_by_force() {
     let before = fs::read(place.path("out/sweep.csv")).unwrap();
     let again = place.sweep(&args).output().unwrap();
     assert!(again.status.success());
-    assert!(stderr(&again).contains("all 3 runs are done already"), "{}", stderr(&again));
+    assert!(
+        stderr(&again).contains("all 3 runs are done already"),
+        "{}",
+        stderr(&again)
+    );
     let refused = place.sweep(&args).args(["--rate", "50"]).output().unwrap();
     assert_eq!(refused.status.code(), Some(1));
-    assert!(stderr(&refused).contains("rate: 100 there, 50 now"), "{}", stderr(&refused));
+    assert!(
+        stderr(&refused).contains("rate: 100 there, 50 now"),
+        "{}",
+        stderr(&refused)
+    );
     assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
     assert!(
         place
@@ -36,10 +44,16 @@ fn an_earlier_sweep_is_replaced_only_by_force() {
 fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
     let place = Place::new();
     fs::create_dir_all(place.path("out/runs/empty")).unwrap();
-    for name in [".DS_Store", "runs/.DS_Store", "runs/._empty", "runs/empty/Thumbs.db"] {
+    for name in [
+        ".DS_Store",
+        "runs/.DS_Store",
+        "runs/._empty",
+        "runs/empty/Thumbs.db",
+    ] {
         fs::write(place.path("out").join(name), "").unwrap();
     }
-    let flags = "--engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s";
+    let flags =
+        "--engine simulated --batch-timeouts 50 --repetitions 1 --node-count 3 --time-limit 1s";
     let output = bench(place.0.path(), &format!("sweep {flags} --out out --force"));
     assert!(output.status.success(), "{}", stderr(&output));
 }
@@ -48,7 +62,11 @@ fn files_of_file_managers_do_not_keep_a_sweep_from_being_replaced() {
 fn a_stopped_sweep_is_resumed() {
     let place = Place::new();
     let args = ["--batch-timeouts", "50,200", "--repetitions", "2"];
-    let failed = place.sweep(&args).env("FAKE_200", "crash").output().unwrap();
+    let failed = place
+        .sweep(&args)
+        .env("FAKE_200", "crash")
+        .output()
+        .unwrap();
     assert_eq!(failed.status.code(), Some(1), "{}", stderr(&failed));
     // Truncate the third row, as a power failure would.
     let csv = place.path("out/sweep.csv");
@@ -59,7 +77,10 @@ fn a_stopped_sweep_is_resumed() {
     // No run failed this time, but the earlier failure still counts.
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let said = stderr(&output);
-    assert!(said.contains("line 4 of out/sweep.csv was cut off"), "{said}");
+    assert!(
+        said.contains("line 4 of out/sweep.csv was cut off"),
+        "{said}"
+    );
     assert!(said.contains("2 of 4 runs are done already"), "{said}");
     let ended = |place: &Place| {
         let rows = place.records();
@@ -75,9 +96,32 @@ fn a_stopped_sweep_is_resumed() {
             .collect::<Vec<_>>()
     };
     let (ok, crashed) = (Status::Ok, Status::Crashed);
-    assert_eq!(ended(&place), [(50, 1, ok, 1), (200, 1, crashed, 1), (50, 2, ok, 1), (200, 2, ok, 1)]);
-    assert!(place.sweep(&args).arg("--retry-failed").status().unwrap().success());
-    assert_eq!(ended(&place), [(50, 1, ok, 1), (50, 2, ok, 1), (200, 2, ok, 1), (200, 1, ok, 2)]);
+    assert_eq!(
+        ended(&place),
+        [
+            (50, 1, ok, 1),
+            (200, 1, crashed, 1),
+            (50, 2, ok, 1),
+            (200, 2, ok, 1)
+        ]
+    );
+    assert!(
+        place
+            .sweep(&args)
+            .arg("--retry-failed")
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert_eq!(
+        ended(&place),
+        [
+            (50, 1, ok, 1),
+            (50, 2, ok, 1),
+            (200, 2, ok, 1),
+            (200, 1, ok, 2)
+        ]
+    );
 }
 
 #[test]
@@ -86,8 +130,15 @@ fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
     let node = place.path("node");
     common::copy_program(cat().as_ref(), &node);
     let sweep = |more: &[&str]| {
-        let mut command =
-            place.bench(&["sweep", "--out", "out", "--bin", "./node", "--batch-timeouts", "50,200"]);
+        let mut command = place.bench(&[
+            "sweep",
+            "--out",
+            "out",
+            "--bin",
+            "./node",
+            "--batch-timeouts",
+            "50,200",
+        ]);
         command
             .args(["--repetitions", "1", "--maelstrom"])
             .arg(fake())
@@ -102,26 +153,47 @@ fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
         common::copy_program(&node, &new);
         fs::write(&new, [&program, more].concat()).unwrap();
         let later = SystemTime::now() + Duration::from_secs(3600);
-        fs::File::options().write(true).open(&new).unwrap().set_modified(later).unwrap();
+        fs::File::options()
+            .write(true)
+            .open(&new)
+            .unwrap()
+            .set_modified(later)
+            .unwrap();
         common::copy_program(&new, &node);
     };
-    assert_eq!(sweep(&[]).env("FAKE_200", "crash").status().unwrap().code(), Some(1));
+    assert_eq!(
+        sweep(&[]).env("FAKE_200", "crash").status().unwrap().code(),
+        Some(1)
+    );
     let before = fs::read(place.path("out/sweep.csv")).unwrap();
     built(b"other");
     for more in [&["--spec", "out"][..], &["--spec", "out", "--retry-failed"]] {
         let refused = sweep(more).output().unwrap();
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
-        assert!(said.contains("node was modified at") && !said.contains("--force"), "{said}");
+        assert!(
+            said.contains("node was modified at") && !said.contains("--force"),
+            "{said}"
+        );
         // The error ends with the command that starts over.
         let restart = said.trim_end().lines().last().unwrap().trim_start();
-        assert!(restart.starts_with(&format!("{} sweep --bin ./node ", common::called())), "{said}");
-        assert!(restart.ends_with(" --out out-2") && !restart.contains("--retry-failed"), "{said}");
+        assert!(
+            restart.starts_with(&format!("{} sweep --bin ./node ", common::called())),
+            "{said}"
+        );
+        assert!(
+            restart.ends_with(" --out out-2") && !restart.contains("--retry-failed"),
+            "{said}"
+        );
     }
     assert_eq!(fs::read(place.path("out/sweep.csv")).unwrap(), before);
     built(b"");
     let same = sweep(&[]).output().unwrap();
-    assert!(stderr(&same).contains("all 2 runs are done already"), "{}", stderr(&same));
+    assert!(
+        stderr(&same).contains("all 2 runs are done already"),
+        "{}",
+        stderr(&same)
+    );
     built(b"other");
     assert!(sweep(&[]).status().unwrap().success());
     assert_eq!(fs::read(place.path("out.v1/sweep.csv")).unwrap(), before);
@@ -131,19 +203,39 @@ fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
 #[test]
 fn resuming_runs_that_are_older_than_bench_cli_warns() {
     let place = Place::new();
-    let args =
-        ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--batch-timeouts", "50"];
-    let sweep = || place.bench(&args).args(["--repetitions", "1"]).output().unwrap();
+    let args = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--out",
+        "out",
+        "--time-limit",
+        "1s",
+        "--batch-timeouts",
+        "50",
+    ];
+    let sweep = || {
+        place
+            .bench(&args)
+            .args(["--repetitions", "1"])
+            .output()
+            .unwrap()
+    };
     assert!(sweep().status.success());
     assert!(stderr(&sweep()).contains("the runs are done already"));
     let csv = place.path("out/sweep.csv");
-    let text = fs::read_to_string(&csv)
-        .unwrap()
-        .replace(&to_the_second(place.records()[0].measured.started_at.unwrap()), "2001-02-03T04:05:06Z");
+    let text = fs::read_to_string(&csv).unwrap().replace(
+        &to_the_second(place.records()[0].measured.started_at.unwrap()),
+        "2001-02-03T04:05:06Z",
+    );
     fs::write(&csv, text).unwrap();
     let warned = sweep();
     assert_eq!(warned.status.code(), Some(0), "{}", stderr(&warned));
-    assert!(stderr(&warned).contains("the stored runs began at 2001-02-03T04:05:06Z"), "{}", stderr(&warned));
+    assert!(
+        stderr(&warned).contains("the stored runs began at 2001-02-03T04:05:06Z"),
+        "{}",
+        stderr(&warned)
+    );
 }
 
 fn timeless(place: &Place) -> Vec<RunRecord> {
@@ -152,11 +244,36 @@ fn timeless(place: &Place) -> Vec<RunRecord> {
 
 #[test]
 fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
-    let grid = ["sweep", "--engine", "simulated", "--out", "out", "--time-limit", "1s", "--repetitions", "2"];
-    let settings =
-        ["--batch-timeouts", "50,200", "--node-count", "3,5", "--latency", "10,100", "--rate", "20,40"];
+    let grid = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--out",
+        "out",
+        "--time-limit",
+        "1s",
+        "--repetitions",
+        "2",
+    ];
+    let settings = [
+        "--batch-timeouts",
+        "50,200",
+        "--node-count",
+        "3,5",
+        "--latency",
+        "10,100",
+        "--rate",
+        "20,40",
+    ];
     let whole = Place::new();
-    let sweep = |place: &Place, args: &[&str]| place.bench(&grid).args(settings).args(args).output().unwrap();
+    let sweep = |place: &Place, args: &[&str]| {
+        place
+            .bench(&grid)
+            .args(settings)
+            .args(args)
+            .output()
+            .unwrap()
+    };
     assert!(sweep(&whole, &["--seed", "7"]).status.success());
     let rows = timeless(&whole);
     assert_eq!(rows.len(), 32);
@@ -165,25 +282,45 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
     // Every third row is missing, and the last one is torn.
     let csv = place.path("out/sweep.csv");
     let text = fs::read_to_string(&csv).unwrap();
-    let kept = text.lines().enumerate().filter(|(number, _)| number % 3 != 2);
+    let kept = text
+        .lines()
+        .enumerate()
+        .filter(|(number, _)| number % 3 != 2);
     let kept: String = kept.map(|(_, line)| format!("{line}\n")).collect();
     fs::write(&csv, &kept[..kept.len() - 9]).unwrap();
     let done = kept.lines().count() - 2;
     let output = sweep(&place, &[]);
     assert!(output.status.success(), "{}", stderr(&output));
-    assert!(stderr(&output).contains(&format!("{done} of 32 runs are done already")), "{}", stderr(&output));
+    assert!(
+        stderr(&output).contains(&format!("{done} of 32 runs are done already")),
+        "{}",
+        stderr(&output)
+    );
     assert_eq!(timeless(&place), rows);
     // A smaller grid is refused; a larger one extends the sweep.
-    let refused = place.bench(&grid).args(&settings[..2]).args(["--node-count", "3,4"]).output().unwrap();
+    let refused = place
+        .bench(&grid)
+        .args(&settings[..2])
+        .args(["--node-count", "3,4"])
+        .output()
+        .unwrap();
     assert_eq!(refused.status.code(), Some(1));
     let said = stderr(&refused);
-    for difference in
-        ["node_count: 3, 5 there, 3, 4 now", "latency: 10ms, 100ms there, 100ms now", "rate: 20, 40 there"]
-    {
+    for difference in [
+        "node_count: 3, 5 there, 3, 4 now",
+        "latency: 10ms, 100ms there, 100ms now",
+        "rate: 20, 40 there",
+    ] {
         assert!(said.contains(difference), "{difference}: {said}");
     }
     let larger = ["--node-count", "3,4,5"];
-    let larger = place.bench(&grid).args(&settings[..2]).args(larger).args(&settings[4..]).output().unwrap();
+    let larger = place
+        .bench(&grid)
+        .args(&settings[..2])
+        .args(larger)
+        .args(&settings[4..])
+        .output()
+        .unwrap();
     assert!(larger.status.success(), "{}", stderr(&larger));
     let rows = timeless(&place);
     assert_eq!(rows.len(), 48);
@@ -195,16 +332,26 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
 fn a_refused_resume_leaves_the_folder_as_it_was() {
     let place = Place::new();
     let sweep = "sweep --engine simulated --batch-timeouts 50 --node-count 3 --time-limit 1s --repetitions 1 --out out";
-    assert!(bench(place.0.path(), &format!("{sweep} --seed 1")).status.success());
+    assert!(
+        bench(place.0.path(), &format!("{sweep} --seed 1"))
+            .status
+            .success()
+    );
     // Delete everything but sweep.toml.
     let spec = fs::read(place.path("out/sweep.toml")).unwrap();
     fs::remove_dir_all(place.path("out")).unwrap();
     fs::create_dir(place.path("out")).unwrap();
     fs::write(place.path("out/sweep.toml"), &spec).unwrap();
     let refused = bench(place.0.path(), &format!("{sweep} --seed 2"));
-    assert!(stderr(&refused).contains("seed: 1 there, 2 now"), "{}", stderr(&refused));
-    let files: Vec<_> =
-        fs::read_dir(place.path("out")).unwrap().map(|file| file.unwrap().file_name()).collect();
+    assert!(
+        stderr(&refused).contains("seed: 1 there, 2 now"),
+        "{}",
+        stderr(&refused)
+    );
+    let files: Vec<_> = fs::read_dir(place.path("out"))
+        .unwrap()
+        .map(|file| file.unwrap().file_name())
+        .collect();
     assert_eq!(files, ["sweep.toml"]);
     assert_eq!(fs::read(place.path("out/sweep.toml")).unwrap(), spec);
 }
@@ -216,14 +363,35 @@ fn a_suggested_sweep_extends_the_folder_that_is_there() {
                  --batch-timeouts 100,400 --repetitions 3 --seed 1 --max-latency 300ms --out out -q";
     assert!(bench(place.path(), sweep).status.success());
     let said = stdout(&bench(place.path(), "plot out -v"));
-    let command = said.split(&format!("{} ", common::called())).nth(1).unwrap().lines().next().unwrap();
-    assert!(command.starts_with("sweep --spec out --out out --strategy "), "{command}");
+    let command = said
+        .split(&format!("{} ", common::called()))
+        .nth(1)
+        .unwrap()
+        .lines()
+        .next()
+        .unwrap();
+    assert!(
+        command.starts_with("sweep --spec out --out out --strategy "),
+        "{command}"
+    );
     let again = bench(place.path(), command);
-    assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
+    assert!(
+        again.status.success(),
+        "{}",
+        String::from_utf8_lossy(&again.stderr)
+    );
     let rows = common::records(&place.path().join("out"));
-    assert!(rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3), "{}", rows.len());
+    assert!(
+        rows.len() > 12 && rows[..12].iter().all(|row| row.run.repetition <= 3),
+        "{}",
+        rows.len()
+    );
     // The extension keeps the limits, and repeats no seed.
-    assert!(stdout(&again).contains("max < 300 ms"), "{}", stdout(&again));
+    assert!(
+        stdout(&again).contains("max < 300 ms"),
+        "{}",
+        stdout(&again)
+    );
     let seeds: std::collections::BTreeSet<_> = rows.iter().map(|row| row.run.seed).collect();
     assert_eq!(seeds.len(), rows.len());
 }

@@ -13,54 +13,123 @@ use crate::common::{self, Place, bench, cat, fake, stderr, stdout};
 fn a_sweep_writes_rows_plots_and_a_summary() {
     let place = Place::with_plots();
     let output = place
-        .sweep(&["--batch-timeouts", "50,100,200..=800:200", "--repetitions", "2", "--jobs", "2"])
-        .args(["--node-args", "--flush {batch_timeout_ms} 'two words'", "--latency", "100"])
-        .args(["--node-env", "FLUSH={batch_timeout_s}", "--node-env", "A=b c"])
+        .sweep(&[
+            "--batch-timeouts",
+            "50,100,200..=800:200",
+            "--repetitions",
+            "2",
+            "--jobs",
+            "2",
+        ])
+        .args([
+            "--node-args",
+            "--flush {batch_timeout_ms} 'two words'",
+            "--latency",
+            "100",
+        ])
+        .args([
+            "--node-env",
+            "FLUSH={batch_timeout_s}",
+            "--node-env",
+            "A=b c",
+        ])
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     let rows = place.records();
     assert_eq!(rows.len(), 12);
-    let row =
-        rows.iter().find(|row| (row.batch_timeout_ms().unwrap(), row.run.repetition) == (200, 2)).unwrap();
+    let row = rows
+        .iter()
+        .find(|row| (row.batch_timeout_ms().unwrap(), row.run.repetition) == (200, 2))
+        .unwrap();
     let metrics = row.metrics().unwrap();
     assert_eq!(
         (row.measured.status, metrics.validity, metrics.operations),
         (Status::Ok, Validity::Valid, 1967)
     );
-    assert_eq!((metrics.msgs_per_op, metrics.msgs_per_op_all), (Some(3.4560244), Some(5.506863)));
+    assert_eq!(
+        (metrics.msgs_per_op, metrics.msgs_per_op_all),
+        (Some(3.4560244), Some(5.506863))
+    );
     let ms = Duration::from_millis;
-    let latencies = StableLatencies { p0: ms(0), p50: ms(812), p95: ms(988), p99: ms(1026), max: ms(1110) };
+    let latencies = StableLatencies {
+        p0: ms(0),
+        p50: ms(812),
+        p95: ms(988),
+        p99: ms(1026),
+        max: ms(1110),
+    };
     assert_eq!(metrics.stable, Some(latencies));
     assert_eq!(row.run.args_shown(), "--flush 200 'two words'");
     let variable = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-    assert_eq!(row.run.env, [variable("FLUSH", "0.2"), variable("A", "b c")]);
+    assert_eq!(
+        row.run.env,
+        [variable("FLUSH", "0.2"), variable("A", "b c")]
+    );
     // The fake Maelstrom records its arguments.
-    let run = place.path("out").join(Path::new(&row.measured.log).parent().unwrap());
+    let run = place
+        .path("out")
+        .join(Path::new(&row.measured.log).parent().unwrap());
     let arguments = fs::read_to_string(run.join("arguments")).unwrap();
     let last: Vec<&str> = arguments.lines().rev().take(6).collect();
-    assert_eq!(last, ["two words", "200", "--flush", "--", cat().to_str().unwrap(), "--bin"]);
+    assert_eq!(
+        last,
+        [
+            "two words",
+            "200",
+            "--flush",
+            "--",
+            cat().to_str().unwrap(),
+            "--bin"
+        ]
+    );
     for name in ["latency-fit.svg", "latency-fit.png"] {
-        assert!(fs::metadata(place.path("out").join(name)).unwrap().len() > 10_000, "{name}");
+        assert!(
+            fs::metadata(place.path("out").join(name)).unwrap().len() > 10_000,
+            "{name}"
+        );
     }
     let said = stdout(&output);
-    assert!(said.contains("max = (4.54 ± 0.26) · timeout + (340 ± 130) ms"), "{said}");
+    assert!(
+        said.contains("max = (4.54 ± 0.26) · timeout + (340 ± 130) ms"),
+        "{said}"
+    );
     // Commands are not wrapped.
     let mut prose = said.lines().filter(|line| !line.starts_with("next: "));
-    assert!(said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100), "{said}");
+    assert!(
+        said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100),
+        "{said}"
+    );
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
     // The expected fit was computed with Python's statistics.linear_regression.
-    let max = said.lines().rfind(|line| line.split_whitespace().nth(1) == Some("max")).unwrap();
-    assert!(max.contains("4.54 ± 0.26") && max.contains("340 ± 130") && max.contains("0.9951"), "{max}");
+    let max = said
+        .lines()
+        .rfind(|line| line.split_whitespace().nth(1) == Some("max"))
+        .unwrap();
+    assert!(
+        max.contains("4.54 ± 0.26") && max.contains("340 ± 130") && max.contains("0.9951"),
+        "{max}"
+    );
     // Standard error is not a terminal here: progress is one line for each run.
-    assert_eq!(stderr(&output).lines().filter(|line| line.starts_with('[')).count(), 12);
+    assert_eq!(
+        stderr(&output)
+            .lines()
+            .filter(|line| line.starts_with('['))
+            .count(),
+        12
+    );
 }
 
 #[test]
 fn runs_that_fail_are_recorded_and_left_out() {
     let place = Place::with_plots();
     let output = place
-        .sweep(&["--batch-timeouts", "25,50,100,200,300,350,400,600,800", "--repetitions", "1"])
+        .sweep(&[
+            "--batch-timeouts",
+            "25,50,100,200,300,350,400,600,800",
+            "--repetitions",
+            "1",
+        ])
         .env("FAKE_25", "crash")
         .env("FAKE_100", "fail-lost")
         .env("FAKE_300", "no-gnuplot")
@@ -70,8 +139,10 @@ fn runs_that_fail_are_recorded_and_left_out() {
         .unwrap();
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let rows = place.records();
-    let ended: Vec<(u64, Status)> =
-        rows.iter().map(|row| (row.batch_timeout_ms().unwrap(), row.measured.status)).collect();
+    let ended: Vec<(u64, Status)> = rows
+        .iter()
+        .map(|row| (row.batch_timeout_ms().unwrap(), row.measured.status))
+        .collect();
     assert_eq!(
         ended,
         [
@@ -89,15 +160,28 @@ fn runs_that_fail_are_recorded_and_left_out() {
     let crashed = "exit status 255: Node n1 crashed with exit status 3. It wrote to stderr: dying";
     assert_eq!(rows[0].measured.reason, crashed);
     assert_eq!(rows[2].measured.reason, "15 of 21 values lost");
-    assert_eq!(rows[5].measured.reason, "Unknown option: \"--no-such-flag\"");
+    assert_eq!(
+        rows[5].measured.reason,
+        "Unknown option: \"--no-such-flag\""
+    );
     for row in &rows {
-        assert!(place.path("out").join(&row.measured.log).is_file(), "{}", row.measured.log);
+        assert!(
+            place.path("out").join(&row.measured.log).is_file(),
+            "{}",
+            row.measured.log
+        );
     }
     // The successful runs are still reported and plotted.
     assert!(place.path("out/report.html").is_file() && place.path("out/latency-fit.svg").is_file());
     // Undo the line wrapping.
-    let said = stdout(&output).split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(said.contains("5 of 9 runs did not pass") && said.contains(crashed), "{said}");
+    let said = stdout(&output)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    assert!(
+        said.contains("5 of 9 runs did not pass") && said.contains(crashed),
+        "{said}"
+    );
 }
 
 #[test]
@@ -117,9 +201,22 @@ fn a_sweep_without_any_ok_run_fails_but_keeps_its_rows() {
 fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
     let place = Place::with_plots();
     // A single node sends no messages and has no stable latency, so the frontier is empty.
-    let args =
-        ["sweep", "--engine", "simulated", "--out", "out", "--node-count", "1", "--batch-timeouts", "50"];
-    let output = place.bench(&args).args(["--time-limit", "1s"]).output().unwrap();
+    let args = [
+        "sweep",
+        "--engine",
+        "simulated",
+        "--out",
+        "out",
+        "--node-count",
+        "1",
+        "--batch-timeouts",
+        "50",
+    ];
+    let output = place
+        .bench(&args)
+        .args(["--time-limit", "1s"])
+        .output()
+        .unwrap();
     let said = stderr(&output);
     assert!(output.status.success(), "{said}");
     assert!(
@@ -136,7 +233,10 @@ fn outdated_plots_and_summaries_are_removed_or_rewritten() {
         let args = format!(
             "sweep --engine simulated --time-limit 1s --repetitions 1 --seed 1 --out out --batch-timeouts {args}"
         );
-        let output = place.bench(&args.split_whitespace().collect::<Vec<_>>()).output().unwrap();
+        let output = place
+            .bench(&args.split_whitespace().collect::<Vec<_>>())
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
     };
     let exists = |name: &str| place.path("out").join(name).exists();
@@ -147,13 +247,20 @@ fn outdated_plots_and_summaries_are_removed_or_rewritten() {
     sweep("50,100,200 --strategy tree,hub");
     let summary = fs::read_to_string(place.path("out/summary.md")).unwrap();
     assert!(summary.contains("| tree | 200 |"), "{summary}");
-    assert!(fs::read_to_string(place.path("out/sweep.json")).unwrap().contains("\"batch_timeout_ms\": 200"));
+    assert!(
+        fs::read_to_string(place.path("out/sweep.json"))
+            .unwrap()
+            .contains("\"batch_timeout_ms\": 200")
+    );
     sweep("50,100 --strategy hub --force");
     for gone in ["latency-fit-tree.png", "latency-fit-hub.svg", "sweep.json"] {
         assert!(!exists(gone), "{gone}");
     }
     let summary = fs::read_to_string(place.path("out/summary.md")).unwrap();
-    assert!(!summary.contains("| tree |") && !summary.contains("| 200 |"), "{summary}");
+    assert!(
+        !summary.contains("| tree |") && !summary.contains("| 200 |"),
+        "{summary}"
+    );
     assert!(exists("notes.md") && exists("latency-fit.png") && exists("report.html"));
 }
 
@@ -161,14 +268,27 @@ fn outdated_plots_and_summaries_are_removed_or_rewritten() {
 fn wrong_usage_is_refused_before_anything_runs() {
     let place = Place::new();
     for (args, hint) in [
-        (vec!["--batch-timeouts", "50,abc"], "\"abc\" is not a duration"),
-        (vec!["--node-args", "{timeout}"], "{timeout} is not a placeholder"),
-        (vec!["--engine", "embedded"], "--maelstrom has no effect with --engine embedded"),
+        (
+            vec!["--batch-timeouts", "50,abc"],
+            "\"abc\" is not a duration",
+        ),
+        (
+            vec!["--node-args", "{timeout}"],
+            "{timeout} is not a placeholder",
+        ),
+        (
+            vec!["--engine", "embedded"],
+            "--maelstrom has no effect with --engine embedded",
+        ),
         (vec!["--strategy", "hub"], "cannot be used with"),
     ] {
         let output = place.sweep(&args).output().unwrap();
         assert_eq!(output.status.code(), Some(2), "{args:?}");
-        assert!(stderr(&output).contains(hint), "{args:?}: {}", stderr(&output));
+        assert!(
+            stderr(&output).contains(hint),
+            "{args:?}: {}",
+            stderr(&output)
+        );
     }
     for (bin, hint) in [("nowhere", "does not exist"), ("plain", "chmod +x plain")] {
         fs::write(place.path("plain"), "").unwrap();
@@ -183,37 +303,89 @@ fn wrong_usage_is_refused_before_anything_runs() {
 #[test]
 fn problems_that_would_fail_every_run_are_found_before_the_first() {
     let place = Place::new();
-    fs::write(place.path("mute"), "#!/bin/sh\necho no such flag >&2\nexit 2\n").unwrap();
+    fs::write(
+        place.path("mute"),
+        "#!/bin/sh\necho no such flag >&2\nexit 2\n",
+    )
+    .unwrap();
     assert!(
-        Command::new("chmod").args(["+x", "mute"]).current_dir(place.0.path()).status().unwrap().success()
+        Command::new("chmod")
+            .args(["+x", "mute"])
+            .current_dir(place.0.path())
+            .status()
+            .unwrap()
+            .success()
     );
     let mut command = place.bench(&["sweep", "--out", "out", "--bin", "mute", "--maelstrom"]);
-    let output = command.arg(fake()).env("PATH", place.0.path()).output().unwrap();
+    let output = command
+        .arg(fake())
+        .env("PATH", place.0.path())
+        .output()
+        .unwrap();
     assert_eq!(output.status.code(), Some(1));
     let said = stderr(&output);
-    assert!(said.contains("crashed with exit status 2. It wrote to stderr: no such flag"), "{said}");
-    assert!(said.contains("gnuplot: not on PATH; without it, every Maelstrom verdict is unknown"), "{said}");
-    assert!(said.contains("\n--engine embedded needs neither Maelstrom nor its dependencies"), "{said}");
+    assert!(
+        said.contains("crashed with exit status 2. It wrote to stderr: no such flag"),
+        "{said}"
+    );
+    assert!(
+        said.contains("gnuplot: not on PATH; without it, every Maelstrom verdict is unknown"),
+        "{said}"
+    );
+    assert!(
+        said.contains("\n--engine embedded needs neither Maelstrom nor its dependencies"),
+        "{said}"
+    );
     assert!(!place.path("out").exists());
 }
 
 #[test]
 fn a_dry_run_prints_working_commands_and_writes_nothing() {
     let place = Place::new();
-    let args =
-        ["--batch-timeouts", "50,200", "--repetitions", "1", "--node-args", "'two words'", "--dry-run"];
+    let args = [
+        "--batch-timeouts",
+        "50,200",
+        "--repetitions",
+        "1",
+        "--node-args",
+        "'two words'",
+        "--dry-run",
+    ];
     let output = place.sweep(&args).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    assert!(stderr(&output).contains("2 runs, 1 at a time, would take about 1m"), "{}", stderr(&output));
+    assert!(
+        stderr(&output).contains("2 runs, 1 at a time, would take about 1m"),
+        "{}",
+        stderr(&output)
+    );
     // Runs that take 20 s and 160 s.
-    let longer =
-        place.sweep(&[&args[..], &["--time-limit", "9s,149s", "--batch-timeouts", "50"]].concat()).output();
+    let longer = place
+        .sweep(
+            &[
+                &args[..],
+                &["--time-limit", "9s,149s", "--batch-timeouts", "50"],
+            ]
+            .concat(),
+        )
+        .output();
     let longer = stderr(&longer.unwrap());
-    assert!(longer.contains("2 runs, 1 at a time, would take about 3m"), "{longer}");
+    assert!(
+        longer.contains("2 runs, 1 at a time, would take about 3m"),
+        "{longer}"
+    );
     assert!(!place.path("out").exists());
     let said = stdout(&output);
-    let [_, second] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };
-    assert!(Command::new("sh").args(["-c", second]).current_dir(place.0.path()).status().unwrap().success());
+    let [_, second] = said.lines().collect::<Vec<_>>()[..] else {
+        panic!("{said}")
+    };
+    assert!(
+        Command::new("sh")
+            .args(["-c", second])
+            .current_dir(place.0.path())
+            .status()
+            .unwrap()
+            .success()
+    );
     let arguments = fs::read_to_string(place.path("arguments")).unwrap();
     assert!(arguments.ends_with("--\ntwo words\n"), "{arguments}");
 }
@@ -222,7 +394,12 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
 fn quiet_shows_nothing_and_verbose_shows_phases() {
     let run = |flag| {
         let place = Place::new();
-        stderr(&place.sweep(&["--batch-timeouts", "50", "--repetitions", "1", flag]).output().unwrap())
+        stderr(
+            &place
+                .sweep(&["--batch-timeouts", "50", "--repetitions", "1", flag])
+                .output()
+                .unwrap(),
+        )
     };
     assert_eq!(run("--quiet"), "");
     assert!(run("-v").contains("cat 50 ms #1: starting\n"));
@@ -235,7 +412,16 @@ fn names_and_arguments_are_not_shell_expanded_and_cannot_escape_the_folder() {
     let bin = place.path("no$(touch pwned)de; touch pwned");
     common::copy_program(cat().as_ref(), &bin);
     let output = place
-        .bench(&["sweep", "--out", "out", "--repetitions", "1", "--batch-timeouts", "50", "--maelstrom"])
+        .bench(&[
+            "sweep",
+            "--out",
+            "out",
+            "--repetitions",
+            "1",
+            "--batch-timeouts",
+            "50",
+            "--maelstrom",
+        ])
         .arg(fake())
         .arg("--bin")
         .arg(&bin)
@@ -245,21 +431,40 @@ fn names_and_arguments_are_not_shell_expanded_and_cannot_escape_the_folder() {
         .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     let row = &place.records()[0];
-    let run = place.path("out").join(Path::new(&row.measured.log).parent().unwrap());
+    let run = place
+        .path("out")
+        .join(Path::new(&row.measured.log).parent().unwrap());
     let arguments = fs::read_to_string(run.join("arguments")).unwrap();
-    assert!(arguments.ends_with(&format!("--\n{hostile}\n")), "{arguments}");
+    assert!(
+        arguments.ends_with(&format!("--\n{hostile}\n")),
+        "{arguments}"
+    );
     assert_eq!(run.parent().unwrap(), place.path("out/runs"));
     for entry in walk(place.0.path()) {
-        assert!(!["pwned", "pw ned"].iter().any(|name| entry.ends_with(&format!("/{name}"))), "{entry}");
+        assert!(
+            !["pwned", "pw ned"]
+                .iter()
+                .any(|name| entry.ends_with(&format!("/{name}"))),
+            "{entry}"
+        );
     }
     for name in ["../up", "a/b", "..", ".hidden", ""] {
-        let refused = place.bench(&["sweep", "--engine", "simulated", "--name", name]).output().unwrap();
-        assert!(stderr(&refused).contains("is not a plain folder name"), "{name}: {}", stderr(&refused));
+        let refused = place
+            .bench(&["sweep", "--engine", "simulated", "--name", name])
+            .output()
+            .unwrap();
+        assert!(
+            stderr(&refused).contains("is not a plain folder name"),
+            "{name}: {}",
+            stderr(&refused)
+        );
     }
 }
 
 fn walk(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let entries = fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
     let below = |path: std::path::PathBuf| {
         let mut paths = vec![path.display().to_string()];
         if path.is_dir() && !path.is_symlink() {
@@ -280,30 +485,67 @@ fn files_that_no_sweep_wrote_are_never_replaced() {
         let refused = place.sweep(&args).args(more).output().unwrap();
         let said = stderr(&refused);
         assert_eq!(refused.status.code(), Some(1), "{said}");
-        assert!(said.contains("out/report.html exists, but there is no sweep.csv"), "{said}");
-        assert_eq!(fs::read_to_string(place.path("out/report.html")).unwrap(), "mine");
+        assert!(
+            said.contains("out/report.html exists, but there is no sweep.csv"),
+            "{said}"
+        );
+        assert_eq!(
+            fs::read_to_string(place.path("out/report.html")).unwrap(),
+            "mine"
+        );
     }
 }
 
 #[test]
 fn a_label_names_the_series_everywhere() {
     let place = Place::with_plots();
-    let args = ["--batch-timeouts", "50,200", "--repetitions", "2", "--label", "my node, v2"];
+    let args = [
+        "--batch-timeouts",
+        "50,200",
+        "--repetitions",
+        "2",
+        "--label",
+        "my node, v2",
+    ];
     let output = place.sweep(&args).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    assert!(stdout(&output).contains("\n my node, v2 "), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("\n my node, v2 "),
+        "{}",
+        stdout(&output)
+    );
     let text = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
-    assert!(text("sweep.toml").contains("label = \"my node, v2\""), "{}", text("sweep.toml"));
+    assert!(
+        text("sweep.toml").contains("label = \"my node, v2\""),
+        "{}",
+        text("sweep.toml")
+    );
     for name in ["report.html", "latency-fit.svg", "frontier.svg"] {
         assert!(text(name).contains("my node, v2"), "{name}");
     }
     // Changing the label does not repeat any run.
     let kept = place.sweep(&args[..4]).output().unwrap();
-    assert!(stdout(&kept).contains("\n my node, v2 "), "{}", stdout(&kept));
-    let again = place.sweep(&args[..4]).args(["--label", "cat"]).output().unwrap();
-    assert!(stderr(&again).contains("all 4 runs are done already"), "{}", stderr(&again));
+    assert!(
+        stdout(&kept).contains("\n my node, v2 "),
+        "{}",
+        stdout(&kept)
+    );
+    let again = place
+        .sweep(&args[..4])
+        .args(["--label", "cat"])
+        .output()
+        .unwrap();
+    assert!(
+        stderr(&again).contains("all 4 runs are done already"),
+        "{}",
+        stderr(&again)
+    );
     assert!(stdout(&again).contains("\n cat "), "{}", stdout(&again));
-    let labelled = place.sweep(&args).args(["--out", "other"]).output().unwrap();
+    let labelled = place
+        .sweep(&args)
+        .args(["--out", "other"])
+        .output()
+        .unwrap();
     assert!(labelled.status.success(), "{}", stderr(&labelled));
     let compared = stdout(&place.bench(&["compare", "out", "other"]).output().unwrap());
     assert!(compared.contains("cat → my node, v2"), "{compared}");
@@ -325,26 +567,53 @@ fn a_node_is_built_before_it_is_measured() {
             "--build",
             build,
         ]);
-        sweep.args(more).env("PATH", common::tools()).output().unwrap()
+        sweep
+            .args(more)
+            .env("PATH", common::tools())
+            .output()
+            .unwrap()
     };
-    let failed = sweep("echo compiling; echo 'main.go:3: undefined: x' >&2; exit 4", &[]);
+    let failed = sweep(
+        "echo compiling; echo 'main.go:3: undefined: x' >&2; exit 4",
+        &[],
+    );
     assert_eq!(failed.status.code(), Some(1));
     let said = stderr(&failed);
-    let expected = "error: --build failed (exit status: 4), so nothing was measured: echo compiling; ";
-    assert!(said.contains(expected) && said.ends_with("\ncompiling\nmain.go:3: undefined: x\n"), "{said}");
+    let expected =
+        "error: --build failed (exit status: 4), so nothing was measured: echo compiling; ";
+    assert!(
+        said.contains(expected) && said.ends_with("\ncompiling\nmain.go:3: undefined: x\n"),
+        "{said}"
+    );
     assert!(!place.path("out").exists());
-    assert!(!sweep("true", &[]).status.success(), "there is no program yet");
+    assert!(
+        !sweep("true", &[]).status.success(),
+        "there is no program yet"
+    );
     let built = sweep(&build, &[]);
-    assert!(built.status.success() && stderr(&built).contains("built in "), "{}", stderr(&built));
+    assert!(
+        built.status.success() && stderr(&built).contains("built in "),
+        "{}",
+        stderr(&built)
+    );
     let plan = sweep("echo >pwned", &["--dry-run"]);
-    assert!(stdout(&plan).starts_with("echo >pwned\n") && !place.path("pwned").exists(), "{}", stdout(&plan));
+    assert!(
+        stdout(&plan).starts_with("echo >pwned\n") && !place.path("pwned").exists(),
+        "{}",
+        stdout(&plan)
+    );
 }
 
 #[test]
 fn a_dry_run_refuses_what_the_sweep_refuses() {
     let place = Place::new();
-    let sweep = "sweep --engine simulated --batch-timeouts 50 --time-limit 1s --repetitions 1 --seed 1";
-    assert!(bench(place.0.path(), &format!("{sweep} --out out")).status.success());
+    let sweep =
+        "sweep --engine simulated --batch-timeouts 50 --time-limit 1s --repetitions 1 --seed 1";
+    assert!(
+        bench(place.0.path(), &format!("{sweep} --out out"))
+            .status
+            .success()
+    );
     fs::create_dir_all(place.path("left/runs")).unwrap();
     fs::create_dir_all(place.path("divided/shards")).unwrap();
     fs::write(place.path("file"), "").unwrap();
@@ -353,7 +622,10 @@ fn a_dry_run_refuses_what_the_sweep_refuses() {
         ("--out left", "left/runs holds runs of an earlier sweep"),
         ("--out divided", "divided holds shards of a sweep"),
         ("--out file/out", "cannot make the folder file/out"),
-        ("--out new --bin out/sweep.csv --engine embedded", "out/sweep.csv is not an executable file"),
+        (
+            "--out new --bin out/sweep.csv --engine embedded",
+            "out/sweep.csv is not an executable file",
+        ),
         (
             "--out new --engine embedded --bin /bin/false --workload lin-kv --concurrency 3",
             "--concurrency 2n",
@@ -362,24 +634,48 @@ fn a_dry_run_refuses_what_the_sweep_refuses() {
         for dry in ["", "--dry-run"] {
             let refused = bench(place.0.path(), &format!("{sweep} {flags} {dry}"));
             let said = stderr(&refused);
-            assert!(!refused.status.success() && said.contains(reason), "{flags} {dry}: {said}");
+            assert!(
+                !refused.status.success() && said.contains(reason),
+                "{flags} {dry}: {said}"
+            );
         }
     }
     let done = bench(place.0.path(), &format!("{sweep} --out out --dry-run"));
-    assert!(stderr(&done).contains("all runs are done already"), "{}", stderr(&done));
-    let more = bench(place.0.path(), &format!("{sweep} --out out --batch-timeouts 50,70,90 --dry-run"));
-    assert!(stderr(&more).contains("2 runs, 2 at a time, would take"), "{}", stderr(&more));
+    assert!(
+        stderr(&done).contains("all runs are done already"),
+        "{}",
+        stderr(&done)
+    );
+    let more = bench(
+        place.0.path(),
+        &format!("{sweep} --out out --batch-timeouts 50,70,90 --dry-run"),
+    );
+    assert!(
+        stderr(&more).contains("2 runs, 2 at a time, would take"),
+        "{}",
+        stderr(&more)
+    );
 }
 
 #[test]
 fn no_plots_leaves_the_tables_and_removes_the_plots_that_would_be_stale() {
     let place = Place::with_plots();
     let exists = |name: &str| place.path("out").join(name).exists();
-    assert!(crate::common::small_sweep(&place, "out", &[]).status.success() && exists("latency-fit.png"));
     assert!(
-        crate::common::small_sweep(&place, "out", &["--repetitions", "3", "--no-plots"]).status.success()
+        crate::common::small_sweep(&place, "out", &[])
+            .status
+            .success()
+            && exists("latency-fit.png")
     );
     assert!(
-        exists("report.html") && exists("fits.csv") && !exists("latency-fit.png") && !exists("frontier.svg")
+        crate::common::small_sweep(&place, "out", &["--repetitions", "3", "--no-plots"])
+            .status
+            .success()
+    );
+    assert!(
+        exists("report.html")
+            && exists("fits.csv")
+            && !exists("latency-fit.png")
+            && !exists("frontier.svg")
     );
 }

@@ -9,7 +9,9 @@ use bench_sweep::record::{columns, csv_file};
 use serde_json::Value as Json;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, bench, bench_cli, copy_folder, fixtures, recorded, records, stderr, stdout};
+use crate::common::{
+    Place, bench, bench_cli, copy_folder, fixtures, recorded, records, stderr, stdout,
+};
 
 /// Copies the sweep `fixtures/sweeps/<columns>`, which an earlier release wrote, to `out`.
 fn sweep_of(columns: &str) -> Place {
@@ -19,7 +21,12 @@ fn sweep_of(columns: &str) -> Place {
 }
 
 fn done(output: &Output) -> String {
-    assert!(output.status.success(), "{}{}", stdout(output), stderr(output));
+    assert!(
+        output.status.success(),
+        "{}{}",
+        stdout(output),
+        stderr(output)
+    );
     stdout(output)
 }
 
@@ -31,12 +38,27 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
     assert_eq!(before.len(), 21);
     let args = "compare out out/sweep.csv --all";
     assert!(done(&bench(place.0.path(), args)).contains("tree"));
-    assert!(place.bench(&["plot", "out", "-o", "fit.svg"]).status().unwrap().success());
+    assert!(
+        place
+            .bench(&["plot", "out", "-o", "fit.svg"])
+            .status()
+            .unwrap()
+            .success()
+    );
 
     // The last two runs are missing.
     let resume = |more: &[&str]| {
         bench_cli()
-            .args(["sweep", "--no-plots", "--engine", "simulated", "--out", "out", "--repetitions", "1"])
+            .args([
+                "sweep",
+                "--no-plots",
+                "--engine",
+                "simulated",
+                "--out",
+                "out",
+                "--repetitions",
+                "1",
+            ])
             .args(["--strategy", "tree", "--batch-timeouts", TIMEOUTS])
             .args(more)
             .current_dir(place.0.path())
@@ -44,22 +66,34 @@ fn a_sweep_without_sweep_toml_opens_and_resumes() {
             .unwrap()
     };
     let other = resume(&["--rate", "50"]);
-    assert!(stderr(&other).contains("rate: 100 there, 50 now"), "{}", stderr(&other));
+    assert!(
+        stderr(&other).contains("rate: 100 there, 50 now"),
+        "{}",
+        stderr(&other)
+    );
     // A sweep of an older release resumes, with a warning.
     let resumed = resume(&[]);
     done(&resumed);
     let said = stderr(&resumed);
     assert!(
-        said.contains("warning: the stored runs began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"),
+        said.contains(
+            "warning: the stored runs began at 2026-11-27T01:34:44Z with bench-cli 0.1.0, and"
+        ),
         "{said}"
     );
     let after = records(&place.path("out"));
     assert_eq!(after[..21], before);
-    let mut new: Vec<_> = after[21..].iter().map(|one| one.batch_timeout_ms().unwrap()).collect();
+    let mut new: Vec<_> = after[21..]
+        .iter()
+        .map(|one| one.batch_timeout_ms().unwrap())
+        .collect();
     new.sort_unstable();
     assert_eq!(new, [1600, 1800]);
     let text = fs::read_to_string(place.path("out/sweep.csv")).unwrap();
-    assert!(text.lines().next().unwrap().contains(",series,host"), "{text}");
+    assert!(
+        text.lines().next().unwrap().contains(",series,host"),
+        "{text}"
+    );
     assert!(stderr(&resume(&[])).contains("done already"));
 }
 
@@ -98,12 +132,19 @@ fn shards_of_an_earlier_version_are_merged() {
     copy_folder(&fixtures().join("sweeps/shards"), &place.path("out/shards"));
     // Give one shard CR line endings, as old spreadsheets on macOS write them.
     let saved = place.path("out/shards/2-of-2/sweep.csv");
-    fs::write(&saved, fs::read_to_string(&saved).unwrap().replace('\n', "\r")).unwrap();
+    fs::write(
+        &saved,
+        fs::read_to_string(&saved).unwrap().replace('\n', "\r"),
+    )
+    .unwrap();
     assert!(done(&bench(place.0.path(), "merge out")).contains("4 of 4 runs"));
     // Extending a shard after an upgrade warns.
     let args = "sweep --spec out --out out --shard 1/2 --repetitions 3";
     let said = stderr(&bench(place.0.path(), args));
-    assert!(said.contains("with bench-cli 0.1.0, and new ones are made with"), "{said}");
+    assert!(
+        said.contains("with bench-cli 0.1.0, and new ones are made with"),
+        "{said}"
+    );
 }
 
 /// The node's file is newer than the runs, so only the digest in `origin.toml` shows that it is the same
@@ -117,20 +158,31 @@ fn a_sweep_of_the_first_release_opens_and_resumes() {
     let before = records(&place.path("out"));
     assert_eq!(before[0].latencies().unwrap().p50.as_micros(), 308);
     assert!(done(&bench(place.0.path(), "plot out -v")).contains("2 of 2 runs correct"));
-    done(&bench(place.0.path(), "sweep --spec out --out out --batch-timeouts 50,100,200"));
+    done(&bench(
+        place.0.path(),
+        "sweep --spec out --out out --batch-timeouts 50,100,200",
+    ));
     let after = records(&place.path("out"));
-    assert_eq!((&after[..2], after.len(), after[2].batch_timeout_ms()), (&before[..], 3, Some(200)));
+    assert_eq!(
+        (&after[..2], after.len(), after[2].batch_timeout_ms()),
+        (&before[..], 3, Some(200))
+    );
 }
 
 /// Asserts that `now` has every key of `before` with its value.
 fn assert_keeps(before: &Json, now: &Json) {
     match before {
         Json::Object(fields) => fields.iter().for_each(|(key, value)| {
-            assert_keeps(value, now.get(key).unwrap_or_else(|| panic!("{key} is gone from {now}")));
+            assert_keeps(
+                value,
+                now.get(key)
+                    .unwrap_or_else(|| panic!("{key} is gone from {now}")),
+            );
         }),
-        Json::Array(items) => {
-            items.iter().enumerate().for_each(|(index, item)| assert_keeps(item, &now[index]))
-        }
+        Json::Array(items) => items
+            .iter()
+            .enumerate()
+            .for_each(|(index, item)| assert_keeps(item, &now[index])),
         _ => assert_eq!(before, now),
     }
 }
@@ -141,33 +193,63 @@ fn no_column_and_no_json_field_of_a_stored_sweep_moves() {
         return;
     }
     let place = sweep_of("61-columns");
-    let before = |name: &str| fs::read_to_string(fixtures().join("sweeps/61-columns").join(name)).unwrap();
+    let before =
+        |name: &str| fs::read_to_string(fixtures().join("sweeps/61-columns").join(name)).unwrap();
     let now = |name: &str| fs::read_to_string(place.path("new").join(name)).unwrap();
     let merged = bench(place.0.path(), "merge new out --format json,benchmark");
-    assert!(done(&merged).contains("2 of 2 runs") && stderr(&merged).is_empty(), "{}", stderr(&merged));
+    assert!(
+        done(&merged).contains("2 of 2 runs") && stderr(&merged).is_empty(),
+        "{}",
+        stderr(&merged)
+    );
     for name in ["sweep.csv", "latencies.csv", "routes.csv", "summary.csv"] {
         let (before, now) = (before(name), now(name));
-        let is_kept = |(before, now): (&str, &str)| format!("{now},").starts_with(&format!("{before},"));
-        assert!(now.lines().count() == 3 && before.lines().zip(now.lines()).all(is_kept), "{name}:\n{now}");
+        let is_kept =
+            |(before, now): (&str, &str)| format!("{now},").starts_with(&format!("{before},"));
+        assert!(
+            now.lines().count() == 3 && before.lines().zip(now.lines()).all(is_kept),
+            "{name}:\n{now}"
+        );
     }
     let json = |text: String| serde_json::from_str::<Json>(&text).unwrap();
     assert_keeps(&json(before("sweep.json")), &json(now("sweep.json")));
 
     // The manual's example reads the label as it was given.
     let manual = fs::read_to_string(fixtures().join("../../docs/files.md")).unwrap();
-    let example = manual.split("```python\n").nth(1).unwrap().split("```").next().unwrap();
+    let example = manual
+        .split("```python\n")
+        .nth(1)
+        .unwrap()
+        .split("```")
+        .next()
+        .unwrap();
     let script = format!("{example}assert list(runs.series) == ['+cache'] * 2, runs.series");
-    done(&Command::new("python3").args(["-c", &script]).current_dir(place.path("new")).output().unwrap());
+    done(
+        &Command::new("python3")
+            .args(["-c", &script])
+            .current_dir(place.path("new"))
+            .output()
+            .unwrap(),
+    );
 
     #[cfg(simulated)]
     {
-        done(&bench(place.0.path(), "sweep --spec new --out new --param wait=50,100,200"));
-        assert_eq!(records(&place.path("new"))[..2], records(&place.path("out")));
+        done(&bench(
+            place.0.path(),
+            "sweep --spec new --out new --param wait=50,100,200",
+        ));
+        assert_eq!(
+            records(&place.path("new"))[..2],
+            records(&place.path("out"))
+        );
         assert_eq!(now("routes.csv").lines().count(), 4);
         // Names in benchmark.json stay the same from release to release, or trends would break.
-        let name =
-            "+cache node_count=2 rate=20.0 time_limit_s=1.0 recovery_s=1.0 param_wait=200: stable_p50_ms";
-        assert!(now("benchmark.json").contains(name), "{}", now("benchmark.json"));
+        let name = "+cache node_count=2 rate=20.0 time_limit_s=1.0 recovery_s=1.0 param_wait=200: stable_p50_ms";
+        assert!(
+            now("benchmark.json").contains(name),
+            "{}",
+            now("benchmark.json")
+        );
     }
 }
 
@@ -177,22 +259,42 @@ fn a_sweep_without_bytes_opens_whole_and_resumes() {
     let place = sweep_of("last-wait");
     let read = |name: &str| fs::read_to_string(place.path(name)).unwrap();
     let merged = bench(place.0.path(), "merge new out --format json,benchmark");
-    assert!(done(&merged).contains("2 of 2 runs") && stderr(&merged).is_empty(), "{}", stderr(&merged));
+    assert!(
+        done(&merged).contains("2 of 2 runs") && stderr(&merged).is_empty(),
+        "{}",
+        stderr(&merged)
+    );
     assert_eq!(records(&place.path("new")).len(), 2);
     for row in read("out/routes.csv").lines() {
         assert!(read("new/routes.csv").contains(row), "{row}");
     }
     let entries = |name: &str| serde_json::from_str::<Vec<Json>>(&read(name)).unwrap();
     let now = entries("new/benchmark.json");
-    assert!(entries("out/benchmark.json").iter().all(|entry| now.contains(entry)), "{now:#?}");
+    assert!(
+        entries("out/benchmark.json")
+            .iter()
+            .all(|entry| now.contains(entry)),
+        "{now:#?}"
+    );
     let checked = bench(place.0.path(), "check out/run");
-    assert!(checked.status.success() && stderr(&checked).contains("0.39 msgs/op"), "{}", stderr(&checked));
+    assert!(
+        checked.status.success() && stderr(&checked).contains("0.39 msgs/op"),
+        "{}",
+        stderr(&checked)
+    );
 
     #[cfg(simulated)]
     if has(Tool::Python) {
-        fs::copy(fixtures().join("sweeps/61-columns/node.py"), place.path("node.py")).unwrap();
+        fs::copy(
+            fixtures().join("sweeps/61-columns/node.py"),
+            place.path("node.py"),
+        )
+        .unwrap();
         let before = records(&place.path("out"));
-        done(&bench(place.0.path(), "sweep --spec out --out out --batch-timeout 50,100,200"));
+        done(&bench(
+            place.0.path(),
+            "sweep --spec out --out out --batch-timeout 50,100,200",
+        ));
         let after = records(&place.path("out"));
         assert!(after.len() == 3 && after[..2] == before, "{after:#?}");
         assert!(!read("out/sweep.toml").contains("start_date"));
@@ -202,9 +304,19 @@ fn a_sweep_without_bytes_opens_whole_and_resumes() {
 #[test]
 fn the_columns_of_every_earlier_release_keep_their_positions() {
     let header = columns::header(&ParameterColumns::default());
-    for folder in ["45-columns", "49-columns", "59-columns", "last-wait", "shards/1-of-2"] {
-        let text = fs::read_to_string(fixtures().join("sweeps").join(folder).join("sweep.csv")).unwrap();
-        assert!(header.starts_with(&format!("{},", text.lines().next().unwrap())), "{folder}");
+    for folder in [
+        "45-columns",
+        "49-columns",
+        "59-columns",
+        "last-wait",
+        "shards/1-of-2",
+    ] {
+        let text =
+            fs::read_to_string(fixtures().join("sweeps").join(folder).join("sweep.csv")).unwrap();
+        assert!(
+            header.starts_with(&format!("{},", text.lines().next().unwrap())),
+            "{folder}"
+        );
     }
 }
 
@@ -215,14 +327,20 @@ fn every_command_reports_a_damaged_side_table() {
     done(&bench(place.0.path(), "merge new out"));
     let (whole, damaged) = (routes("new"), routes("out").replace(",hops,", ",hop,"));
     fs::write(place.path("out/routes.csv"), &damaged).unwrap();
-    for args in ["plot out -o plot.svg", "merge new out", "sweep --spec out --out out --skip-preflight"] {
+    for args in [
+        "plot out -o plot.svg",
+        "merge new out",
+        "sweep --spec out --out out --skip-preflight",
+    ] {
         let said = stderr(&bench(place.0.path(), args));
-        let warning =
-            "warning: 2 lines of out/routes.csv cannot be read (line 1: there is no column \"hops\")";
+        let warning = "warning: 2 lines of out/routes.csv cannot be read (line 1: there is no column \"hops\")";
         assert!(said.contains(warning), "{args}: {said}");
     }
     assert_eq!(routes("new"), whole);
-    assert_eq!(fs::read_to_string(place.path("out/routes.csv.1.bak")).unwrap(), damaged);
+    assert_eq!(
+        fs::read_to_string(place.path("out/routes.csv.1.bak")).unwrap(),
+        damaged
+    );
 }
 
 /// The earliest format had neither shards nor `sweep.toml`.
@@ -234,10 +352,17 @@ fn parts_of_a_sweep_without_sweep_toml_are_merged() {
     let rows: Vec<&str> = rows.lines().collect();
     for (part, rows) in [("one", &rows[..9]), ("two", &rows[7..])] {
         fs::create_dir(place.path(part)).unwrap();
-        fs::write(place.path(part).join("sweep.csv"), format!("{names}\n{}\n", rows.join("\n"))).unwrap();
+        fs::write(
+            place.path(part).join("sweep.csv"),
+            format!("{names}\n{}\n", rows.join("\n")),
+        )
+        .unwrap();
     }
     let said = done(&bench(place.0.path(), "merge whole one two"));
-    assert!(said.contains("merged 2 shards: 21 of 21 runs\nleft out 2 records"), "{said}");
+    assert!(
+        said.contains("merged 2 shards: 21 of 21 runs\nleft out 2 records"),
+        "{said}"
+    );
     let sorted = |folder: &str| {
         let mut records = records(&place.path(folder));
         records.sort_by_key(|record| record.run.seed);
@@ -246,7 +371,11 @@ fn parts_of_a_sweep_without_sweep_toml_are_merged() {
     assert_eq!(sorted("whole"), sorted("out"));
     // The merged folder has a sweep.toml and can be resumed.
     let resumed = bench(place.0.path(), "sweep --spec whole --out whole");
-    assert!(stderr(&resumed).contains("all 21 runs are done already"), "{}", stderr(&resumed));
+    assert!(
+        stderr(&resumed).contains("all 21 runs are done already"),
+        "{}",
+        stderr(&resumed)
+    );
 }
 
 #[test]
@@ -254,13 +383,20 @@ fn a_sweep_without_sweep_toml_is_confirmed() {
     let place = sweep_of("45-columns");
     let again = "sweep --engine simulated --out out --repetitions 3 --strategy tree --batch-timeouts 50,100";
     done(&bench(place.0.path(), again));
-    let said = done(&bench(place.0.path(), "confirm out --max-latency 5s --repetitions 1"));
+    let said = done(&bench(
+        place.0.path(),
+        "confirm out --max-latency 5s --repetitions 1",
+    ));
     assert!(said.contains("confirmed"), "{said}");
 }
 
 /// Encodes a text as Windows editors do: UTF-16 with a byte order mark and CRLF.
 fn utf16(text: &str) -> Vec<u8> {
-    ("\u{feff}".to_owned() + text).replace('\n', "\r\n").encode_utf16().flat_map(u16::to_le_bytes).collect()
+    ("\u{feff}".to_owned() + text)
+        .replace('\n', "\r\n")
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect()
 }
 
 #[test]
@@ -276,9 +412,17 @@ fn input_files_may_have_utf16_a_byte_order_mark_or_no_final_newline() {
     for name in ["sweep.csv", "sweep.toml", "latencies.csv"] {
         let path = place.path("out").join(name);
         let text = fs::read_to_string(&path).unwrap();
-        for saved in [utf16(&text), format!("\u{feff}{text}").into_bytes(), text.trim_end().into()] {
+        for saved in [
+            utf16(&text),
+            format!("\u{feff}{text}").into_bytes(),
+            text.trim_end().into(),
+        ] {
             fs::write(&path, saved).unwrap();
-            assert_eq!([read("compare out out"), read(plot), read(parity)], clean, "{name}");
+            assert_eq!(
+                [read("compare out out"), read(plot), read(parity)],
+                clean,
+                "{name}"
+            );
         }
     }
     let history = fs::read_to_string(recorded().join("pass/history.edn")).unwrap();
@@ -299,14 +443,26 @@ fn a_sweep_saved_by_a_spreadsheet_is_resumed() {
     let saved = text.replace(',', ";").replace(";true;", ";TRUE;");
     fs::write(&csv, saved.trim_end()).unwrap();
     let output = bench_cli()
-        .args(["sweep", "--no-plots", "--spec", "out", "--out", "out", "--repetitions", "3"])
+        .args([
+            "sweep",
+            "--no-plots",
+            "--spec",
+            "out",
+            "--out",
+            "out",
+            "--repetitions",
+            "3",
+        ])
         .current_dir(place.0.path())
         .output()
         .unwrap();
     done(&output);
     let now = fs::read_to_string(&csv).unwrap();
     let is_kept = |(before, now): (&str, &str)| now.starts_with(before);
-    assert!(text.lines().zip(now.lines()).all(is_kept), "the rows are as they were:\n{now}");
+    assert!(
+        text.lines().zip(now.lines()).all(is_kept),
+        "the rows are as they were:\n{now}"
+    );
     assert_eq!(csv_file::read(&csv).unwrap().records.len(), 12);
 }
 
@@ -321,7 +477,10 @@ fn non_finite_numbers_and_duplicate_rows_are_reported() {
             let output = bench(place.0.path(), args);
             let said = stderr(&output);
             assert_eq!(output.status.code(), Some(1), "{said}");
-            assert!(said.contains("line 2, column ") && said.contains(wrong), "{said}");
+            assert!(
+                said.contains("line 2, column ") && said.contains(wrong),
+                "{said}"
+            );
         }
     }
     let (_, rows) = text.split_once('\n').unwrap();
@@ -341,18 +500,25 @@ fn force_removes_only_what_a_sweep_wrote() {
         fs::write(place.path(name), "mine").unwrap();
     };
     let sweep = || {
-        let args =
-            "sweep --engine simulated --time-limit 1s --batch-timeouts 50 --repetitions 1 --out out --force";
+        let args = "sweep --engine simulated --time-limit 1s --batch-timeouts 50 --repetitions 1 --out out --force";
         bench(place.0.path(), args)
     };
-    for name in ["report.html", "runs/thesis/notes.txt", "sweep.csv", "runs/mine.txt"] {
+    for name in [
+        "report.html",
+        "runs/thesis/notes.txt",
+        "sweep.csv",
+        "runs/mine.txt",
+    ] {
         let name = format!("out/{name}");
         write(&name);
         let output = sweep();
         let said = stderr(&output);
         assert_eq!(output.status.code(), Some(1), "{name}: {said}");
         let shown = name.replace("/notes.txt", "");
-        assert!(said.contains(&shown) && said.contains("give another"), "{said}");
+        assert!(
+            said.contains(&shown) && said.contains("give another"),
+            "{said}"
+        );
         assert_eq!(fs::read_to_string(place.path(&name)).unwrap(), "mine");
         fs::remove_dir_all(place.path("out")).unwrap();
     }
@@ -376,7 +542,11 @@ fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed
     copy_folder(&fixtures().join("sweeps/source"), &place.path("out"));
     let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
     let resume = "sweep --spec out --out out --runs 3";
-    fs::write(place.path("main.go"), code.replace("resends = true", "resends = false")).unwrap();
+    fs::write(
+        place.path("main.go"),
+        code.replace("resends = true", "resends = false"),
+    )
+    .unwrap();
     says(&place, resume, 1, "the node's source has changed");
     fs::write(place.path("main.go"), code).unwrap();
     says(
@@ -387,7 +557,12 @@ fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed
     );
     says(&place, resume, 0, "4 of 6 runs are done already");
     says(&place, resume, 0, "all 6 runs are done already");
-    assert!(place.records().iter().all(|record| record.bytes_per_op().is_some()));
+    assert!(
+        place
+            .records()
+            .iter()
+            .all(|record| record.bytes_per_op().is_some())
+    );
 }
 
 /// `sweeps/answer` was written by 4610efb3.
@@ -398,19 +573,32 @@ fn a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     const ANSWER: &str = "use 1650 ms: 0.04 msgs/op, instead of 1.09 at your 120";
     let place = sweep_of("answer");
     let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
-    assert!(shown.contains("1900 ms was rejected: ") && !shown.contains("unfinished"), "{shown}");
+    assert!(
+        shown.contains("1900 ms was rejected: ") && !shown.contains("unfinished"),
+        "{shown}"
+    );
     if !has(Tool::Go) {
         return;
     }
-    fs::copy(fixtures().join("nodes/source/flood.go"), place.path("main.go")).unwrap();
+    fs::copy(
+        fixtures().join("nodes/source/flood.go"),
+        place.path("main.go"),
+    )
+    .unwrap();
     let patch = fs::read_to_string(place.path("out/best.patch")).unwrap();
     let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
     let mut runs = resumed.lines().filter(|line| line.starts_with('['));
     assert!(
-        runs.next().is_some_and(|run| run.contains("with a long cut")) && runs.next().is_none(),
+        runs.next()
+            .is_some_and(|run| run.contains("with a long cut"))
+            && runs.next().is_none(),
         "{resumed}"
     );
-    assert!(fs::read_to_string(place.path("out/best.patch")).unwrap().ends_with(&patch));
+    assert!(
+        fs::read_to_string(place.path("out/best.patch"))
+            .unwrap()
+            .ends_with(&patch)
+    );
 }
 
 /// `sweeps/forecast` was written by b8f7e861.
@@ -421,13 +609,23 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
     const ANSWER: &str = "Send each peer one message every 470 ms";
     let place = sweep_of("forecast");
     let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
-    assert!(shown.contains("500 ms was rejected: ") && !shown.contains("unfinished"), "{shown}");
+    assert!(
+        shown.contains("500 ms was rejected: ") && !shown.contains("unfinished"),
+        "{shown}"
+    );
     if !has(Tool::Go) {
         return;
     }
-    fs::copy(fixtures().join("nodes/source/forward.go"), place.path("main.go")).unwrap();
+    fs::copy(
+        fixtures().join("nodes/source/forward.go"),
+        place.path("main.go"),
+    )
+    .unwrap();
     let resumed = says(&place, "sweep --spec out --out out", 0, ANSWER);
-    assert!(!resumed.contains("[1/") && !resumed.contains("unfinished"), "{resumed}");
+    assert!(
+        !resumed.contains("[1/") && !resumed.contains("unfinished"),
+        "{resumed}"
+    );
 }
 
 /// `sweeps/probes` was written by f8b020d3, which starred a value that loses values with partitions.
@@ -445,7 +643,11 @@ fn a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
         return;
     }
     let code = fs::read_to_string(fixtures().join("nodes/source/flood.go")).unwrap();
-    fs::write(place.path("main.go"), code.replace("resends = true", "resends = false")).unwrap();
+    fs::write(
+        place.path("main.go"),
+        code.replace("resends = true", "resends = false"),
+    )
+    .unwrap();
     let sweep = "sweep . --challenge 3e --node-count 2 --rate 40 --time-limit 12 --recovery 4 --answer-only --out out";
     let rows = place.records();
     says(&place, sweep, 0, "with partitions it loses values");

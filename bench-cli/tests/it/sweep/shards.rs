@@ -22,7 +22,12 @@ const SWEEP: &str = "sweep --engine simulated --strategy hub --batch-timeouts 10
 
 fn done(folder: &Path, args: &str) -> Output {
     let output = bench(folder, args);
-    assert!(output.status.success(), "{args}: {}{}", stdout(&output), stderr(&output));
+    assert!(
+        output.status.success(),
+        "{args}: {}{}",
+        stdout(&output),
+        stderr(&output)
+    );
     output
 }
 
@@ -36,7 +41,10 @@ fn refused(folder: &Path, args: &str) -> String {
 fn without_the_second() -> TempDir {
     let place = tempfile::tempdir().unwrap();
     for shard in ["1/3", "3/3"] {
-        done(place.path(), &format!("{SWEEP} --seed 7 --out out --shard {shard}"));
+        done(
+            place.path(),
+            &format!("{SWEEP} --seed 7 --out out --shard {shard}"),
+        );
     }
     place
 }
@@ -45,27 +53,42 @@ fn without_the_second() -> TempDir {
 fn shards_merge_to_the_rows_of_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
-    assert!(bench_with_plots(folder, &format!("{SWEEP} --seed 7 --out whole")).status.success());
+    assert!(
+        bench_with_plots(folder, &format!("{SWEEP} --seed 7 --out whole"))
+            .status
+            .success()
+    );
     for shard in ["1/4", "2/4", "3/4", "4/4"] {
         let mut sweep = bench_cli();
-        sweep.args(SWEEP.split_whitespace()).args(["--seed", "7", "--out", "out", "--shard", "auto/4"]);
+        sweep
+            .args(SWEEP.split_whitespace())
+            .args(["--seed", "7", "--out", "out", "--shard", "auto/4"]);
         let (index, _) = shard.split_once('/').unwrap();
         let index: u32 = index.parse().unwrap();
         // Kubernetes sets this variable for an indexed job.
-        sweep.env("JOB_COMPLETION_INDEX", (index - 1).to_string()).env("SLURMD_NODENAME", shard);
+        sweep
+            .env("JOB_COMPLETION_INDEX", (index - 1).to_string())
+            .env("SLURMD_NODENAME", shard);
         assert!(sweep.current_dir(folder).status().unwrap().success());
     }
     let output = bench_with_plots(folder, "merge out");
     let said = stdout(&output);
-    assert!(output.status.success() && said.contains("merged 4 shards: 6 of 6 runs"), "{said}");
+    assert!(
+        output.status.success() && said.contains("merged 4 shards: 6 of 6 runs"),
+        "{said}"
+    );
     let mut merged = timeless(&folder.join("out"));
-    let mut hosts: Vec<String> =
-        merged.iter_mut().map(|record| std::mem::take(&mut record.measured.host)).collect();
+    let mut hosts: Vec<String> = merged
+        .iter_mut()
+        .map(|record| std::mem::take(&mut record.measured.host))
+        .collect();
     hosts.sort();
     hosts.dedup();
     assert_eq!(hosts, ["1/4", "2/4", "3/4", "4/4"]);
     let mut whole = timeless(&folder.join("whole"));
-    whole.iter_mut().for_each(|record| record.measured.host.clear());
+    whole
+        .iter_mut()
+        .for_each(|record| record.measured.host.clear());
     assert_eq!(merged, whole);
     for file in ["report.html", "latency-fit.svg", "summary.md", "sweep.toml"] {
         assert!(folder.join("out").join(file).is_file(), "{file}");
@@ -74,18 +97,32 @@ fn shards_merge_to_the_rows_of_the_whole_sweep() {
     let file = |sweep: &str, name: &str| fs::read_to_string(folder.join(sweep).join(name)).unwrap();
     let distributions = |sweep| {
         // Runs end in any order.
-        file(sweep, "latencies.csv").lines().map(str::to_owned).collect::<BTreeSet<String>>()
+        file(sweep, "latencies.csv")
+            .lines()
+            .map(str::to_owned)
+            .collect::<BTreeSet<String>>()
     };
     assert_eq!(distributions("out"), distributions("whole"));
-    assert_eq!(file("out", "latency-distribution.svg"), file("whole", "latency-distribution.svg"));
+    assert_eq!(
+        file("out", "latency-distribution.svg"),
+        file("whole", "latency-distribution.svg")
+    );
     // A shard has its rows, description and origin, but no report.
     let shard = folder.join("out/shards/1-of-4");
-    assert!(["origin.toml", "sweep.csv", "sweep.toml"].iter().all(|file| shard.join(file).is_file()));
+    assert!(
+        ["origin.toml", "sweep.csv", "sweep.toml"]
+            .iter()
+            .all(|file| shard.join(file).is_file())
+    );
     assert!(!shard.join("report.html").exists());
     // The merged folder can be plotted and resumed like any sweep.
     done(folder, "plot out");
     let again = done(folder, &SWEEP.replace(" -q", " --out out"));
-    assert!(stderr(&again).contains("all 6 runs are done already"), "{}", stderr(&again));
+    assert!(
+        stderr(&again).contains("all 6 runs are done already"),
+        "{}",
+        stderr(&again)
+    );
 }
 
 /// Shards keep their rows and execute only new runs, even if a run now belongs to another shard.
@@ -93,27 +130,42 @@ fn shards_merge_to_the_rows_of_the_whole_sweep() {
 fn extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
-    let more = SWEEP.replace("100,200", "100,150,200").replace("--repetitions 3", "--repetitions 4");
+    let more = SWEEP
+        .replace("100,200", "100,150,200")
+        .replace("--repetitions 3", "--repetitions 4");
     for sweep in [SWEEP, &more] {
         done(folder, &format!("{sweep} --seed 7 --out whole"));
     }
     for shard in ["1/3", "2/3", "3/3"] {
-        done(folder, &format!("{SWEEP} --seed 7 --out out --shard {shard}"));
+        done(
+            folder,
+            &format!("{SWEEP} --seed 7 --out out --shard {shard}"),
+        );
     }
     done(folder, "merge out");
-    let before: Vec<Vec<RunRecord>> =
-        (1..=3).map(|shard| records(&folder.join(format!("out/shards/{shard}-of-3")))).collect();
+    let before: Vec<Vec<RunRecord>> = (1..=3)
+        .map(|shard| records(&folder.join(format!("out/shards/{shard}-of-3"))))
+        .collect();
     done(folder, &format!("{more} --seed 7 --out out --shard 1/3"));
     let partly = bench(folder, "merge out");
     let said = stdout(&partly);
     assert_eq!(partly.status.code(), Some(1), "{said}");
-    assert!(said.contains(" of 12 runs") && said.contains("shard 2/3 lacks"), "{said}");
+    assert!(
+        said.contains(" of 12 runs") && said.contains("shard 2/3 lacks"),
+        "{said}"
+    );
     for shard in ["2/3", "3/3"] {
-        done(folder, &format!("{more} --seed 7 --out out --shard {shard}"));
+        done(
+            folder,
+            &format!("{more} --seed 7 --out out --shard {shard}"),
+        );
     }
     let said = stdout(&done(folder, "merge out"));
     assert!(said.contains("merged 3 shards: 12 of 12 runs"), "{said}");
-    assert_eq!(timeless(&folder.join("out")), timeless(&folder.join("whole")));
+    assert_eq!(
+        timeless(&folder.join("out")),
+        timeless(&folder.join("whole"))
+    );
     let mut rows = 0;
     for (shard, before) in (1..).zip(before) {
         let after = records(&folder.join(format!("out/shards/{shard}-of-3")));
@@ -129,10 +181,16 @@ fn extending_shards_gives_the_same_rows_as_extending_the_whole_sweep() {
 fn merged_runs_have_their_label() {
     let place = tempfile::tempdir().unwrap();
     for shard in ["1/2", "2/2"] {
-        done(place.path(), &format!("{SWEEP} --label mine --out out --shard {shard}"));
+        done(
+            place.path(),
+            &format!("{SWEEP} --label mine --out out --shard {shard}"),
+        );
     }
     let said = stdout(&done(place.path(), "merge out"));
-    assert!(said.lines().any(|line| line.starts_with(" mine ")), "{said}");
+    assert!(
+        said.lines().any(|line| line.starts_with(" mine ")),
+        "{said}"
+    );
 }
 
 #[test]
@@ -144,18 +202,35 @@ fn a_missing_shard_is_named_with_the_command_that_runs_it() {
     assert!(said.contains("merged 2 shards: 4 of 6 runs"), "{said}");
     // Each configuration lacks one repetition.
     assert!(
-        said.contains("shard 2/3 lacks 2 runs: hub 100 ms #2, hub 200 ms #2; to execute the rest of it:"),
+        said.contains(
+            "shard 2/3 lacks 2 runs: hub 100 ms #2, hub 200 ms #2; to execute the rest of it:"
+        ),
         "{said}"
     );
-    let command = said.lines().skip_while(|line| !line.starts_with("shard 2/3")).nth(1).unwrap().trim();
-    assert!(command.ends_with("sweep --spec out/sweep.toml --out out --shard 2/3"), "{command}");
-    let run = Command::new("sh").args(["-c", command]).current_dir(place.path()).output().unwrap();
+    let command = said
+        .lines()
+        .skip_while(|line| !line.starts_with("shard 2/3"))
+        .nth(1)
+        .unwrap()
+        .trim();
+    assert!(
+        command.ends_with("sweep --spec out/sweep.toml --out out --shard 2/3"),
+        "{command}"
+    );
+    let run = Command::new("sh")
+        .args(["-c", command])
+        .current_dir(place.path())
+        .output()
+        .unwrap();
     assert!(run.status.success(), "{}", stderr(&run));
     assert!(stdout(&done(place.path(), "merge out")).contains("merged 3 shards: 6 of 6 runs"));
     // After a merge, an ordinary sweep can execute the missing runs.
     let place = without_the_second();
     let unmerged = refused(place.path(), &format!("{SWEEP} --seed 7 --out out"));
-    assert!(unmerged.contains("merge out puts them together, then this command"), "{unmerged}");
+    assert!(
+        unmerged.contains("merge out puts them together, then this command"),
+        "{unmerged}"
+    );
     assert!(!bench(place.path(), "merge out").status.success());
     done(place.path(), "sweep --spec out/sweep.toml --out out");
     assert_eq!(timeless(&place.path().join("out")).len(), 6);
@@ -173,7 +248,10 @@ fn a_duplicate_shard_counts_once() {
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
     let said = stdout(&done(folder, "merge out"));
     assert!(said.contains("merged 4 shards: 6 of 6 runs"), "{said}");
-    assert!(said.contains("left out 2 records of runs that were recorded more than once"), "{said}");
+    assert!(
+        said.contains("left out 2 records of runs that were recorded more than once"),
+        "{said}"
+    );
     assert_eq!(timeless(&folder.join("out")).len(), 6);
     // Merging again changes nothing.
     let before = fs::read(folder.join("out/sweep.csv")).unwrap();
@@ -187,11 +265,23 @@ fn a_foreign_shard_is_refused_by_name() {
     let folder = place.path();
     let other = SWEEP.replace("--time-limit 1s", "--time-limit 2s");
     done(folder, &format!("{other} --seed 8 --out other --shard 2/3"));
-    let said = refused(folder, "merge out out/shards/1-of-3 other/shards/2-of-3 out/shards/3-of-3");
-    assert!(said.contains("other/shards/2-of-3 belongs to another sweep than out/shards/1-of-3"), "{said}");
+    let said = refused(
+        folder,
+        "merge out out/shards/1-of-3 other/shards/2-of-3 out/shards/3-of-3",
+    );
+    assert!(
+        said.contains("other/shards/2-of-3 belongs to another sweep than out/shards/1-of-3"),
+        "{said}"
+    );
     assert!(said.contains("seed: 8 and not 7"), "{said}");
-    assert!(said.contains("time_limit") && !said.contains("node_count"), "{said}");
-    assert!(!folder.join("out/sweep.csv").exists(), "a refused merge writes nothing");
+    assert!(
+        said.contains("time_limit") && !said.contains("node_count"),
+        "{said}"
+    );
+    assert!(
+        !folder.join("out/sweep.csv").exists(),
+        "a refused merge writes nothing"
+    );
 
     // With the bundled node, shards of different builds are merged: users may upgrade between shards.
     let origin = folder.join("out/shards/3-of-3/origin.toml");
@@ -200,13 +290,23 @@ fn a_foreign_shard_is_refused_by_name() {
     fs::write(&origin, text.replace(build, "build = \"0123456789abcdef\"")).unwrap();
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
     let merged = done(folder, "merge out");
-    assert!(stderr(&merged).contains("2 builds of bench-cli made these shards"), "{}", stderr(&merged));
+    assert!(
+        stderr(&merged).contains("2 builds of bench-cli made these shards"),
+        "{}",
+        stderr(&merged)
+    );
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 3/3"));
 
     let said = refused(folder, "merge none");
-    assert!(said.contains("cannot read none/shards; name the folder of a sweep with shards"), "{said}");
+    assert!(
+        said.contains("cannot read none/shards; name the folder of a sweep with shards"),
+        "{said}"
+    );
     let said = refused(folder, "merge out none");
-    assert!(said.contains("cannot read none/sweep.csv: is that the folder of a shard?"), "{said}");
+    assert!(
+        said.contains("cannot read none/sweep.csv: is that the folder of a shard?"),
+        "{said}"
+    );
 }
 
 /// The build of the node must match; the build of bench-cli need not.
@@ -216,17 +316,30 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
     let folder = place.path();
     program(&folder.join("node"), "#!/bin/sh\n");
     let modified = |when: SystemTime| {
-        fs::File::options().write(true).open(folder.join("node")).unwrap().set_modified(when).unwrap();
+        fs::File::options()
+            .write(true)
+            .open(folder.join("node"))
+            .unwrap()
+            .set_modified(when)
+            .unwrap();
     };
     modified(SystemTime::now() + Duration::from_secs(60));
     let of = |shard: &str| folder.join("out/shards").join(shard);
     // Rewrite the shards as if they had run `./node` instead of the bundled node.
     for shard in ["1-of-3", "3-of-3"] {
         let [csv, spec] = ["sweep.csv", "sweep.toml"].map(|name| of(shard).join(name));
-        let rows = fs::read_to_string(&csv).unwrap().replace("simulated,hub,", "embedded,,");
+        let rows = fs::read_to_string(&csv)
+            .unwrap()
+            .replace("simulated,hub,", "embedded,,");
         let rows = rows.replace(",node,--batch-timeout 100ms --strategy hub,", ",./node,,");
-        fs::write(&csv, rows.replace(",node,--batch-timeout 200ms --strategy hub,", ",./node,,")).unwrap();
-        let text = fs::read_to_string(&spec).unwrap().replace("\"simulated\"", "\"embedded\"");
+        fs::write(
+            &csv,
+            rows.replace(",node,--batch-timeout 200ms --strategy hub,", ",./node,,"),
+        )
+        .unwrap();
+        let text = fs::read_to_string(&spec)
+            .unwrap()
+            .replace("\"simulated\"", "\"embedded\"");
         let text = text
             .replace("strategy = [\"hub\"]\n", "")
             .replace("[parameters]", "[node]\nbin = \"./node\"\n\n[parameters]");
@@ -240,17 +353,26 @@ fn shards_of_another_build_of_the_users_node_are_refused() {
     };
     let merge = || {
         let output = bench(folder, "merge out --force");
-        (stdout(&output).contains("merged 2 shards: 4 of 6 runs"), stderr(&output))
+        (
+            stdout(&output).contains("merged 2 shards: 4 of 6 runs"),
+            stderr(&output),
+        )
     };
     made_by("1-of-3", "a", "node = \"x\"\n");
     made_by("3-of-3", "b", "node = \"x\"\n");
     let (is_merged, said) = merge();
-    assert!(is_merged && said.contains("2 builds of bench-cli"), "{said}");
+    assert!(
+        is_merged && said.contains("2 builds of bench-cli"),
+        "{said}"
+    );
     // The digest differs, or an earlier release recorded none and the node was modified since.
     for node in ["node = \"y\"\n", ""] {
         made_by("3-of-3", "b", node);
         let (is_merged, said) = merge();
-        assert!(!is_merged && said.contains("out/shards/3-of-3 may be of another build of ./node"), "{said}");
+        assert!(
+            !is_merged && said.contains("out/shards/3-of-3 may be of another build of ./node"),
+            "{said}"
+        );
     }
     modified(SystemTime::UNIX_EPOCH);
     assert!(merge().0, "{}", merge().1);
@@ -270,7 +392,11 @@ fn a_torn_shard_loses_its_torn_line_only() {
         "{}",
         stderr(&output)
     );
-    assert!(stdout(&output).contains("shard 2/3 lacks 1 run: "), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("shard 2/3 lacks 1 run: "),
+        "{}",
+        stdout(&output)
+    );
     // The shard resumes, and the merge is complete.
     done(folder, &format!("{SWEEP} --seed 7 --out out --shard 2/3"));
     assert!(stdout(&done(folder, "merge out")).contains("6 of 6 runs"));
@@ -279,7 +405,11 @@ fn a_torn_shard_loses_its_torn_line_only() {
     // A shard whose header is truncated has no runs.
     fs::write(&csv, &text[..20]).unwrap();
     let output = bench(folder, "merge out --force");
-    assert!(stdout(&output).contains("shard 2/3 lacks 2 runs"), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("shard 2/3 lacks 2 runs"),
+        "{}",
+        stdout(&output)
+    );
 }
 
 #[test]
@@ -287,10 +417,14 @@ fn a_shard_needs_an_output_folder_and_a_valid_number() {
     let place = tempfile::tempdir().unwrap();
     let said = stderr(&bench(place.path(), &format!("{SWEEP} --shard 1/3")));
     assert!(said.contains("--shard needs --out or --name"), "{said}");
-    let said = stderr(&bench(place.path(), &format!("{SWEEP} --out out --shard 4/3")));
+    let said = stderr(&bench(
+        place.path(),
+        &format!("{SWEEP} --out out --shard 4/3"),
+    ));
     assert!(said.contains("is not a valid shard; use I/N"), "{said}");
     let mut auto = bench_cli();
-    auto.args(SWEEP.split_whitespace()).args(["--out", "out", "--shard", "auto"]);
+    auto.args(SWEEP.split_whitespace())
+        .args(["--out", "out", "--shard", "auto"]);
     for variable in ["SLURM_ARRAY_TASK_ID", "JOB_COMPLETION_INDEX"] {
         auto.env_remove(variable);
     }
@@ -302,21 +436,35 @@ fn a_shard_needs_an_output_folder_and_a_valid_number() {
 #[test]
 fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
     let place = tempfile::tempdir().unwrap();
-    let shard = format!("{} --seed 7 --out out --shard 1/2", SWEEP.replace(" -q", ""));
+    let shard = format!(
+        "{} --seed 7 --out out --shard 1/2",
+        SWEEP.replace(" -q", "")
+    );
     done(place.path(), &shard);
     let folder = place.path().join("out/shards/1-of-2");
     let (rows, expected) = (records(&folder), timeless(&folder));
     // The test plays the first task: it holds the lock, and has executed one of three runs.
     let csv = folder.join("sweep.csv");
     let complete = fs::read_to_string(&csv).unwrap();
-    fs::write(&csv, complete.split_inclusive('\n').take(2).collect::<String>()).unwrap();
+    fs::write(
+        &csv,
+        complete.split_inclusive('\n').take(2).collect::<String>(),
+    )
+    .unwrap();
     let (mut file, there) = CsvFile::open(&csv, ParameterColumns::default(), false, true).unwrap();
     assert_eq!((there.records.len(), rows.len()), (1, 3));
 
     let started_again = || {
         let mut second = bench_cli();
-        second.args(shard.split_whitespace()).env("SLURM_JOB_ID", "1").current_dir(place.path());
-        let mut second = second.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        second
+            .args(shard.split_whitespace())
+            .env("SLURM_JOB_ID", "1")
+            .current_dir(place.path());
+        let mut second = second
+            .stdout(Stdio::null())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut said = BufReader::new(second.stderr.take().unwrap());
         let mut line = String::new();
         while !line.contains("another process executes this shard; waiting until it ends") {
@@ -332,9 +480,18 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
     };
 
     let cancelled = started_again();
-    assert!(Command::new("kill").args(["-INT", &cancelled.0.id().to_string()]).status().unwrap().success());
+    assert!(
+        Command::new("kill")
+            .args(["-INT", &cancelled.0.id().to_string()])
+            .status()
+            .unwrap()
+            .success()
+    );
     let (status, rest) = ended(cancelled);
-    assert!(status == Some(130) && !rest.contains("error:"), "{status:?}: {rest}");
+    assert!(
+        status == Some(130) && !rest.contains("error:"),
+        "{status:?}: {rest}"
+    );
 
     let second = started_again();
     file.append(&rows[1]).unwrap();
@@ -347,19 +504,25 @@ fn a_task_that_is_started_twice_waits_for_the_first_and_repeats_nothing() {
 
 #[test]
 fn gnu_parallel_executes_the_documented_line() {
-    const LINE: &str =
-        "parallel -j1 bench-cli sweep --name mine --shard {}/4 ::: 1 2 3 4; bench-cli merge results/mine";
-    const SHORT: &str =
-        "sweep --engine simulated --batch-timeouts 50,100 --repetitions 2 --node-count 3 --time-limit 1s -q";
+    const LINE: &str = "parallel -j1 bench-cli sweep --name mine --shard {}/4 ::: 1 2 3 4; bench-cli merge results/mine";
+    const SHORT: &str = "sweep --engine simulated --batch-timeouts 50,100 --repetitions 2 --node-count 3 --time-limit 1s -q";
     assert!(include_str!("../../../docs/clusters.md").contains(LINE));
     if !has(Tool::GnuParallel) {
         return;
     }
     let place = tempfile::tempdir().unwrap();
     let line = LINE.replace("sweep", SHORT).replace("bench-cli", &called());
-    let output = Command::new("sh").args(["-c", &line]).current_dir(place.path()).output().unwrap();
+    let output = Command::new("sh")
+        .args(["-c", &line])
+        .current_dir(place.path())
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
-    assert!(stdout(&output).contains("merged 4 shards: 4 of 4 runs"), "{}", stdout(&output));
+    assert!(
+        stdout(&output).contains("merged 4 shards: 4 of 4 runs"),
+        "{}",
+        stdout(&output)
+    );
     assert_eq!(timeless(&place.path().join("results/mine")).len(), 4);
 }
 
@@ -368,9 +531,15 @@ fn the_sweep_toml_of_an_extended_sweep_repeats_all_its_runs() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
     done(folder, &format!("{SWEEP} --seed 7 --out out"));
-    done(folder, "sweep --spec out --batch-timeout 150 --repetitions 4 --out out -q");
+    done(
+        folder,
+        "sweep --spec out --batch-timeout 150 --repetitions 4 --out out -q",
+    );
     done(folder, "sweep --spec out --out again -q");
-    let (rows, again) = (timeless(&folder.join("out")), timeless(&folder.join("again")));
+    let (rows, again) = (
+        timeless(&folder.join("out")),
+        timeless(&folder.join("again")),
+    );
     assert_eq!((rows.len(), again.len()), (10, 12));
     assert!(rows.iter().all(|row| again.contains(row)));
 }

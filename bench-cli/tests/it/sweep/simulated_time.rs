@@ -21,7 +21,10 @@ fn a_simulated_sweep_of_any_node_repeats_with_its_seed() {
             .arg(out)
             .arg("--bin")
             .arg(fixture_node("workloads/counter.py"));
-        let output = command.current_dir(&folder).output().expect("a finished sweep");
+        let output = command
+            .current_dir(&folder)
+            .output()
+            .expect("a finished sweep");
         assert!(output.status.success(), "{}", stderr(&output));
         timeless(&folder.path().join(out))
     };
@@ -39,22 +42,37 @@ fn the_nodes_of_a_sweep_with_kills_have_a_folder_for_their_data() {
     let flags = "sweep --no-plots --engine simulated -w g-set --node-count 1 --rate 20 --time-limit 20s --latency 0ms \
                  --nemesis kill --batch-timeout 50 --node-args first --repetitions 1 --seed 3 --out out --bin";
     let mut command = bench_cli();
-    command.args(flags.split_whitespace()).arg(fixture_node("workloads/stored.py"));
-    let output = command.current_dir(&folder).output().expect("a finished sweep");
-    assert!(output.status.success(), "{}{}", stdout(&output), stderr(&output));
+    command
+        .args(flags.split_whitespace())
+        .arg(fixture_node("workloads/stored.py"));
+    let output = command
+        .current_dir(&folder)
+        .output()
+        .expect("a finished sweep");
+    assert!(
+        output.status.success(),
+        "{}{}",
+        stdout(&output),
+        stderr(&output)
+    );
 }
 
 #[test]
 fn a_simulated_run_that_is_killed_is_undecided() {
     let place = Place::new();
     // An hour of simulated time takes far longer than the run's timeout.
-    let flags =
-        "--engine simulated --node-count 1 --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";
+    let flags = "--engine simulated --node-count 1 --time-limit 3600 --batch-timeout 100 --runs 1 --run-timeout 0.3";
     let node = built_node();
     for gate in ["", "--fail-if unmet --max-latency 1s"] {
         let sweep = format!("sweep {flags} {gate} --out out --bin {}", node.display());
         let output = bench(place.0.path(), &sweep);
-        assert_eq!(output.status.code(), Some(4), "{}{}", stdout(&output), stderr(&output));
+        assert_eq!(
+            output.status.code(),
+            Some(4),
+            "{}{}",
+            stdout(&output),
+            stderr(&output)
+        );
     }
     // Resuming has repeated the run.
     assert_eq!(place.records()[0].measured.attempts, 2);

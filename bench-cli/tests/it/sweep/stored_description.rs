@@ -22,7 +22,12 @@ fn an_extension_and_a_shard_keep_the_limits_and_the_label() {
     assert!(bench(place.0.path(), "merge parts").status.success());
     for out in ["whole", "parts"] {
         let text = stored(&place, out);
-        assert!(["800ms", "\"mine\"", "max_ms = 10"].iter().all(|part| text.contains(part)), "{text}");
+        assert!(
+            ["800ms", "\"mine\"", "max_ms = 10"]
+                .iter()
+                .all(|part| text.contains(part)),
+            "{text}"
+        );
     }
 }
 
@@ -32,7 +37,11 @@ fn a_resumed_search_keeps_its_limits() {
     let tune = "tune --engine simulated --seed 1 --node-count 3 --time-limit 2 --strategy hub --batch-timeout 50 --out out";
     for limits in ["--max-latency 900ms", ""] {
         let output = bench(place.0.path(), &format!("{tune} {limits}"));
-        assert!(stored(&place, "out").contains("max_ms = 900"), "{}", stderr(&output));
+        assert!(
+            stored(&place, "out").contains("max_ms = 900"),
+            "{}",
+            stderr(&output)
+        );
     }
 }
 
@@ -40,24 +49,44 @@ fn a_resumed_search_keeps_its_limits() {
 fn a_repeated_sweep_builds_again_and_a_resumed_one_does_not() {
     let place = Place::new();
     let sweep = |flags: &[&str]| {
-        let output = place.sweep(&["--batch-timeout", "50", "--runs", "1"]).args(flags).output().unwrap();
+        let output = place
+            .sweep(&["--batch-timeout", "50", "--runs", "1"])
+            .args(flags)
+            .output()
+            .unwrap();
         assert!(output.status.success(), "{}", stderr(&output));
-        (fs::read_to_string(place.path("builds")).unwrap().len(), stderr(&output))
+        (
+            fs::read_to_string(place.path("builds")).unwrap().len(),
+            stderr(&output),
+        )
     };
     assert_eq!(sweep(&["--build", "echo >>builds"]).0, 1);
     assert_eq!(sweep(&["--runs", "2"]).0, 1);
     assert_eq!(sweep(&["--spec", "out", "--runs", "3"]).0, 1);
     assert_eq!(sweep(&["--spec", "out", "--out", "again"]).0, 2);
-    assert_eq!(sweep(&["--spec", "again", "--out", "unbuilt", "--build", ""]).0, 2);
+    assert_eq!(
+        sweep(&["--spec", "again", "--out", "unbuilt", "--build", ""]).0,
+        2
+    );
     let other = place.path("other");
     std::os::unix::fs::symlink(cat(), &other).unwrap();
-    for flags in [["--out", "parts", "--shard", "1/1"], ["--out", "new", "--bin", other.to_str().unwrap()]] {
+    for flags in [
+        ["--out", "parts", "--shard", "1/1"],
+        ["--out", "new", "--bin", other.to_str().unwrap()],
+    ] {
         let (builds, said) = sweep(&[&["--spec", "again"][..], &flags].concat());
-        assert!(builds == 2 && said.contains("add --build 'echo >>builds'"), "{said}");
+        assert!(
+            builds == 2 && said.contains("add --build 'echo >>builds'"),
+            "{said}"
+        );
     }
     assert!(bench(place.0.path(), "merge parts").status.success());
-    let has_build = ["parts", "unbuilt", "new"].map(|folder| stored(&place, folder).contains("[build]"));
+    let has_build =
+        ["parts", "unbuilt", "new"].map(|folder| stored(&place, folder).contains("[build]"));
     assert_eq!(has_build, [true, false, false]);
     let said = stderr(&bench(place.0.path(), "compare out again"));
-    assert!(said.contains("out and again measured the same build"), "{said}");
+    assert!(
+        said.contains("out and again measured the same build"),
+        "{said}"
+    );
 }

@@ -25,15 +25,25 @@ fn place() -> Option<Place> {
 /// Runs a command for the node with these habits. Returns its exit status and output.
 fn run(place: &Place, line: &str, habits: &str) -> (i32, String) {
     let mut command = place.bench(&line.split(' ').collect::<Vec<_>>());
-    command.arg("--bin").arg(&*NODE).args(["--node-args", habits]).env("TMPDIR", place.path("tmp"));
+    command
+        .arg("--bin")
+        .arg(&*NODE)
+        .args(["--node-args", habits])
+        .env("TMPDIR", place.path("tmp"));
     let output = command.output().unwrap();
     let said = stdout(&output) + &stderr(&output);
-    (output.status.code().unwrap(), said.split_whitespace().collect::<Vec<_>>().join(" "))
+    (
+        output.status.code().unwrap(),
+        said.split_whitespace().collect::<Vec<_>>().join(" "),
+    )
 }
 
 fn passes(place: &Place, line: &str, habits: &str) -> String {
     let (status, said) = run(place, line, habits);
-    assert!(status == 0 && !place.path("store/latest/fallback.txt").exists(), "{habits}: {said}");
+    assert!(
+        status == 0 && !place.path("store/latest/fallback.txt").exists(),
+        "{habits}: {said}"
+    );
     said
 }
 
@@ -46,7 +56,10 @@ fn a_node_that_uses_the_flags_of_its_stdin_runs_without_that_shortcut() {
     let Some(place) = place() else { return };
     for (habit, starts_again) in [("second-file", true), ("deadline", true), ("plain", false)] {
         passes(&place, ECHO, habit);
-        assert_eq!(latest(&place, "jepsen.log").contains("without the shortcut go-stdin"), starts_again);
+        assert_eq!(
+            latest(&place, "jepsen.log").contains("without the shortcut go-stdin"),
+            starts_again
+        );
     }
 }
 
@@ -54,11 +67,24 @@ fn a_node_that_uses_the_flags_of_its_stdin_runs_without_that_shortcut() {
 fn shortcuts_that_crash_a_node_stay_off() {
     let Some(place) = place() else { return };
     let said = passes(&place, &format!("{ECHO} --test-count 2"), "notices");
-    assert!(said.matches(WITHOUT_SHORTCUTS).count() == 2 && said.contains("stdin has deadlines"), "{said}");
-    passes(&place, "soak -w echo --node-count 1 --time-limit 1 --runs 4 --seed 1 --jobs 1", "notices");
-    for (habits, expected) in [("notices lies", "wrong"), ("notices crashes", "a bug of its own")] {
+    assert!(
+        said.matches(WITHOUT_SHORTCUTS).count() == 2 && said.contains("stdin has deadlines"),
+        "{said}"
+    );
+    passes(
+        &place,
+        "soak -w echo --node-count 1 --time-limit 1 --runs 4 --seed 1 --jobs 1",
+        "notices",
+    );
+    for (habits, expected) in [
+        ("notices lies", "wrong"),
+        ("notices crashes", "a bug of its own"),
+    ] {
         let (status, said) = run(&place, ECHO, habits);
-        assert!(status != 0 && said.contains(expected) && said.contains("To repeat"), "{said}");
+        assert!(
+            status != 0 && said.contains(expected) && said.contains("To repeat"),
+            "{said}"
+        );
     }
 }
 
@@ -66,7 +92,10 @@ fn shortcuts_that_crash_a_node_stay_off() {
 fn a_crash_that_depends_on_the_seed_is_reported_although_it_needs_the_shortcuts() {
     let Some(place) = place() else { return };
     let (status, said) = run(&place, &format!("{ECHO} --test-count 30"), "races");
-    assert!(status != 0 && said.contains("lost the race") && said.contains("To repeat"), "{said}");
+    assert!(
+        status != 0 && said.contains("lost the race") && said.contains("To repeat"),
+        "{said}"
+    );
     assert!(!said.contains(WITHOUT_SHORTCUTS), "{said}");
 }
 
@@ -78,7 +107,11 @@ fn each_attempt_has_an_empty_working_directory_whose_files_are_kept() {
         passes(&place, &format!("{IDS} --node-count 3"), path);
         assert!(latest(&place, "jepsen.log").contains("since nodes share a file"));
         assert_ne!(latest(&place, "node-files/ids"), "");
-        passes(&place, &format!("{IDS} --node-count 1 --test-count 2"), &format!("{path} alone"));
+        passes(
+            &place,
+            &format!("{IDS} --node-count 1 --test-count 2"),
+            &format!("{path} alone"),
+        );
     }
     assert_eq!(fs::read_dir(place.path("tmp")).unwrap().count(), 0);
 }
@@ -86,14 +119,26 @@ fn each_attempt_has_an_empty_working_directory_whose_files_are_kept() {
 #[test]
 fn a_failure_names_the_file_of_an_earlier_run() {
     let Some(place) = place() else { return };
-    let (line, file) =
-        (format!("{IDS} --node-count 1 --test-count 2"), place.path("ids").display().to_string());
+    let (line, file) = (
+        format!("{IDS} --node-count 1 --test-count 2"),
+        place.path("ids").display().to_string(),
+    );
     let (status, said) = run(&place, &line, &format!("{file} alone"));
-    assert!(status != 0 && said.contains(&format!("n0 found {file}, which an earlier run")), "{said}");
+    assert!(
+        status != 0 && said.contains(&format!("n0 found {file}, which an earlier run")),
+        "{said}"
+    );
     // The first attempt leaves the lock, and the next command finds it too.
     for _ in 0..2 {
-        let (status, said) = run(&place, &format!("{IDS} --node-count 3"), &format!("{file}2"));
-        assert!(status != 0 && said.contains(&format!("found {file}2")), "{said}");
+        let (status, said) = run(
+            &place,
+            &format!("{IDS} --node-count 3"),
+            &format!("{file}2"),
+        );
+        assert!(
+            status != 0 && said.contains(&format!("found {file}2")),
+            "{said}"
+        );
     }
     assert!(!run(&place, ECHO, "lies").1.contains("earlier run"));
 }
@@ -104,8 +149,15 @@ fn a_log_of_an_earlier_run_is_named_only_if_the_node_reads_it() {
     let folder = place.path("logs").display().to_string();
     for (habit, is_named) in [("", false), ("", false), ("rereads", true)] {
         let (status, said) = run(&place, ECHO, &format!("{folder} logs lies {habit}"));
-        assert!(status == 1 && said.contains("earlier run") == is_named, "{said}");
-        assert_eq!(said.contains(&format!("found {folder}/log, which")), is_named, "{said}");
+        assert!(
+            status == 1 && said.contains("earlier run") == is_named,
+            "{said}"
+        );
+        assert_eq!(
+            said.contains(&format!("found {folder}/log, which")),
+            is_named,
+            "{said}"
+        );
     }
 }
 

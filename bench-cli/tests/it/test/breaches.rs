@@ -35,19 +35,27 @@ for line in sys.stdin:
     print(text(reply), flush=True)
 "#;
 
-const TEST: &str = "test -w broadcast --node-count 1 --time-limit 2 --rate 10 --seed 1 --bin ./node";
-const SOAK: &str = "soak -w broadcast --node-count 1 --runs 2 --jobs 1 --shrink-runs 0 --seed 1 --bin ./node";
+const TEST: &str =
+    "test -w broadcast --node-count 1 --time-limit 2 --rate 10 --seed 1 --bin ./node";
+const SOAK: &str =
+    "soak -w broadcast --node-count 1 --runs 2 --jobs 1 --shrink-runs 0 --seed 1 --bin ./node";
 const SWEEP: &str = "sweep --engine simulated --node-count 1 --time-limit 2 --rate 10 --runs 1 --jobs 1 --seed 1 \
                      --batch-timeout none --bin ./node";
 
 /// Returns the exit status and the words of each command.
 fn run<const N: usize>(manner: &str, commands: [&str; N]) -> [(Option<i32>, String); N] {
     let folder = tempfile::tempdir().unwrap();
-    write_python_node(&folder.path().join("node"), &NODE.replace("MANNER", &format!("{manner:?}")));
+    write_python_node(
+        &folder.path().join("node"),
+        &NODE.replace("MANNER", &format!("{manner:?}")),
+    );
     commands.map(|command| {
         let output = bench(folder.path(), command);
         let text = stdout(&output) + &stderr(&output);
-        (output.status.code(), text.split_whitespace().collect::<Vec<_>>().join(" "))
+        (
+            output.status.code(),
+            text.split_whitespace().collect::<Vec<_>>().join(" "),
+        )
     })
 }
 
@@ -68,7 +76,10 @@ fn each_command_names_each_breach() {
             scope.spawn(move || {
                 let commands = [TEST, "check store/latest", SOAK, SWEEP];
                 for (command, (status, text)) in commands.into_iter().zip(run(manner, commands)) {
-                    assert!(status != Some(0) && text.contains(cause), "{manner}, {command}: {text}");
+                    assert!(
+                        status != Some(0) && text.contains(cause),
+                        "{manner}, {command}: {text}"
+                    );
                     assert!(
                         manner == "not-json" || !text.contains("Node stuck"),
                         "{manner}, {command}: {text}"

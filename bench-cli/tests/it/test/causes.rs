@@ -13,9 +13,23 @@ fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
     let place = Place::new();
     let line = format!("{RUN} --node-args {habit} {flags}");
     let mut command = place.bench(&line.split_whitespace().collect::<Vec<_>>());
-    let output = command.arg("--bin").arg(fixture_node("workloads/habits.py")).output().unwrap();
-    let habits = Causes::read(&place.path("store/latest")).0.iter().map(|cause| cause.habit).collect();
-    (habits, stdout(&output).split_whitespace().collect::<Vec<_>>().join(" "))
+    let output = command
+        .arg("--bin")
+        .arg(fixture_node("workloads/habits.py"))
+        .output()
+        .unwrap();
+    let habits = Causes::read(&place.path("store/latest"))
+        .0
+        .iter()
+        .map(|cause| cause.habit)
+        .collect();
+    (
+        habits,
+        stdout(&output)
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
 }
 
 #[test]
@@ -26,21 +40,66 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
     for (node, flags, habit, phrase) in [
         ("silent", "", Habit::SendsNothing, "sent each other nothing"),
         ("downwards", "--strict", Habit::SendsOneWay, "only one way"),
-        ("ring", "--nemesis partition --nemesis-interval 1", Habit::OmitsValue, "send it again until"),
-        ("chatty", "--max-msgs-per-op 3", Habit::ForwardsKnown, "a value that the node already had"),
+        (
+            "ring",
+            "--nemesis partition --nemesis-interval 1",
+            Habit::OmitsValue,
+            "send it again until",
+        ),
+        (
+            "chatty",
+            "--max-msgs-per-op 3",
+            Habit::ForwardsKnown,
+            "a value that the node already had",
+        ),
         (
             "forgetful",
             "--max-msgs-per-op 3 --time-limit 1 --recovery 1",
             Habit::ForwardsKnown,
             "a value that the node already had",
         ),
-        ("deaf", "--max-msgs-per-op 3", Habit::NeverAnswers, "`copy` has a msg_id but is never answered"),
-        ("choosy", "--max-msgs-per-op 3", Habit::NeverAnswers, "Some `copy` requests are never answered"),
-        ("hasty", "--max-msgs-per-op 3", Habit::RepeatsEarly, "a round trip takes 200 ms"),
-        ("singles", "--max-msgs-per-op 1", Habit::SendsOneByOne, "one value in each message"),
-        ("queue", "--max-latency 300ms", Habit::WaitsForReplies, "wait for the reply to the one before"),
-        ("queue", "--rate 200", Habit::WaitsForReplies, "still waiting at the end"),
-        ("mirror", "--max-msgs-per-op 2.5", Habit::SendsToItself, "from nodes to themselves"),
+        (
+            "deaf",
+            "--max-msgs-per-op 3",
+            Habit::NeverAnswers,
+            "`copy` has a msg_id but is never answered",
+        ),
+        (
+            "choosy",
+            "--max-msgs-per-op 3",
+            Habit::NeverAnswers,
+            "Some `copy` requests are never answered",
+        ),
+        (
+            "hasty",
+            "--max-msgs-per-op 3",
+            Habit::RepeatsEarly,
+            "a round trip takes 200 ms",
+        ),
+        (
+            "singles",
+            "--max-msgs-per-op 1",
+            Habit::SendsOneByOne,
+            "one value in each message",
+        ),
+        (
+            "queue",
+            "--max-latency 300ms",
+            Habit::WaitsForReplies,
+            "wait for the reply to the one before",
+        ),
+        (
+            "queue",
+            "--rate 200",
+            Habit::WaitsForReplies,
+            "still waiting at the end",
+        ),
+        (
+            "mirror",
+            "--max-msgs-per-op 2.5",
+            Habit::SendsToItself,
+            "from nodes to themselves",
+        ),
     ] {
         let (habits, said) = run(node, flags);
         assert!(
@@ -51,7 +110,10 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
         );
     }
     assert_eq!(run("polite", "").0, [Habit::ClientWaits]);
-    assert_eq!(run("hasty", "--batcher --batch-timeout 200").0, [Habit::RepeatsBehindBatcher]);
+    assert_eq!(
+        run("hasty", "--batcher --batch-timeout 200").0,
+        [Habit::RepeatsBehindBatcher]
+    );
 }
 
 #[test]
@@ -60,8 +122,13 @@ fn an_odd_but_correct_node_gets_none() {
         return;
     }
     for node in ["ring", "state", "batches", "sleepy", "thrice", "patient"] {
-        let (habits, said) =
-            run(node, "--time-limit 3 --recovery 3 --max-msgs-per-op 0.01 --max-latency 1ms");
-        assert!(habits.is_empty() && said.contains("failed"), "{node}: {habits:?}\n{said}");
+        let (habits, said) = run(
+            node,
+            "--time-limit 3 --recovery 3 --max-msgs-per-op 0.01 --max-latency 1ms",
+        );
+        assert!(
+            habits.is_empty() && said.contains("failed"),
+            "{node}: {habits:?}\n{said}"
+        );
     }
 }

@@ -30,18 +30,27 @@ fn a_flood_ends_the_run_with_the_name_of_its_node() {
     for (flood, flags, said) in [
         ("to n1", "", "n1 floods its STDOUT"),
         ("to n0", "--real-time", "n1 floods its STDOUT"),
-        ("to lin-kv", "--real-time --latency 60000", "n1 floods its STDOUT"),
+        (
+            "to lin-kv",
+            "--real-time --latency 60000",
+            "n1 floods its STDOUT",
+        ),
         ("exec yes $text >&2", "--real-time", "n1 floods its STDERR"),
     ] {
         let place = Place::new();
         program(&place.path("node"), &flooding_node(flood));
         // Limits the address space, in kB.
         let mut shell = Command::new("sh");
-        shell.args(["-c", "ulimit -v 1000000; exec \"$0\" \"$@\"", &called()]).current_dir(&place.0);
+        shell
+            .args(["-c", "ulimit -v 1000000; exec \"$0\" \"$@\"", &called()])
+            .current_dir(&place.0);
         shell.args("test -w echo --node-count 2 --rate 100 --time-limit 60 --bin node".split(' '));
         let output = shell.args(flags.split_whitespace()).output().unwrap();
         let printed = stdout(&output);
-        assert!(output.status.code() == Some(253) && printed.contains(said), "{flood}: {printed}");
+        assert!(
+            output.status.code() == Some(253) && printed.contains(said),
+            "{flood}: {printed}"
+        );
     }
 }
 
@@ -54,16 +63,32 @@ fn neither_nodes_nor_maelstrom_have_the_capability_to_set_the_clock() {
     }
     let place = Place::new();
     let seen = place.path("capabilities");
-    program(&place.path("spy"), &format!("#!/bin/sh\ngrep ^Cap /proc/self/status > '{}'\n", seen.display()));
+    program(
+        &place.path("spy"),
+        &format!(
+            "#!/bin/sh\ngrep ^Cap /proc/self/status > '{}'\n",
+            seen.display()
+        ),
+    );
     for line in [
         "test -w echo --node-count 1 --bin spy",
         "test -w echo --node-count 1 --bin spy --real-time",
         "sweep --maelstrom spy --skip-preflight --batch-timeout 1 --repetitions 1 --out out",
     ] {
-        let output = place.bench(&line.split(' ').collect::<Vec<_>>()).env("PATH", tools()).output().unwrap();
-        let sets = fs::read_to_string(&seen).unwrap_or_else(|_| panic!("{line}: {}", stderr(&output)));
-        let has_it = |set: &str| u64::from_str_radix(&set[set.len() - 16..], 16).unwrap() & CAP_SYS_TIME != 0;
-        assert!(sets.contains("CapBnd") && !sets.lines().any(has_it), "{line}: {sets}");
+        let output = place
+            .bench(&line.split(' ').collect::<Vec<_>>())
+            .env("PATH", tools())
+            .output()
+            .unwrap();
+        let sets =
+            fs::read_to_string(&seen).unwrap_or_else(|_| panic!("{line}: {}", stderr(&output)));
+        let has_it = |set: &str| {
+            u64::from_str_radix(&set[set.len() - 16..], 16).unwrap() & CAP_SYS_TIME != 0
+        };
+        assert!(
+            sets.contains("CapBnd") && !sets.lines().any(has_it),
+            "{line}: {sets}"
+        );
         fs::remove_file(&seen).unwrap();
     }
 }

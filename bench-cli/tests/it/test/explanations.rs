@@ -29,14 +29,26 @@ fn a_deadlocked_node_is_named_with_its_stack() {
     }
     let place = Place::new();
     fs::write(place.path("main.go"), DEADLOCK).unwrap();
-    let built =
-        Command::new("go").args(["build", "-o", "node", "main.go"]).current_dir(place.path(".")).status();
+    let built = Command::new("go")
+        .args(["build", "-o", "node", "main.go"])
+        .current_dir(place.path("."))
+        .status();
     assert!(built.unwrap().success());
     let line = "test --bin ./node -w g-counter --node-count 1 --time-limit 20 --seed 1";
-    let output = place.bench(&line.split(' ').collect::<Vec<_>>()).output().unwrap();
+    let output = place
+        .bench(&line.split(' ').collect::<Vec<_>>())
+        .output()
+        .unwrap();
     let text = stdout(&output) + &stderr(&output);
-    assert!(text.contains("Node stuck: n0 stopped answering") && text.contains("] at main.go:10"), "{text}");
-    assert!(fs::read_to_string(place.path("store/latest/run.html")).unwrap().contains(",\"locking\"]"));
+    assert!(
+        text.contains("Node stuck: n0 stopped answering") && text.contains("] at main.go:10"),
+        "{text}"
+    );
+    assert!(
+        fs::read_to_string(place.path("store/latest/run.html"))
+            .unwrap()
+            .contains(",\"locking\"]")
+    );
 }
 
 /// An echo node whose threads take two locks, in an order that depends on the request.
@@ -76,11 +88,20 @@ fn a_deadlock_in_optimised_rust_is_shown_with_its_requests_and_lines() {
         25ms client 2 echo "b"
         source node.rs:8 in "std::sys::backtrace::__rust_begin_short_backtrace""#;
     fs::write(place.path("plan"), plan).unwrap();
-    let output = place.bench(&["test", "-q", "--replay", "plan", "--bin", "./node"]).output().unwrap();
-    let text = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
-    for words in
-        ["client 1 → n0", "client 2 → n0", "2 threads [futex] at node.rs:8", "in node::main::{closure"]
-    {
+    let output = place
+        .bench(&["test", "-q", "--replay", "plan", "--bin", "./node"])
+        .output()
+        .unwrap();
+    let text = (stdout(&output) + &stderr(&output))
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    for words in [
+        "client 1 → n0",
+        "client 2 → n0",
+        "2 threads [futex] at node.rs:8",
+        "in node::main::{closure",
+    ] {
         assert!(text.contains(words), "{words}: {text}");
     }
 }

@@ -45,14 +45,18 @@ for line in map(json.loads, sys.stdin):
     Some(place)
 }
 
-const TEST: &str = "test -w echo --node-count 2 --rate 20 --time-limit 1 --seed 1 --no-plots --bin node.py";
+const TEST: &str =
+    "test -w echo --node-count 2 --rate 20 --time-limit 1 --seed 1 --no-plots --bin node.py";
 const COMPUTES_AND_FAILS: &str = "compute(); body['echo'] = 'wrong'";
 
 /// Returns a server, and Python code that connects to it. That ends simulated time sooner than `compute()` does.
 fn server_and_client() -> (TcpListener, String) {
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = server.local_addr().unwrap().port();
-    (server, format!("__import__('socket').create_connection(('127.0.0.1', {port})).close()"))
+    (
+        server,
+        format!("__import__('socket').create_connection(('127.0.0.1', {port})).close()"),
+    )
 }
 
 fn command(place: &Place, line: &str) -> Command {
@@ -70,45 +74,91 @@ fn stored_runs(place: &Place) -> usize {
 
 #[test]
 fn a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
-    let Some(place) = place_with_node(COMPUTES_AND_FAILS) else { return };
+    let Some(place) = place_with_node(COMPUTES_AND_FAILS) else {
+        return;
+    };
     let output = run(&place, TEST);
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
-    assert!(said.starts_with("Nodes run in real time, since node n1 cannot run in "), "{said}");
+    assert!(
+        said.starts_with("Nodes run in real time, since node n1 cannot run in "),
+        "{said}"
+    );
     assert_eq!(said.matches("simulated time").count(), 1, "{said}");
     assert_eq!(said.matches("Running in").count(), 1, "{said}");
-    let again = said.lines().find_map(|line| line.strip_prefix("To run this test again: "));
-    assert!(again.unwrap().ends_with("--real-time") && !said.contains("To repeat"), "{said}");
-    assert!(fs::read_to_string(place.path("store/latest/run.html")).unwrap().contains("--real-time"));
+    let again = said
+        .lines()
+        .find_map(|line| line.strip_prefix("To run this test again: "));
+    assert!(
+        again.unwrap().ends_with("--real-time") && !said.contains("To repeat"),
+        "{said}"
+    );
+    assert!(
+        fs::read_to_string(place.path("store/latest/run.html"))
+            .unwrap()
+            .contains("--real-time")
+    );
     assert_eq!(stored_runs(&place), 1);
 }
 
 #[test]
 fn json_has_the_clock_of_a_test_that_fell_back() {
     let (_server, connects) = server_and_client();
-    let Some(place) = place_with_node(&format!("{connects}; body['echo'] = 'wrong'")) else { return };
-    let json: Json = serde_json::from_slice(&run(&place, &format!("{TEST} --format json")).stdout).unwrap();
-    assert!(json["clock"] == "real" && json["repeats"] == false, "{json}");
-    assert!(json["fallback"].as_str().unwrap().contains("cannot run in simulated time"), "{json}");
-    assert!(json["repeat"].as_str().unwrap().ends_with("--real-time"), "{json}");
+    let Some(place) = place_with_node(&format!("{connects}; body['echo'] = 'wrong'")) else {
+        return;
+    };
+    let json: Json =
+        serde_json::from_slice(&run(&place, &format!("{TEST} --format json")).stdout).unwrap();
+    assert!(
+        json["clock"] == "real" && json["repeats"] == false,
+        "{json}"
+    );
+    assert!(
+        json["fallback"]
+            .as_str()
+            .unwrap()
+            .contains("cannot run in simulated time"),
+        "{json}"
+    );
+    assert!(
+        json["repeat"].as_str().unwrap().ends_with("--real-time"),
+        "{json}"
+    );
 }
 
 #[test]
 fn a_node_that_connects_to_a_server_falls_back_and_the_simulated_engine_refuses_it() {
     let (server, connects) = server_and_client();
     let port = server.local_addr().unwrap().port();
-    let Some(place) = place_with_node(&connects) else { return };
+    let Some(place) = place_with_node(&connects) else {
+        return;
+    };
     let output = run(&place, TEST);
-    let (said, reason) = (stdout(&output), format!("it calls connect to reach 127.0.0.1:{port}"));
-    assert!(output.status.success() && said.lines().next().unwrap().contains(&reason), "{said}");
-    program(&place.path("node.py"), &format!("#!/usr/bin/env python3\n{connects}\n"));
+    let (said, reason) = (
+        stdout(&output),
+        format!("it calls connect to reach 127.0.0.1:{port}"),
+    );
+    assert!(
+        output.status.success() && said.lines().next().unwrap().contains(&reason),
+        "{said}"
+    );
+    program(
+        &place.path("node.py"),
+        &format!("#!/usr/bin/env python3\n{connects}\n"),
+    );
     let refused = run(&place, "sweep -w echo --engine simulated --bin node.py");
-    assert!(!refused.status.success() && stderr(&refused).contains(&reason), "{}", stderr(&refused));
+    assert!(
+        !refused.status.success() && stderr(&refused).contains(&reason),
+        "{}",
+        stderr(&refused)
+    );
 }
 
 #[test]
 fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
-    let Some(place) = place_with_node("poll(); body['echo'] = 'wrong'") else { return };
+    let Some(place) = place_with_node("poll(); body['echo'] = 'wrong'") else {
+        return;
+    };
     let output = run(&place, &TEST.replace("--rate 20", "--rate 4"));
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{said}");
@@ -120,15 +170,25 @@ fn a_failure_of_a_node_that_polls_is_decided_in_real_time() {
 
 #[test]
 fn soak_repeats_in_real_time_the_very_run_in_which_a_polling_node_crashed() {
-    let Some(place) = place_with_node("poll(); sys.exit(3)") else { return };
-    let output = run(&place, "soak -w echo --node-count 1 --runs 1 --jobs 1 --bin node.py");
+    let Some(place) = place_with_node("poll(); sys.exit(3)") else {
+        return;
+    };
+    let output = run(
+        &place,
+        "soak -w echo --node-count 1 --runs 1 --jobs 1 --bin node.py",
+    );
     let said = stdout(&output);
-    assert!(output.status.code() == Some(1) && said.contains("--seed 0 --real-time"), "{said}");
+    assert!(
+        output.status.code() == Some(1) && said.contains("--seed 0 --real-time"),
+        "{said}"
+    );
 }
 
 #[test]
 fn nodes_that_share_a_locked_file_stay_simulated_and_repeat() {
-    let Some(place) = has(Tool::Python).then(Place::new) else { return };
+    let Some(place) = has(Tool::Python).then(Place::new) else {
+        return;
+    };
     let text = "#!/usr/bin/env python3
 import fcntl, json, os, sys, time
 for line in map(json.loads, sys.stdin):
@@ -143,10 +203,14 @@ for line in map(json.loads, sys.stdin):
 ";
     program(&place.path("node.py"), text);
     let history = || {
-        let flags = "-w unique-ids --node-count 3 --rate 80 --availability total --time-limit 1 --seed 1";
+        let flags =
+            "-w unique-ids --node-count 3 --rate 80 --availability total --time-limit 1 --seed 1";
         let output = run(&place, &format!("test {flags} --no-plots --bin node.py"));
         let said = stdout(&output);
-        assert!(output.status.success() && said.starts_with("Nodes run in simulated time"), "{said}");
+        assert!(
+            output.status.success() && said.starts_with("Nodes run in simulated time"),
+            "{said}"
+        );
         fs::remove_file(place.path("counter")).unwrap();
         fs::read_to_string(place.path("store/latest/history.edn")).unwrap()
     };
@@ -155,8 +219,13 @@ for line in map(json.loads, sys.stdin):
 
 #[test]
 fn a_signal_prevents_the_fallback() {
-    let Some(place) = place_with_node("compute()") else { return };
-    let child = command(&place, TEST).stdout(Stdio::piped()).spawn().unwrap();
+    let Some(place) = place_with_node("compute()") else {
+        return;
+    };
+    let child = command(&place, TEST)
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
     let began = Instant::now();
     while !place.path("computing").exists() && began.elapsed() < Duration::from_secs(30) {
         std::thread::sleep(Duration::from_millis(10));
@@ -164,40 +233,78 @@ fn a_signal_prevents_the_fallback() {
     kill_process(Pid::from_child(&child), Signal::INT).unwrap();
     let output = child.wait_with_output().unwrap();
     let said = stdout(&output);
-    assert!(output.status.code() == Some(130) && !said.contains("in real time, since"), "{said}");
+    assert!(
+        output.status.code() == Some(130) && !said.contains("in real time, since"),
+        "{said}"
+    );
 }
 
 #[test]
 fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
-    let Some(place) = place_with_node("compute()") else { return };
-    let said = stdout(&run(&place, "doctor --engine simulated -w echo --bin node.py"));
-    assert!(said.contains("note  clock: this node runs in real time, since node n1 "), "{said}");
+    let Some(place) = place_with_node("compute()") else {
+        return;
+    };
+    let said = stdout(&run(
+        &place,
+        "doctor --engine simulated -w echo --bin node.py",
+    ));
+    assert!(
+        said.contains("note  clock: this node runs in real time, since node n1 "),
+        "{said}"
+    );
     let (_server, connects) = server_and_client();
-    let Some(place) = place_with_node(&connects) else { return };
-    let swept =
-        run(&place, "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1");
-    assert!(stderr(&swept).starts_with("node: node.py\nengine: embedded ("), "{}", stderr(&swept));
+    let Some(place) = place_with_node(&connects) else {
+        return;
+    };
+    let swept = run(
+        &place,
+        "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1",
+    );
+    assert!(
+        stderr(&swept).starts_with("node: node.py\nengine: embedded ("),
+        "{}",
+        stderr(&swept)
+    );
 }
 
 #[test]
 fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
     let (_server, connects) = server_and_client();
     let on_echo = format!("os.environ['BATCH_TIMEOUT_MS'] == '2' and {connects}");
-    let Some(place) = place_with_node(&on_echo) else { return };
+    let Some(place) = place_with_node(&on_echo) else {
+        return;
+    };
     let sweep = "sweep -w echo --bin node.py --out out --node-count 1 --time-limit 1s --rate 20 --latency 0 \
                  --batch-timeout 1,2 --repetitions 1 --seed 1 --jobs 1";
     let output = run(&place, &format!("{sweep} --engine simulated"));
     assert!(output.status.success(), "{}", stderr(&output));
-    assert!(stderr(&output).contains("ran in real time, since "), "{}", stderr(&output));
-    let mut clocks: Vec<_> =
-        place.records().iter().map(|record| (record.batch_timeout_ms(), record.measured.clock)).collect();
+    assert!(
+        stderr(&output).contains("ran in real time, since "),
+        "{}",
+        stderr(&output)
+    );
+    let mut clocks: Vec<_> = place
+        .records()
+        .iter()
+        .map(|record| (record.batch_timeout_ms(), record.measured.clock))
+        .collect();
     clocks.sort_by_key(|(timeout, _)| *timeout);
-    assert_eq!(clocks, [(Some(1), Some(ClockKind::Simulated)), (Some(2), Some(ClockKind::Real))]);
+    assert_eq!(
+        clocks,
+        [
+            (Some(1), Some(ClockKind::Simulated)),
+            (Some(2), Some(ClockKind::Real))
+        ]
+    );
     let resumed = run(&place, &format!("{sweep} --engine auto"));
     assert!(resumed.status.success(), "{}", stderr(&resumed));
-    let files =
-        ["out/summary.md", "out/report.html"].map(|name| fs::read_to_string(place.path(name)).unwrap());
-    let printed = [stdout(&output), stdout(&resumed), stderr(&run(&place, "compare out out"))];
+    let files = ["out/summary.md", "out/report.html"]
+        .map(|name| fs::read_to_string(place.path(name)).unwrap());
+    let printed = [
+        stdout(&output),
+        stdout(&resumed),
+        stderr(&run(&place, "compare out out")),
+    ];
     for text in files.iter().chain(&printed) {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         assert!(
@@ -211,15 +318,27 @@ fn a_sweep_records_each_clock_and_warns_of_a_mixed_series() {
 fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
     let reads_a_file =
         "log = open(here + '/log', 'a'); body['echo'] = log.tell(); print(file=log, flush=True)";
-    for (on_echo, repeats) in [("body['echo'] = 'wrong'", true), ("sys.exit(3)", true), (reads_a_file, false)]
-    {
-        let Some(place) = place_with_node(on_echo) else { return };
+    for (on_echo, repeats) in [
+        ("body['echo'] = 'wrong'", true),
+        ("sys.exit(3)", true),
+        (reads_a_file, false),
+    ] {
+        let Some(place) = place_with_node(on_echo) else {
+            return;
+        };
         let said = stdout(&run(&place, TEST));
         assert_eq!(said.contains("To repeat this run: "), repeats, "{said}");
-        assert_eq!(said.contains("This run does not repeat"), !repeats, "{said}");
+        assert_eq!(
+            said.contains("This run does not repeat"),
+            !repeats,
+            "{said}"
+        );
         assert_eq!(stored_runs(&place), 1);
         let latest = place.path("store/latest").canonicalize().unwrap();
-        assert!(said.contains(&format!("Running in {}", latest.display())), "{said}");
+        assert!(
+            said.contains(&format!("Running in {}", latest.display())),
+            "{said}"
+        );
     }
 }
 
@@ -235,12 +354,28 @@ prctl, no_new_privs, seccomp = ctypes.CDLL(None).prctl, 38, 22
 assert prctl(no_new_privs, 1, 0, 0, 0) == 0
 assert prctl(seccomp, 2, struct.pack('HP', 4, ctypes.addressof(code)), 0, 0) == 0
 os.execv(sys.argv[1], sys.argv[1:])";
-    let Some(place) = place_with_node("pass") else { return };
-    for line in [&format!("{TEST} --test-count 2"), "doctor --engine simulated"] {
+    let Some(place) = place_with_node("pass") else {
+        return;
+    };
+    for line in [
+        &format!("{TEST} --test-count 2"),
+        "doctor --engine simulated",
+    ] {
         let mut python = Command::new("python3");
-        python.args(["-c", REFUSE_PERSONALITY, &called()]).args(line.split(' ')).current_dir(&place.0);
+        python
+            .args(["-c", REFUSE_PERSONALITY, &called()])
+            .args(line.split(' '))
+            .current_dir(&place.0);
         let said = stdout(&python.output().unwrap());
-        assert_eq!(said.matches("address randomisation cannot be switched off").count(), 1, "{said}");
-        assert!(said.contains("add --security-opt seccomp=unconfined"), "{said}");
+        assert_eq!(
+            said.matches("address randomisation cannot be switched off")
+                .count(),
+            1,
+            "{said}"
+        );
+        assert!(
+            said.contains("add --security-opt seccomp=unconfined"),
+            "{said}"
+        );
     }
 }

@@ -29,7 +29,10 @@ const CASES: &[(&str, &str)] = &[
     ("fail-empty", "Lost value: n"),
     ("fail-somelost", "Lost value: n"),
     ("fail-noread", "read operations failed, the first because n"),
-    ("wrongshape", "the first because n0 answered read with a malformed reply"),
+    (
+        "wrongshape",
+        "the first because n0 answered read with a malformed reply",
+    ),
     ("rate0", "there was nothing to check"),
     ("crash", "crashed with exit status 3"),
     ("bad-bin", "cannot run"),
@@ -43,10 +46,12 @@ const CASES: &[(&str, &str)] = &[
 
 /// Returns the recorded arguments, with paths to copies of the node in `directory`.
 fn arguments(case: &str, directory: &Path) -> Vec<String> {
-    let command =
-        fs::read_to_string(fixtures().join("maelstrom").join(case).join("command")).expect("a command");
+    let command = fs::read_to_string(fixtures().join("maelstrom").join(case).join("command"))
+        .expect("a command");
     let local = |word: &str| {
-        let Some(name) = word.strip_prefix("/home/user/") else { return word.to_owned() };
+        let Some(name) = word.strip_prefix("/home/user/") else {
+            return word.to_owned();
+        };
         let path = directory.join(Path::new(name).file_name().expect("a file name"));
         if name.ends_with(".py") {
             copy_misbehaving_node(&path);
@@ -75,10 +80,20 @@ fn start(case: &str) -> (Child, TempDir) {
 /// Summarises the results for comparison: the verdicts, and which kinds of outcome occurred.
 fn class(results: &Value) -> String {
     let verdict = |path: &[&str]| {
-        results.at(path).map_or("-".to_owned(), |value| value.to_string().trim_start_matches(':').to_owned())
+        results.at(path).map_or("-".to_owned(), |value| {
+            value.to_string().trim_start_matches(':').to_owned()
+        })
     };
     let some = |path: &[&str]| {
-        if results.at(path).and_then(Value::as_int).is_some_and(|count| count > 0) { "some" } else { "none" }
+        if results
+            .at(path)
+            .and_then(Value::as_int)
+            .is_some_and(|count| count > 0)
+        {
+            "some"
+        } else {
+            "none"
+        }
     };
     format!(
         "valid {}, stats {}, workload {}, availability {}; failed {}, unknown {}; lost {}, never read {}",
@@ -105,7 +120,10 @@ fn recorded_misbehaviour_is_repeated() {
     if !has(Tool::Python) {
         return;
     }
-    let runs: Vec<_> = CASES.iter().map(|(case, said)| (case, said, start(case))).collect();
+    let runs: Vec<_> = CASES
+        .iter()
+        .map(|(case, said)| (case, said, start(case)))
+        .collect();
     let mut table = "# Misbehaving nodes and command lines\n\nEach recorded run of real Maelstrom v0.2.4, \
                      and the same command line with bench-cli, in simulated time.\n\n\
                      | case | exit status, recorded | bench-cli | class of result, recorded | bench-cli \
@@ -114,16 +132,32 @@ fn recorded_misbehaviour_is_repeated() {
     let mut different = Vec::new();
     for (case, said, (child, directory)) in runs {
         let recorded = fixtures().join("maelstrom").join(case);
-        let expected = fs::read_to_string(recorded.join("exit-status")).expect("a status").trim().to_owned();
+        let expected = fs::read_to_string(recorded.join("exit-status"))
+            .expect("a status")
+            .trim()
+            .to_owned();
         let output = child.wait_with_output().expect("a finished run");
-        let status = output.status.code().map_or("signal".to_owned(), |code| code.to_string());
+        let status = output
+            .status
+            .code()
+            .map_or("signal".to_owned(), |code| code.to_string());
         let stdout = String::from_utf8_lossy(&output.stdout);
-        let (theirs, ours) = (class_of(&recorded), class_of(&directory.path().join("store/latest")));
-        let line = stdout.lines().find(|line| line.contains(said.lines().last().unwrap_or(said)));
+        let (theirs, ours) = (
+            class_of(&recorded),
+            class_of(&directory.path().join("store/latest")),
+        );
+        let line = stdout
+            .lines()
+            .find(|line| line.contains(said.lines().last().unwrap_or(said)));
         let shown: String = line.unwrap_or("").trim().chars().take(120).collect();
-        let shown = shown.replace(&directory.path().display().to_string(), "…").replace('|', "\\|");
+        let shown = shown
+            .replace(&directory.path().display().to_string(), "…")
+            .replace('|', "\\|");
         let ours_shown = if ours == theirs { "the same" } else { &ours };
-        let _ = writeln!(table, "| {case} | {expected} | {status} | {theirs} | {ours_shown} | `{shown}` |");
+        let _ = writeln!(
+            table,
+            "| {case} | {expected} | {status} | {theirs} | {ours_shown} | `{shown}` |"
+        );
         if status != expected || ours != theirs || !stdout.contains(said) {
             different.push(format!(
                 "{case}: {status} not {expected}, {ours} not {theirs}, {said:?} in:\n{stdout}"
@@ -158,7 +192,14 @@ fn bad_command_lines_have_maelstroms_status_and_name_the_flag() {
             .expect("a run");
         let said = String::from_utf8_lossy(&output.stdout);
         assert!(said.contains(flag), "{name}: {said}");
-        assert_eq!(output.status.code(), text("exit-status").trim().parse().ok(), "{name}");
-        assert!(!directory.path().join("store").exists(), "{name} must not leave a store");
+        assert_eq!(
+            output.status.code(),
+            text("exit-status").trim().parse().ok(),
+            "{name}"
+        );
+        assert!(
+            !directory.path().join("store").exists(),
+            "{name} must not leave a store"
+        );
     }
 }

@@ -14,16 +14,26 @@ fn an_ordinary_user_can_simulate() {
     if !has(Tool::Python) || !has(Tool::Root) {
         return;
     }
-    let folder = tempfile::Builder::new().prefix("user").tempdir_in("/tmp").expect("a folder");
+    let folder = tempfile::Builder::new()
+        .prefix("user")
+        .tempdir_in("/tmp")
+        .expect("a folder");
     let own = folder.path().join("bench-cli");
     copy_program(Path::new(env!("CARGO_BIN_EXE_bench-cli")), &own);
     let bin = folder.path().join("node.py");
     let text = fs::read_to_string(fixture_node("workloads/echo.py")).expect("a node");
     program(&bin, &text);
-    fs::copy(fixture_node("workloads/mael.py"), folder.path().join("mael.py")).expect("its library");
-    let flags =
-        "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
-    let allowed = Command::new("chown").arg("-R").arg("65534:65534").arg(folder.path()).status();
+    fs::copy(
+        fixture_node("workloads/mael.py"),
+        folder.path().join("mael.py"),
+    )
+    .expect("its library");
+    let flags = "--reuid 65534 --regid 65534 --clear-groups --no-new-privs --bounding-set -all --inh-caps -all";
+    let allowed = Command::new("chown")
+        .arg("-R")
+        .arg("65534:65534")
+        .arg(folder.path())
+        .status();
     assert!(allowed.expect("chown").success());
     let output = Command::new("setpriv")
         .args(flags.split(' '))
@@ -34,5 +44,8 @@ fn an_ordinary_user_can_simulate() {
         .output()
         .expect("a finished test");
     let printed = stdout(&output);
-    assert!(output.status.success() && !printed.contains("in real time, since"), "{printed}");
+    assert!(
+        output.status.success() && !printed.contains("in real time, since"),
+        "{printed}"
+    );
 }

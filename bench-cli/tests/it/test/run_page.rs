@@ -33,9 +33,18 @@ fn used(page: &Path, deeds: &str) -> Option<Json> {
     let more = ["--window-size=1000,900", "--virtual-time-budget=20000"];
     let (document, console) = opened_with(&chromium, &format!("file://{}", copy.display()), &more);
     assert_eq!(console, Vec::<String>::new());
-    let seen =
-        document.split("data-seen=\"").nth(1).expect("the script has ended").split('"').next().unwrap();
-    let seen = seen.replace("&quot;", "\"").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&");
+    let seen = document
+        .split("data-seen=\"")
+        .nth(1)
+        .expect("the script has ended")
+        .split('"')
+        .next()
+        .unwrap();
+    let seen = seen
+        .replace("&quot;", "\"")
+        .replace("&lt;", "<")
+        .replace("&gt;", ">")
+        .replace("&amp;", "&");
     Some(serde_json::from_str(&seen).unwrap())
 }
 
@@ -60,11 +69,34 @@ await until(() => text("clock") !== "");
 #[test]
 fn a_run_can_be_explored_by_clicks_search_and_playback() {
     let place = Place::new();
-    let run =
-        ["simulate", "--node-count", "5", "--rate", "10", "--time-limit", "5s", "--seed", "1", "--no-log"];
-    let faults = ["--nemesis", "partition,kill", "--nemesis-interval", "1s", "--loss", "0.1", "--out", "."];
+    let run = [
+        "simulate",
+        "--node-count",
+        "5",
+        "--rate",
+        "10",
+        "--time-limit",
+        "5s",
+        "--seed",
+        "1",
+        "--no-log",
+    ];
+    let faults = [
+        "--nemesis",
+        "partition,kill",
+        "--nemesis-interval",
+        "1s",
+        "--loss",
+        "0.1",
+        "--out",
+        ".",
+    ];
     let output = place.bench(&[&run[..], &faults].concat()).output().unwrap();
-    assert_eq!(output.status.code(), Some(1), "a node that forgets loses values: {output:?}");
+    assert_eq!(
+        output.status.code(),
+        Some(1),
+        "a node that forgets loses values: {output:?}"
+    );
     let Some(seen) = used(
         &place.path("run.html"),
         r##"
@@ -125,16 +157,24 @@ fn a_run_can_be_explored_by_clicks_search_and_playback() {
     ) else {
         return;
     };
-    assert!(seen["title"].as_str().unwrap().starts_with("Lost value: "), "{seen}");
+    assert!(
+        seen["title"].as_str().unwrap().starts_with("Lost value: "),
+        "{seen}"
+    );
     assert!(
         seen["colours"].as_u64().unwrap() > 20 && !seen["followed"].as_str().unwrap().is_empty(),
         "{seen}"
     );
     assert_eq!(seen["areas"], json!(["cut off", "killed"]));
     assert!(seen["message"].as_str().unwrap().contains(" → "), "{seen}");
-    assert!(seen["found"].as_str().unwrap().contains(" messages") && seen["hash"] == "#0", "{seen}");
+    assert!(
+        seen["found"].as_str().unwrap().contains(" messages") && seen["hash"] == "#0",
+        "{seen}"
+    );
     assert_eq!(seen["answers"], json!(["n0", "n1", "n2", "n3", "n4"]));
-    for name in ["marked", "hovered", "apart", "steps", "played", "stopped", "zoomed", "all", "row"] {
+    for name in [
+        "marked", "hovered", "apart", "steps", "played", "stopped", "zoomed", "all", "row",
+    ] {
         assert_eq!(seen[name], true, "{name}: {seen}");
     }
     assert_eq!(seen["wider"], false);
@@ -148,10 +188,27 @@ fn a_small_run_is_shown_whole() {
         return;
     }
     let place = Place::new();
-    let node = fixtures().join("nodes/workloads/relay.py").display().to_string();
-    let run =
-        ["test", "-w", "echo", "--node-count", "2", "--bin", &node, "--max-operations", "3", "--rate", "20"];
-    let output = place.bench(&[&run[..], &["--time-limit", "1", "--seed", "1"]].concat()).output().unwrap();
+    let node = fixtures()
+        .join("nodes/workloads/relay.py")
+        .display()
+        .to_string();
+    let run = [
+        "test",
+        "-w",
+        "echo",
+        "--node-count",
+        "2",
+        "--bin",
+        &node,
+        "--max-operations",
+        "3",
+        "--rate",
+        "20",
+    ];
+    let output = place
+        .bench(&[&run[..], &["--time-limit", "1", "--seed", "1"]].concat())
+        .output()
+        .unwrap();
     assert!(place.path("store/latest/run.html").exists(), "{output:?}");
     let Some(seen) = used(
         &place.path("store/latest/run.html"),
@@ -167,7 +224,10 @@ fn a_small_run_is_shown_whole() {
     ) else {
         return;
     };
-    assert_eq!(seen, json!({"followed": "", "requests": 3, "first": 0, "rows": true, "in_view": true}));
+    assert_eq!(
+        seen,
+        json!({"followed": "", "requests": 3, "first": 0, "rows": true, "in_view": true})
+    );
 }
 
 #[test]
@@ -176,19 +236,38 @@ fn a_large_run_has_a_small_page_and_a_diagram() {
     for at in 1..2000 {
         let body = format!(r#"{{"n":{at},"text":"{}"}}"#, "x".repeat(10_000));
         let link = (Address::Node(NodeId(0)), Address::Node(NodeId(1)));
-        journal.deliver(link, (Time::from_nanos(at), Time::from_nanos(at)), body.into(), None);
+        journal.deliver(
+            link,
+            (Time::from_nanos(at), Time::from_nanos(at)),
+            body.into(),
+            None,
+        );
     }
     let mut history = History::new(WorkloadKind::Echo);
     history.set_nodes(&["n0".to_owned(), "n1".to_owned()], 1);
     let sent = Some(&Traffic::of(&history, &journal));
-    let page =
-        RunPage { title: "", validity: Validity::Valid, history: &history, stories: &[], sent, problems: "" };
+    let page = RunPage {
+        title: "",
+        validity: Validity::Valid,
+        history: &history,
+        stories: &[],
+        sent,
+        problems: "",
+    };
     let files = std::collections::BTreeMap::from_iter(page.stored_files());
     assert!(files["run.html"].len() < 500_000);
     assert!(files["messages.svg"].contains("60 of 1999 messages"));
     assert!(!files.contains_key("explanation.html"));
     let names = page.files().map(|(name, _)| name);
-    assert_eq!(names, ["run.html", "explanation.html", "timeline.html", "messages.svg"]);
+    assert_eq!(
+        names,
+        [
+            "run.html",
+            "explanation.html",
+            "timeline.html",
+            "messages.svg"
+        ]
+    );
 }
 
 /// A node's output must not be able to inject HTML or scripts into the page.
@@ -233,8 +312,13 @@ fn messages_and_names_of_nodes_are_escaped() {
     }
     let deeds = "choose(0); seen.texts = texts; seen.title = document.title; seen.names = \
                  lanes.map((lane) => lane.name); seen.message = document.querySelector('#message pre').textContent;";
-    let Some(seen) = used(&place.path("run.html"), deeds) else { return };
-    assert_eq!(seen["texts"], json!(bodies.map(|body| body.replace('\r', " "))));
+    let Some(seen) = used(&place.path("run.html"), deeds) else {
+        return;
+    };
+    assert_eq!(
+        seen["texts"],
+        json!(bodies.map(|body| body.replace('\r', " ")))
+    );
     assert_eq!(seen["title"], "</title><script>");
     assert_eq!(seen["names"], json!(["<b>n0</b></script>", "n1"]));
     assert_eq!(seen["message"], bodies[0]);

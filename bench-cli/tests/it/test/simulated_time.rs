@@ -10,8 +10,15 @@ use crate::common::{bench_cli, built_node, called, fixture_node, program, stdout
 
 fn test(folder: &Path, bin: &Path, flags: &str) -> Output {
     let mut command = bench_cli();
-    command.args(["test", "--no-plots", "--bin"]).arg(bin).args(flags.split_whitespace());
-    command.env("BATCH_TIMEOUT_MS", "100").current_dir(folder).output().expect("a finished test")
+    command
+        .args(["test", "--no-plots", "--bin"])
+        .arg(bin)
+        .args(flags.split_whitespace());
+    command
+        .env("BATCH_TIMEOUT_MS", "100")
+        .current_dir(folder)
+        .output()
+        .expect("a finished test")
 }
 
 fn history(folder: &Path) -> String {
@@ -26,7 +33,10 @@ fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
                  --seed 3 -- node --strategy hub --batch-timeout 200ms";
     let output = test(folder.path(), Path::new(&called()), flags);
     let said = stdout(&output);
-    assert!(output.status.success() && !said.contains("resumed after --nemesis, and answered"), "{said}");
+    assert!(
+        output.status.success() && !said.contains("resumed after --nemesis, and answered"),
+        "{said}"
+    );
 }
 
 /// The histories must be identical, with threads, timers, services, random numbers and all faults.
@@ -37,22 +47,42 @@ fn a_seed_repeats_a_run() {
     }
     let folder = tempfile::tempdir().expect("a folder");
     for (name, flags) in [
-        ("batching.py", "-w broadcast --node-count 5 --rate 100 --latency 100 --loss 0.05"),
-        ("gossip.py", "-w broadcast --node-count 3 --rate 50 --latency 10 --latency-dist exponential"),
-        ("kv_store.py", "-w broadcast --node-count 3 --rate 20 --latency 5"),
-        ("workloads/counter.py", "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause"),
+        (
+            "batching.py",
+            "-w broadcast --node-count 5 --rate 100 --latency 100 --loss 0.05",
+        ),
+        (
+            "gossip.py",
+            "-w broadcast --node-count 3 --rate 50 --latency 10 --latency-dist exponential",
+        ),
+        (
+            "kv_store.py",
+            "-w broadcast --node-count 3 --rate 20 --latency 5",
+        ),
+        (
+            "workloads/counter.py",
+            "-w pn-counter --node-count 3 --rate 50 --nemesis partition,kill,pause",
+        ),
     ] {
         let run = |seed: &str| {
-            let flags = format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
+            let flags =
+                format!("{flags} --time-limit 5 --recovery 2 --nemesis-interval 1 --seed {seed}");
             let output = test(folder.path(), &fixture_node(name), &flags);
-            assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
+            assert!(
+                stdout(&output).starts_with("Nodes run in simulated time"),
+                "{}",
+                stdout(&output)
+            );
             history(folder.path())
         };
         let first = run("7");
         assert!(first.lines().count() > 50, "{name}: {first}");
         assert!(first == run("7"), "{name} does not repeat its run");
         // Another seed changes the clients' requests for any node, so checking one node is enough.
-        assert!(name != "kv_store.py" || first != run("8"), "every seed gives the same run");
+        assert!(
+            name != "kv_store.py" || first != run("8"),
+            "every seed gives the same run"
+        );
     }
 }
 
@@ -69,12 +99,27 @@ fn running_ahead_does_not_change_a_run() {
     let opens = "func init() { os.OpenFile(os.Getenv(\"FILE\"), os.O_CREATE|os.O_WRONLY, 0o666) }";
     fs::write(path("node.go"), format!("{example}{opens}")).expect("a file");
     assert!(
-        Command::new("go").args(["build", "node.go"]).current_dir(&folder).status().expect("go").success()
+        Command::new("go")
+            .args(["build", "node.go"])
+            .current_dir(&folder)
+            .status()
+            .expect("go")
+            .success()
     );
-    program(&path("wrapper"), &format!("#!/bin/sh\n: >>\"$FILE\"\nexec '{}'\n", built_node().display()));
-    let flags = "-w broadcast --node-count 9 --rate 50 --latency 100 --time-limit 3 --recovery 3 --seed 1";
+    program(
+        &path("wrapper"),
+        &format!(
+            "#!/bin/sh\n: >>\"$FILE\"\nexec '{}'\n",
+            built_node().display()
+        ),
+    );
+    let flags =
+        "-w broadcast --node-count 9 --rate 50 --latency 100 --time-limit 3 --recovery 3 --seed 1";
     for node in ["node", "wrapper"] {
-        for faults in ["", "--nemesis partition --nemesis-interval 1 --duplication 0.1"] {
+        for faults in [
+            "",
+            "--nemesis partition --nemesis-interval 1 --duplication 0.1",
+        ] {
             let [ahead, in_lockstep] = ["device", "shared"].map(|file| {
                 test(
                     folder.path(),
@@ -83,7 +128,10 @@ fn running_ahead_does_not_change_a_run() {
                 );
                 history(folder.path())
             });
-            assert!(ahead.lines().count() > 100 && ahead == in_lockstep, "{node} {faults}");
+            assert!(
+                ahead.lines().count() > 100 && ahead == in_lockstep,
+                "{node} {faults}"
+            );
         }
     }
 }
@@ -107,7 +155,10 @@ for message in map(json.loads, sys.stdin):
     for seed in 1..=5 {
         let flags = format!("-w broadcast --node-count 1 --rate 0 --time-limit 1 --seed {seed}");
         let said = stdout(&test(folder.path(), &folder.path().join("node"), &flags));
-        assert!(said.contains("crashed with exit status 1") && said.contains("last words"), "{said}");
+        assert!(
+            said.contains("crashed with exit status 1") && said.contains("last words"),
+            "{said}"
+        );
     }
 }
 
@@ -117,12 +168,23 @@ fn a_duplicate_right_after_its_original_arrives() {
     let wrapper = folder.path().join("wrapper");
     let script = "#!/bin/sh\nwhile read -r line; do printf '%s\\n' \"$line\" >&2; printf '%s\\n' \"$line\"; done | \"$1\"\n";
     program(&wrapper, script);
-    let flags =
-        "-w broadcast --node-count 2 --rate 20 --latency 100 --time-limit 2 --duplication 0.5 --seed 1";
-    let output = test(folder.path(), &wrapper, &format!("{flags} -- {}", built_node().display()));
-    assert!(stdout(&output).starts_with("Nodes run in simulated time"), "{}", stdout(&output));
-    let log = fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
-    let received: Vec<&str> = log.lines().filter(|line| line.contains(r#""src":"n1""#)).collect();
+    let flags = "-w broadcast --node-count 2 --rate 20 --latency 100 --time-limit 2 --duplication 0.5 --seed 1";
+    let output = test(
+        folder.path(),
+        &wrapper,
+        &format!("{flags} -- {}", built_node().display()),
+    );
+    assert!(
+        stdout(&output).starts_with("Nodes run in simulated time"),
+        "{}",
+        stdout(&output)
+    );
+    let log =
+        fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
+    let received: Vec<&str> = log
+        .lines()
+        .filter(|line| line.contains(r#""src":"n1""#))
+        .collect();
     assert!(received.windows(2).any(|pair| pair[0] == pair[1]), "{log}");
 }
 
@@ -137,9 +199,14 @@ fn a_failed_test_prints_the_command_that_repeats_it() {
     assert_eq!(output.status.code(), Some(1));
     let first = history(folder.path());
     let printed = stdout(&output);
-    let again =
-        printed.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
-    let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();
+    let again = printed
+        .lines()
+        .find_map(|line| line.strip_prefix("To repeat this run: "))
+        .expect("a command");
+    let output = Command::new("sh")
+        .args(["-c", again])
+        .current_dir(&folder)
+        .output();
     assert_eq!(output.expect("a finished test").status.code(), Some(1));
     assert!(history(folder.path()) == first);
 }
@@ -169,10 +236,17 @@ while True:
         print(json.dumps({'src': line['dest'], 'dest': line['src'], 'body': body}), flush=True)
 ",
     );
-    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 10 --time-limit 1");
+    let output = test(
+        folder.path(),
+        &bin,
+        "-w echo --node-count 1 --rate 10 --time-limit 1",
+    );
     let printed = stdout(&output);
     assert!(output.status.success(), "{printed}");
-    assert!(printed.starts_with("Nodes run in simulated time"), "{printed}");
+    assert!(
+        printed.starts_with("Nodes run in simulated time"),
+        "{printed}"
+    );
 }
 
 #[test]
@@ -195,14 +269,28 @@ fn nodes_find_the_python_that_pyenv_would_run() {
     let root = folder.path().join(".pyenv");
     let version = root.join("versions/3/bin");
     fs::create_dir_all(root.join("shims")).expect("a folder");
-    program(&root.join("shims/pyenv"), &format!("#!/bin/sh\necho {}/versions/3\n", root.display()));
+    program(
+        &root.join("shims/pyenv"),
+        &format!("#!/bin/sh\necho {}/versions/3\n", root.display()),
+    );
     let bin = folder.path().join("node.sh");
     program(&bin, "#!/bin/sh\necho $PATH >&2\n");
-    let path = format!("{}:{}", root.join("shims").display(), std::env::var("PATH").expect("a PATH"));
+    let path = format!(
+        "{}:{}",
+        root.join("shims").display(),
+        std::env::var("PATH").expect("a PATH")
+    );
     let mut command = bench_cli();
-    command.args("test -w echo --node-count 1 --time-limit 1 --no-plots --bin".split(' ')).arg(&bin);
-    command.env("PATH", path).current_dir(&folder).output().expect("a finished test");
-    let log = fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
+    command
+        .args("test -w echo --node-count 1 --time-limit 1 --no-plots --bin".split(' '))
+        .arg(&bin);
+    command
+        .env("PATH", path)
+        .current_dir(&folder)
+        .output()
+        .expect("a finished test");
+    let log =
+        fs::read_to_string(folder.path().join("store/latest/node-logs/n0.log")).expect("a log");
     assert!(log.starts_with(&*version.to_string_lossy()), "{log}");
 }
 
@@ -211,13 +299,20 @@ fn a_hundred_runs_leave_no_process_behind() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("left-behind.sh");
     // A wrapper without exec: the node is a grandchild.
-    program(&bin, &format!("#!/bin/sh\n'{}' | cat\n", built_node().display()));
+    program(
+        &bin,
+        &format!("#!/bin/sh\n'{}' | cat\n", built_node().display()),
+    );
     let flags = "-w broadcast --node-count 2 --rate 10 --time-limit 1 --recovery 1 --seed 1 --test-count 100";
     let output = test(folder.path(), &bin, flags);
     assert!(output.status.success(), "{}", stdout(&output));
     for process in fs::read_dir("/proc").expect("processes").flatten() {
         let command = fs::read(process.path().join("cmdline")).unwrap_or_default();
-        assert!(!String::from_utf8_lossy(&command).contains("left-behind.sh"), "{:?}", process.path());
+        assert!(
+            !String::from_utf8_lossy(&command).contains("left-behind.sh"),
+            "{:?}",
+            process.path()
+        );
     }
 }
 
@@ -226,16 +321,38 @@ fn every_run_of_a_challenge_must_meet_its_limits() {
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "--challenge 3d --time-limit 2 --seed 4 --test-count 2";
     let slow = "-- node --strategy hub --batch-timeout 1500ms";
-    let output = test(folder.path(), Path::new(&called()), &format!("{flags} {slow}"));
+    let output = test(
+        folder.path(),
+        Path::new(&called()),
+        &format!("{flags} {slow}"),
+    );
     let said = stdout(&output);
-    assert!(output.status.code() == Some(1) && !said.contains("looks good"), "{said}");
+    assert!(
+        output.status.code() == Some(1) && !said.contains("looks good"),
+        "{said}"
+    );
     assert!(said.contains("\nChallenge 3d is not passed.\n"), "{said}");
-    let verdicts: Vec<&str> = said.lines().filter(|line| line.starts_with("Challenge 3d failed")).collect();
+    let verdicts: Vec<&str> = said
+        .lines()
+        .filter(|line| line.starts_with("Challenge 3d failed"))
+        .collect();
     assert_eq!(verdicts, [said.lines().last().unwrap()]);
-    assert!(verdicts[0].starts_with("Challenge 3d failed: ") && said.lines().count() < 100, "{said}");
-    let again = said.lines().find_map(|line| line.strip_prefix("To repeat this run: ")).expect("a command");
-    assert!(again.contains("--challenge 3d") && again.contains("--seed 4"), "{again}");
-    let output = Command::new("sh").args(["-c", again]).current_dir(&folder).output();
+    assert!(
+        verdicts[0].starts_with("Challenge 3d failed: ") && said.lines().count() < 100,
+        "{said}"
+    );
+    let again = said
+        .lines()
+        .find_map(|line| line.strip_prefix("To repeat this run: "))
+        .expect("a command");
+    assert!(
+        again.contains("--challenge 3d") && again.contains("--seed 4"),
+        "{again}"
+    );
+    let output = Command::new("sh")
+        .args(["-c", again])
+        .current_dir(&folder)
+        .output();
     assert_eq!(output.expect("a finished test").status.code(), Some(1));
 }
 
@@ -248,14 +365,24 @@ fn an_aborted_run_has_its_folder_in_json_and_a_page() {
     let bin = folder.path().join("short-lived");
     program(
         &bin,
-        &format!("#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n", fixture_node("workloads/echo.py").display()),
+        &format!(
+            "#!/bin/sh\nsed -u 5q | '{}'\nexit 1\n",
+            fixture_node("workloads/echo.py").display()
+        ),
     );
-    let output = test(folder.path(), &bin, "-w echo --node-count 1 --rate 20 --time-limit 1 --format json");
+    let output = test(
+        folder.path(),
+        &bin,
+        "-w echo --node-count 1 --rate 20 --time-limit 1 --format json",
+    );
     assert_eq!(output.status.code(), Some(255), "{}", stdout(&output));
     let json: serde_json::Value = serde_json::from_str(&stdout(&output)).expect("JSON");
     let directory = json["directory"].as_str().expect("a folder");
     let mut check = bench_cli();
-    let checked = check.args(["check", directory, "--page", "run.html"]).current_dir(&folder).output();
+    let checked = check
+        .args(["check", directory, "--page", "run.html"])
+        .current_dir(&folder)
+        .output();
     assert_eq!(checked.expect("a finished check").status.code(), Some(1));
     assert!(folder.path().join("run.html").is_file());
 }
@@ -267,10 +394,19 @@ fn a_crash_point_that_was_never_reached_is_reported() {
     }
     let folder = tempfile::tempdir().expect("a folder");
     for (outputs, is_reported) in [(1000, true), (3, false)] {
-        let flags =
-            format!("-w echo --node-count 1 --rate 20 --time-limit 1 --kill-after-output n0:{outputs}");
-        let said = stdout(&test(folder.path(), &fixture_node("workloads/echo.py"), &flags));
-        assert_eq!(said.contains("WARN n0 was not killed"), is_reported, "{said}");
+        let flags = format!(
+            "-w echo --node-count 1 --rate 20 --time-limit 1 --kill-after-output n0:{outputs}"
+        );
+        let said = stdout(&test(
+            folder.path(),
+            &fixture_node("workloads/echo.py"),
+            &flags,
+        ));
+        assert_eq!(
+            said.contains("WARN n0 was not killed"),
+            is_reported,
+            "{said}"
+        );
     }
 }
 
@@ -278,24 +414,45 @@ fn a_crash_point_that_was_never_reached_is_reported() {
 fn nodes_inherit_only_the_standard_streams_under_both_clocks() {
     let folder = tempfile::tempdir().expect("a folder");
     let node = folder.path().join("node");
-    program(&node, &format!("#!/bin/sh\n[ -e /dev/fd/7 ] && exit 7\nexec '{}'\n", built_node().display()));
+    program(
+        &node,
+        &format!(
+            "#!/bin/sh\n[ -e /dev/fd/7 ] && exit 7\nexec '{}'\n",
+            built_node().display()
+        ),
+    );
     for clock in ["", "--real-time"] {
         let flags = "-w broadcast --node-count 1 --time-limit 1 --recovery 0 --rate 50 --no-plots";
         let script = format!("exec \"$0\" test {flags} {clock} --bin ./node 7</dev/null");
         let mut shell = Command::new("/bin/sh");
-        let output = shell.args(["-c", &script, &called()]).current_dir(&folder).output().expect("a test");
+        let output = shell
+            .args(["-c", &script, &called()])
+            .current_dir(&folder)
+            .output()
+            .expect("a test");
         assert!(output.status.success(), "{clock}: {}", stdout(&output));
     }
 }
 
 /// Runs a short test of `bin` with these variables, and returns its history.
 fn history_with(folder: &Path, bin: &Path, variables: &[(&str, &str)]) -> String {
-    let flags = "-w broadcast --node-count 3 --rate 20 --latency 100 --time-limit 2 --recovery 2 --seed 1";
+    let flags =
+        "-w broadcast --node-count 3 --rate 20 --latency 100 --time-limit 2 --recovery 2 --seed 1";
     let mut command = bench_cli();
-    command.args(["test", "--no-plots", "--bin"]).arg(bin).args(flags.split(' '));
-    let output = command.envs(variables.iter().copied()).current_dir(folder).output().expect("a test");
+    command
+        .args(["test", "--no-plots", "--bin"])
+        .arg(bin)
+        .args(flags.split(' '));
+    let output = command
+        .envs(variables.iter().copied())
+        .current_dir(folder)
+        .output()
+        .expect("a test");
     let said = stdout(&output);
-    assert!(output.status.success() && said.starts_with("Nodes run in simulated time"), "{said}");
+    assert!(
+        output.status.success() && said.starts_with("Nodes run in simulated time"),
+        "{said}"
+    );
     history(folder)
 }
 
@@ -303,18 +460,33 @@ fn history_with(folder: &Path, bin: &Path, variables: &[(&str, &str)]) -> String
 fn a_trace_shows_the_system_calls_of_each_node_and_does_not_change_the_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, traces) = (folder.path().join("node"), folder.path().join("traces"));
-    let script =
-        format!("#!/bin/sh\nenv | grep ^SIMTIME_ && exit 1\nsleep 0.25\nexec '{}'\n", built_node().display());
+    let script = format!(
+        "#!/bin/sh\nenv | grep ^SIMTIME_ && exit 1\nsleep 0.25\nexec '{}'\n",
+        built_node().display()
+    );
     program(&node, &script);
-    let traced = history_with(folder.path(), &node, &[("SIMTIME_TRACE", traces.to_str().expect("UTF-8"))]);
+    let traced = history_with(
+        folder.path(),
+        &node,
+        &[("SIMTIME_TRACE", traces.to_str().expect("UTF-8"))],
+    );
     assert!(traced == history_with(folder.path(), &node, &[("SIMTIME_DISABLE", "lookahead")]));
     for name in ["n0", "n1", "n2"] {
-        let trace = fs::read_to_string(traces.join(format!("run-1/{name}.trace"))).expect("a trace");
-        assert!(trace.starts_with(&format!("# {name}, with the log /")), "{trace}");
+        let trace =
+            fs::read_to_string(traces.join(format!("run-1/{name}.trace"))).expect("a trace");
+        assert!(
+            trace.starts_with(&format!("# {name}, with the log /")),
+            "{trace}"
+        );
         let find = |parts: &[&str]| -> f64 {
-            let line = trace.lines().find(|line| parts.iter().all(|part| line.contains(part)));
+            let line = trace
+                .lines()
+                .find(|line| parts.iter().all(|part| line.contains(part)));
             let line = line.unwrap_or_else(|| panic!("no {parts:?} in {trace}"));
-            line.split(' ').next().and_then(|time| time.parse().ok()).expect("a time")
+            line.split(' ')
+                .next()
+                .and_then(|time| time.parse().ok())
+                .expect("a time")
         };
         let slept = find(&["nanosleep(", ") = 0"]) - find(&["nanosleep(", "0.250000000", ") ..."]);
         assert!((0.25..0.26).contains(&slept), "{slept}");
@@ -331,17 +503,36 @@ fn the_shortcuts_for_go_do_not_change_a_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let node = folder.path().join("node");
     let source = crate::common::example_node("broadcast.go");
-    assert!(Command::new("go").args(["build", "-o"]).arg(&node).arg(source).status().expect("go").success());
+    assert!(
+        Command::new("go")
+            .args(["build", "-o"])
+            .arg(&node)
+            .arg(source)
+            .status()
+            .expect("go")
+            .success()
+    );
     let expected = history_with(folder.path(), &node, &[]);
-    for (disabled, is_buffered) in
-        [("", cfg!(target_arch = "x86_64")), ("buffer", false), ("buffer,lookahead", false)]
-    {
+    for (disabled, is_buffered) in [
+        ("", cfg!(target_arch = "x86_64")),
+        ("buffer", false),
+        ("buffer,lookahead", false),
+    ] {
         let traces = tempfile::tempdir().expect("a folder");
-        let variables =
-            [("SIMTIME_DISABLE", disabled), ("SIMTIME_TRACE", traces.path().to_str().expect("UTF-8"))];
-        assert!(history_with(folder.path(), &node, &variables) == expected, "{disabled}");
+        let variables = [
+            ("SIMTIME_DISABLE", disabled),
+            ("SIMTIME_TRACE", traces.path().to_str().expect("UTF-8")),
+        ];
+        assert!(
+            history_with(folder.path(), &node, &variables) == expected,
+            "{disabled}"
+        );
         let trace = fs::read_to_string(traces.path().join("run-1/n0.trace")).expect("a trace");
-        assert_eq!(trace.contains("--- buffered write(1, '{"), is_buffered, "{disabled}");
+        assert_eq!(
+            trace.contains("--- buffered write(1, '{"),
+            is_buffered,
+            "{disabled}"
+        );
     }
     // Without `go-stdin`, the runtime has other threads, and so other times.
     history_with(folder.path(), &node, &[("SIMTIME_DISABLE", "all")]);
@@ -351,15 +542,25 @@ fn the_shortcuts_for_go_do_not_change_a_run() {
 fn each_run_of_a_sweep_has_its_own_traces() {
     let folder = tempfile::tempdir().expect("a folder");
     let traces = folder.path().join("traces");
-    let flags = "--node-count 1 --time-limit 1 --recovery 1 --timeouts 50ms --repetitions 2 --out out";
+    let flags =
+        "--node-count 1 --time-limit 1 --recovery 1 --timeouts 50ms --repetitions 2 --out out";
     let mut command = bench_cli();
-    command.args(["sweep", "--bin"]).arg(built_node()).args(flags.split(' ')).env("SIMTIME_TRACE", &traces);
+    command
+        .args(["sweep", "--bin"])
+        .arg(built_node())
+        .args(flags.split(' '))
+        .env("SIMTIME_TRACE", &traces);
     let output = command.current_dir(&folder).output().expect("a sweep");
     assert!(output.status.success(), "{output:?}");
     let runs = fs::read_dir(&traces).expect("traces").flatten();
     let texts = runs.map(|run| fs::read_to_string(run.path().join("n0.trace")).expect("a trace"));
     assert_eq!(
-        texts.filter(|text| text.lines().next().is_some_and(|line| line.contains("/out/"))).count(),
+        texts
+            .filter(|text| text
+                .lines()
+                .next()
+                .is_some_and(|line| line.contains("/out/")))
+            .count(),
         2
     );
 }
@@ -372,13 +573,23 @@ fn an_invalid_debugging_variable_is_a_usage_error() {
             "buffer,look-ahead",
             "\"look-ahead\" in SIMTIME_DISABLE; use buffer, lookahead, ",
         ),
-        ("SIMTIME_TRACE", "traces", "use SIMTIME_TRACE=\"$PWD/traces\""),
+        (
+            "SIMTIME_TRACE",
+            "traces",
+            "use SIMTIME_TRACE=\"$PWD/traces\"",
+        ),
     ] {
         for (command, status) in [("test", 254), ("soak", 2), ("sweep", 2)] {
-            let output =
-                bench_cli().args([command, "--bin", "missing"]).env(name, value).output().expect("a status");
+            let output = bench_cli()
+                .args([command, "--bin", "missing"])
+                .env(name, value)
+                .output()
+                .expect("a status");
             let said = crate::common::stderr(&output);
-            assert!(output.status.code() == Some(status) && said.contains(advice), "{command}: {said}");
+            assert!(
+                output.status.code() == Some(status) && said.contains(advice),
+                "{command}: {said}"
+            );
         }
     }
 }

@@ -24,7 +24,12 @@ fn place() -> Place {
 
 fn run(place: &Place, line: &str) -> String {
     let output = bench(place.0.path(), line);
-    assert!(output.status.success(), "{line}: {}{}", stdout(&output), stderr(&output));
+    assert!(
+        output.status.success(),
+        "{line}: {}{}",
+        stdout(&output),
+        stderr(&output)
+    );
     stdout(&output)
 }
 
@@ -46,19 +51,32 @@ fn a_plan_keeps_its_date_and_a_printed_command_repeats_it() {
     }
     let place = place();
     let year = |flags: &str| {
-        let json = run(&place, &format!("test --bin node.py --no-plots --format json {flags}"));
+        let json = run(
+            &place,
+            &format!("test --bin node.py --no-plots --format json {flags}"),
+        );
         (logs(&place.path("store/latest")), json)
     };
     let flags = "-w echo --node-count 1 --time-limit 1 --seed 1";
     assert_eq!(year(flags).0, "year 2035 []\n");
     let (log, json) = year(&format!("{flags} --start-date 2031-05-06"));
-    assert!(log == "year 2031 []\n" && json.contains("--seed 1 --start-date 2031-05-06"), "{log}{json}");
+    assert!(
+        log == "year 2031 []\n" && json.contains("--seed 1 --start-date 2031-05-06"),
+        "{log}{json}"
+    );
 
     for (date, expected) in [("", "2026"), ("--start-date 2035-01-01", "2035")] {
-        fs::write(place.path("plan.txt"), format!("test {flags} {date}\n0ms client 0 echo \"a\"\n")).unwrap();
+        fs::write(
+            place.path("plan.txt"),
+            format!("test {flags} {date}\n0ms client 0 echo \"a\"\n"),
+        )
+        .unwrap();
         assert_eq!(year("--replay plan.txt").0, format!("year {expected} []\n"));
         let stored = fs::read_to_string(place.path("store/latest/plan.txt")).unwrap();
-        assert!(stored.contains(&format!("--start-date {expected}-01-01")), "{stored}");
+        assert!(
+            stored.contains(&format!("--start-date {expected}-01-01")),
+            "{stored}"
+        );
     }
 }
 
@@ -68,14 +86,20 @@ fn a_sweep_keeps_its_date_when_it_is_repeated_or_resumed() {
         return;
     }
     let place = place();
-    let sweep =
-        "sweep --engine simulated --bin node.py -w echo --node-count 1 --time-limit 1 --batch-timeout none";
+    let sweep = "sweep --engine simulated --bin node.py -w echo --node-count 1 --time-limit 1 --batch-timeout none";
     run(&place, &format!("{sweep} --runs 1 --out new"));
     run(&place, "sweep --spec new --out again");
-    assert_eq!(logs(&place.path("new")) + &logs(&place.path("again")), "year 2035 []\n".repeat(2));
+    assert_eq!(
+        logs(&place.path("new")) + &logs(&place.path("again")),
+        "year 2035 []\n".repeat(2)
+    );
 
     let spec = fs::read_to_string(place.path("new/sweep.toml")).unwrap();
-    fs::write(place.path("old.toml"), spec.replace("start_date = \"2035-01-01\"\n", "")).unwrap();
+    fs::write(
+        place.path("old.toml"),
+        spec.replace("start_date = \"2035-01-01\"\n", ""),
+    )
+    .unwrap();
     run(&place, "sweep --spec old.toml --out old");
     run(&place, &format!("{sweep} --runs 2 --out old"));
     assert_eq!(logs(&place.path("old")), "year 2026 []\n".repeat(2));

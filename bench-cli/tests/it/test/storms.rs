@@ -15,13 +15,18 @@ const STORM: &str = "the node forwards values that it has already seen";
 fn command(place: &Place, habit: &str, flags: &str) -> Command {
     let line = format!("test -w broadcast --seed 1 --node-args {habit} {flags}");
     let mut command = place.bench(&line.split(' ').collect::<Vec<_>>());
-    command.arg("--bin").arg(fixture_node("workloads/repeats.py"));
+    command
+        .arg("--bin")
+        .arg(fixture_node("workloads/repeats.py"));
     command
 }
 
 /// Marks the run as that of a sweep.
 fn marked(mut command: Command, place: &Place) -> Command {
-    command.env(orphans::VARIABLE, format!("test {}", place.path("").display()));
+    command.env(
+        orphans::VARIABLE,
+        format!("test {}", place.path("").display()),
+    );
     command
 }
 
@@ -29,7 +34,10 @@ fn marked(mut command: Command, place: &Place) -> Command {
 fn run(mut command: Command) -> (bool, String) {
     let output = command.output().unwrap();
     let said = stdout(&output) + &stderr(&output);
-    (output.status.success(), said.split_whitespace().collect::<Vec<_>>().join(" "))
+    (
+        output.status.success(),
+        said.split_whitespace().collect::<Vec<_>>().join(" "),
+    )
 }
 
 #[test]
@@ -43,10 +51,19 @@ fn a_node_that_forwards_every_copy_is_told_so() {
         ("numbered", "--latency 100"),
         ("storm", "--latency 100 --batcher --batch-timeout 20"),
     ] {
-        let (has_passed, said) =
-            run(command(&Place::new(), habit, &format!("--node-count 6 --rate 10 {flags}")));
-        assert!(!has_passed && said.contains(STORM), "{habit} {flags}: {said}");
-        assert!(said.contains("the same message") && said.contains("first receives it"), "{said}");
+        let (has_passed, said) = run(command(
+            &Place::new(),
+            habit,
+            &format!("--node-count 6 --rate 10 {flags}"),
+        ));
+        assert!(
+            !has_passed && said.contains(STORM),
+            "{habit} {flags}: {said}"
+        );
+        assert!(
+            said.contains("the same message") && said.contains("first receives it"),
+            "{said}"
+        );
     }
 }
 
@@ -72,8 +89,13 @@ fn only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
         return;
     }
     let place = Place::new();
-    let test =
-        || command(&place, "once", "--node-count 4 --rate 50 --time-limit 4 --recovery 1 --latency 100");
+    let test = || {
+        command(
+            &place,
+            "once",
+            "--node-count 4 --rate 50 --time-limit 4 --recovery 1 --latency 100",
+        )
+    };
     let history = || fs::read_to_string(place.path("store/latest/history.edn")).unwrap();
     assert!(run(test()).0);
     let whole = history();
@@ -83,8 +105,14 @@ fn only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
 
     let (has_passed, said) = run(marked(test(), &place));
     let tally = budget::Tally::read(place.0.path()).unwrap();
-    assert!(!has_passed && !place.path("store/latest/results.edn").exists(), "{said}");
-    assert!(tally.ending == budget::Ending::OverBudget && (200..220).contains(&tally.messages), "{tally:?}");
+    assert!(
+        !has_passed && !place.path("store/latest/results.edn").exists(),
+        "{said}"
+    );
+    assert!(
+        tally.ending == budget::Ending::OverBudget && (200..220).contains(&tally.messages),
+        "{tally:?}"
+    );
 
     fs::write(place.path(budget::FILE), "1000000\n").unwrap();
     assert!(run(marked(test(), &place)).0 && history() == whole);
@@ -96,16 +124,28 @@ fn an_interrupted_run_tells_its_sweep_how_far_it_got() {
         return;
     }
     let place = Place::new();
-    let mut test = marked(command(&place, "once", "--node-count 2 --time-limit 1000"), &place);
-    let mut child = test.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let mut test = marked(
+        command(&place, "once", "--node-count 2 --time-limit 1000"),
+        &place,
+    );
+    let mut child = test
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
     let deadline = Instant::now() + Duration::from_secs(30);
     let log = place.path("store/current/jepsen.log");
-    while !fs::read_to_string(&log).is_ok_and(|log| log.contains(":invoke")) && Instant::now() < deadline {
+    while !fs::read_to_string(&log).is_ok_and(|log| log.contains(":invoke"))
+        && Instant::now() < deadline
+    {
         std::thread::sleep(Duration::from_millis(20));
     }
     kill("INT", &child.id().to_string());
     child.wait().unwrap();
     let line = fs::read_to_string(place.path(budget::INTERRUPTED_FILE)).unwrap();
-    assert!(line.starts_with("its nodes had sent ") && line.ends_with(" operations\n"), "{line}");
+    assert!(
+        line.starts_with("its nodes had sent ") && line.ends_with(" operations\n"),
+        "{line}"
+    );
     assert!(!line.contains(" 0 operations"), "{line}");
 }

@@ -29,7 +29,10 @@ const ECHO: &str = "test -w echo --bin ./node --node-count 1 --time-limit 1 --se
 /// Returns a folder in which `./node` is the bundled node.
 fn with_bundled_node() -> Place {
     let place = Place::new();
-    program(&place.path("node"), &format!("#!/bin/sh\nexec '{}' node \"$@\"\n", called()));
+    program(
+        &place.path("node"),
+        &format!("#!/bin/sh\nexec '{}' node \"$@\"\n", called()),
+    );
     place
 }
 
@@ -47,14 +50,20 @@ fn run(place: &Place, line: &str) -> Output {
 fn every_view_leads_with_the_missed_limits() {
     let place = with_bundled_node();
     let test = |flags: &str| {
-        let common = "test --challenge 3d --bin ./node --node-count 3 --time-limit 2 --seed 1 --no-plots";
-        stdout(&run(&place, &format!("{common} {flags} -- --strategy hub --batch-timeout 1500ms")))
+        let common =
+            "test --challenge 3d --bin ./node --node-count 3 --time-limit 2 --seed 1 --no-plots";
+        stdout(&run(
+            &place,
+            &format!("{common} {flags} -- --strategy hub --batch-timeout 1500ms"),
+        ))
     };
     let quiet = test("-q");
     let verdict = quiet.lines().next().unwrap();
     assert!(
         verdict.starts_with("Challenge 3d failed: median ")
-            && verdict.ends_with("(limit 600). But this run is not challenge 3d, which has --node-count 25."),
+            && verdict.ends_with(
+                "(limit 600). But this run is not challenge 3d, which has --node-count 25."
+            ),
         "{quiet}"
     );
     let page = fs::read_to_string(place.path("store/latest/run.html")).unwrap();
@@ -69,10 +78,18 @@ fn every_view_leads_with_the_missed_limits() {
 
 #[test]
 fn a_failed_challenge_does_not_skip_the_next() {
-    let Some(place) = with_python_node() else { return };
-    let output = run(&place, "test --challenge 2,1 --bin ./node --time-limit 1 --rate 5 --no-plots -q");
+    let Some(place) = with_python_node() else {
+        return;
+    };
+    let output = run(
+        &place,
+        "test --challenge 2,1 --bin ./node --time-limit 1 --rate 5 --no-plots -q",
+    );
     let said = stdout(&output);
-    assert!(said.starts_with("Challenge 2 failed: ") && said.ends_with("Challenge 1 is passed.\n"), "{said}");
+    assert!(
+        said.starts_with("Challenge 2 failed: ") && said.ends_with("Challenge 1 is passed.\n"),
+        "{said}"
+    );
     assert!(!output.status.success());
 }
 
@@ -85,53 +102,101 @@ fn a_pass_is_short_on_a_terminal_and_its_soak_command_runs() {
     let test = "test --challenge 3a,3b --bin ./node --time-limit 1 --test-count 2 --no-plots --seed 1 --node-env A=b";
     let said = on_terminal(&place, 80, &test.split(' ').collect::<Vec<_>>());
     // The spinner's line is cleared before the next text.
-    let lines: Vec<&str> =
-        said.lines().filter_map(|line| line.rsplit("\u{1b}[2K").next()).map(str::trim).collect();
-    assert_eq!(lines[..2], ["Challenge 3a is passed.", "Challenge 3b is passed."], "{said}");
-    assert!(lines.iter().map(|line| line.len().div_ceil(80)).sum::<usize>() <= 12, "{said}");
-    let soak =
-        lines.iter().find_map(|line| line.split_once(" soak --bin ./node --challenge 3b --node-env A=b"));
+    let lines: Vec<&str> = said
+        .lines()
+        .filter_map(|line| line.rsplit("\u{1b}[2K").next())
+        .map(str::trim)
+        .collect();
+    assert_eq!(
+        lines[..2],
+        ["Challenge 3a is passed.", "Challenge 3b is passed."],
+        "{said}"
+    );
+    assert!(
+        lines
+            .iter()
+            .map(|line| line.len().div_ceil(80))
+            .sum::<usize>()
+            <= 12,
+        "{said}"
+    );
+    let soak = lines
+        .iter()
+        .find_map(|line| line.split_once(" soak --bin ./node --challenge 3b --node-env A=b"));
     assert!(soak.is_some(), "{said}");
-    assert!(run(&place, "soak --bin ./node --challenge 3b --node-env A=b --runs 1").status.success());
+    assert!(
+        run(
+            &place,
+            "soak --bin ./node --challenge 3b --node-env A=b --runs 1"
+        )
+        .status
+        .success()
+    );
 }
 
 #[test]
 fn a_built_node_gets_its_batch_timeout_and_fails_on_a_limit() {
     let place = with_bundled_node();
     let test = |timeout: &str| {
-        let flags =
-            "test -q --challenge 3b --bin ./built --time-limit 2 --seed 1 --no-plots --max-latency 300";
+        let flags = "test -q --challenge 3b --bin ./built --time-limit 2 --seed 1 --no-plots --max-latency 300";
         let mut test = place.bench(&flags.split(' ').collect::<Vec<_>>());
-        test.args(["--build", "cp node built", "--batch-timeout", timeout]).output().unwrap()
+        test.args(["--build", "cp node built", "--batch-timeout", timeout])
+            .output()
+            .unwrap()
     };
     assert_eq!(stdout(&test("20")), "Challenge 3b is passed.\n");
     let slow = test("900");
     assert_eq!(slow.status.code(), Some(1));
-    assert!(stdout(&slow).contains("Test failed: max "), "{}", stdout(&slow));
+    assert!(
+        stdout(&slow).contains("Test failed: max "),
+        "{}",
+        stdout(&slow)
+    );
 }
 
 #[test]
 fn json_xml_and_results_are_valid_whatever_a_node_writes() {
-    let Some(place) = with_python_node() else { return };
+    let Some(place) = with_python_node() else {
+        return;
+    };
     for code in [0x1b, 0x7f, 0x9b, 0x202e, 0xffff] {
         let character = char::from_u32(code).unwrap();
-        let test =
-            |format| stdout(&run(&place, &format!("{ECHO} --node-env SUFFIX={code:x} --format {format}")));
+        let test = |format| {
+            stdout(&run(
+                &place,
+                &format!("{ECHO} --node-env SUFFIX={code:x} --format {format}"),
+            ))
+        };
         let (json, xml) = (test("json"), test("junit"));
         let report: Json = serde_json::from_str(&json).expect(&json);
-        assert!(report["repeat"].as_str().unwrap().ends_with(&format!("--node-env SUFFIX={code:x}")));
+        assert!(
+            report["repeat"]
+                .as_str()
+                .unwrap()
+                .ends_with(&format!("--node-env SUFFIX={code:x}"))
+        );
         let results = stdout(&run(&place, "check store/latest"));
         assert!(results.contains(&format!("\\u{code:04x}")), "{results}");
-        assert!(![json, xml, results].concat().contains(character), "{code:x}");
+        assert!(
+            ![json, xml, results].concat().contains(character),
+            "{code:x}"
+        );
     }
 }
 
 #[test]
 fn json_has_the_fields_of_earlier_releases_and_the_manual_describes_each() {
-    let Some(place) = with_python_node() else { return };
-    let now: Json =
-        serde_json::from_slice(&run(&place, &format!("{ECHO} --node-env SUFFIX=21 --format json")).stdout)
-            .unwrap();
+    let Some(place) = with_python_node() else {
+        return;
+    };
+    let now: Json = serde_json::from_slice(
+        &run(
+            &place,
+            &format!("{ECHO} --node-env SUFFIX=21 --format json"),
+        )
+        .stdout,
+    )
+    .unwrap();
     let read = |path: &str| fs::read_to_string(fixtures().join(path)).unwrap();
     let before: Json = serde_json::from_str(&read("failed-echo.json")).unwrap();
     for (before, now) in [
@@ -140,7 +205,11 @@ fn json_has_the_fields_of_earlier_releases_and_the_manual_describes_each() {
         (&before["operations"][0], &now["operations"][0]),
     ] {
         for (key, value) in before.as_object().unwrap() {
-            assert_eq!(now.get(key).map(discriminant), Some(discriminant(value)), "{key}");
+            assert_eq!(
+                now.get(key).map(discriminant),
+                Some(discriminant(value)),
+                "{key}"
+            );
         }
     }
     for key in ["verdict", "passed", "exit_status", "fault", "clock"] {
@@ -148,7 +217,10 @@ fn json_has_the_fields_of_earlier_releases_and_the_manual_describes_each() {
     }
     let manual = read("../../docs/testing.md");
     for key in now.as_object().unwrap().keys() {
-        assert!(manual.contains(&format!("\n| `{key}` | ")), "docs/testing.md lacks the field {key}");
+        assert!(
+            manual.contains(&format!("\n| `{key}` | ")),
+            "docs/testing.md lacks the field {key}"
+        );
     }
 }
 
@@ -157,11 +229,21 @@ fn a_node_that_misses_a_file_in_the_temporary_directory_gets_a_hint() {
     let place = Place::new();
     fs::create_dir(place.path("tmp")).unwrap();
     fs::write(place.path("tmp/first-id"), "1").unwrap();
-    program(&place.path("node"), "#!/bin/sh\nname=first; exec cat $name-id\n");
+    program(
+        &place.path("node"),
+        "#!/bin/sh\nname=first; exec cat $name-id\n",
+    );
     for args in [ECHO, "doctor --engine simulated --bin ./node"] {
         let mut command = place.bench(&args.split(' ').collect::<Vec<_>>());
-        let output = command.env("TMPDIR", place.path("tmp")).env("LC_ALL", "C").output().unwrap();
-        let said = (stdout(&output) + &stderr(&output)).split_whitespace().collect::<Vec<_>>().join(" ");
+        let output = command
+            .env("TMPDIR", place.path("tmp"))
+            .env("LC_ALL", "C")
+            .output()
+            .unwrap();
+        let said = (stdout(&output) + &stderr(&output))
+            .split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ");
         assert!(
             said.contains("tmp/first-id exists, but each run has a new, empty working directory"),
             "{said}"
@@ -171,35 +253,79 @@ fn a_node_that_misses_a_file_in_the_temporary_directory_gets_a_hint() {
 
 #[test]
 fn traffic_goes_to_stderr_if_stdout_is_for_programs() {
-    let Some(place) = with_python_node() else { return };
+    let Some(place) = with_python_node() else {
+        return;
+    };
     let output = run(&place, &format!("{ECHO} --format json --log-net-send"));
-    assert!(serde_json::from_slice::<Json>(&output.stdout).is_ok() && stderr(&output).contains(":send {"));
+    assert!(
+        serde_json::from_slice::<Json>(&output.stdout).is_ok()
+            && stderr(&output).contains(":send {")
+    );
 }
 
 #[test]
 fn keep_deletes_the_runs_that_pass_and_a_full_disk_is_announced() {
-    let Some(place) = with_python_node() else { return };
+    let Some(place) = with_python_node() else {
+        return;
+    };
     let runs = || fs::read_dir(place.path("store/echo")).unwrap().count();
-    assert_eq!(stdout(&run(&place, &format!("{ECHO} --test-count 2 --keep failed -q"))), "Test passed.\n");
+    assert_eq!(
+        stdout(&run(
+            &place,
+            &format!("{ECHO} --test-count 2 --keep failed -q")
+        )),
+        "Test passed.\n"
+    );
     assert_eq!(runs(), 0);
-    let output = run(&place, &format!("{ECHO} --test-count 1000000000000 --node-env SUFFIX=21"));
-    assert!(stderr(&output).contains("add --keep failed"), "{}", stderr(&output));
+    let output = run(
+        &place,
+        &format!("{ECHO} --test-count 1000000000000 --node-env SUFFIX=21"),
+    );
+    assert!(
+        stderr(&output).contains("add --keep failed"),
+        "{}",
+        stderr(&output)
+    );
     assert!(place.path("store/latest/run.html").exists());
 }
 
 #[test]
 fn an_interrupted_run_is_checked_with_its_own_settings() {
-    let Some(place) = with_python_node() else { return };
+    let Some(place) = with_python_node() else {
+        return;
+    };
     let flags = "test --challenge 6c --bin ./node --seed 1 --real-time --log-net-send";
-    let mut child =
-        place.bench(&flags.split(' ').collect::<Vec<_>>()).stdout(Stdio::piped()).spawn().unwrap();
-    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
-    assert!(lines.by_ref().filter(|line| line.contains("txn_ok")).nth(100).is_some());
-    assert!(fs::read_to_string(place.path("store/latest/settings.edn")).unwrap().contains("read-committed"));
+    let mut child = place
+        .bench(&flags.split(' ').collect::<Vec<_>>())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+    assert!(
+        lines
+            .by_ref()
+            .filter(|line| line.contains("txn_ok"))
+            .nth(100)
+            .is_some()
+    );
+    assert!(
+        fs::read_to_string(place.path("store/latest/settings.edn"))
+            .unwrap()
+            .contains("read-committed")
+    );
     kill("INT", &child.id().to_string());
     lines.for_each(drop);
     assert_eq!(child.wait().unwrap().code(), Some(130));
     let check = |flags| stdout(&run(&place, &format!("check store/latest {flags}")));
-    assert_eq!(check(""), check("--consistency-models read-committed --availability total"));
-    assert!(check("").contains(":availability {:valid? true"), "{}", check(""));
+    assert_eq!(
+        check(""),
+        check("--consistency-models read-committed --availability total")
+    );
+    assert!(
+        check("").contains(":availability {:valid? true"),
+        "{}",
+        check("")
+    );
 }

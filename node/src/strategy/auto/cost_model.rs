@@ -96,7 +96,11 @@ pub fn two_hops_on_a_period(arrivals: &impl Arrivals, period: Duration) -> f64 {
 /// Predicts the cluster's messages per second if values are relayed by one hub node, and each batch is sent a
 /// fixed delay after its first value arrived: `at_hub` on the hub, and `at_leaf` on the other nodes. A zero
 /// delay sends at once.
-pub fn two_hops_on_first_values(arrivals: &impl Arrivals, at_leaf: Duration, at_hub: Duration) -> f64 {
+pub fn two_hops_on_first_values(
+    arrivals: &impl Arrivals,
+    at_leaf: Duration,
+    at_hub: Duration,
+) -> f64 {
     let up = arrivals.leaf_sends(at_leaf);
     let down = 1.0 / (at_hub.as_secs_f64() + 1.0 / arrivals.values_per_second());
     others(arrivals) * (up + down)
@@ -112,10 +116,16 @@ mod tests {
     use super::*;
 
     const MS: Duration = Duration::from_millis(1);
-    const CHALLENGE: Poisson = Poisson { nodes: 25, values_per_second: 50.0 };
+    const CHALLENGE: Poisson = Poisson {
+        nodes: 25,
+        values_per_second: 50.0,
+    };
 
     fn close(actual: f64, expected: f64) {
-        assert!((actual - expected).abs() < 1e-9, "{actual} is not {expected}");
+        assert!(
+            (actual - expected).abs() < 1e-9,
+            "{actual} is not {expected}"
+        );
     }
 
     #[test]
@@ -123,21 +133,39 @@ mod tests {
         close(one_hop(&CHALLENGE, Duration::ZERO), 24.0 * 50.0);
         // Each value of a leaf goes to the hub, and each value to all leaves.
         let each_by_itself = 24.0 * (2.0 + 50.0);
-        close(two_hops_on_first_values(&CHALLENGE, Duration::ZERO, Duration::ZERO), each_by_itself);
-        close(two_hops_on_a_period(&CHALLENGE, Duration::ZERO), each_by_itself);
-        assert!((two_hops_on_a_period(&CHALLENGE, Duration::from_nanos(1)) - each_by_itself).abs() < 1e-3);
+        close(
+            two_hops_on_first_values(&CHALLENGE, Duration::ZERO, Duration::ZERO),
+            each_by_itself,
+        );
+        close(
+            two_hops_on_a_period(&CHALLENGE, Duration::ZERO),
+            each_by_itself,
+        );
+        assert!(
+            (two_hops_on_a_period(&CHALLENGE, Duration::from_nanos(1)) - each_by_itself).abs()
+                < 1e-3
+        );
     }
 
     #[test]
     fn a_period_costs_what_the_derivation_says() {
         let up = 1.0 - (-0.4f64 * 2.0).exp();
-        close(two_hops_on_a_period(&CHALLENGE, MS * 400), 24.0 * (up + 1.0 - (-20.0f64).exp()) / 0.4);
+        close(
+            two_hops_on_a_period(&CHALLENGE, MS * 400),
+            24.0 * (up + 1.0 - (-20.0f64).exp()) / 0.4,
+        );
     }
 
     #[test]
     fn a_silent_cluster_and_a_single_node_cost_nothing() {
-        let silent = Poisson { values_per_second: 0.0, ..CHALLENGE };
-        let alone = Poisson { nodes: 1, ..CHALLENGE };
+        let silent = Poisson {
+            values_per_second: 0.0,
+            ..CHALLENGE
+        };
+        let alone = Poisson {
+            nodes: 1,
+            ..CHALLENGE
+        };
         for arrivals in [silent, alone] {
             assert_eq!(one_hop(&arrivals, MS), 0.0);
             assert_eq!(two_hops_on_a_period(&arrivals, MS), 0.0);

@@ -37,9 +37,22 @@ pub(super) struct Auto {
 }
 
 impl Auto {
-    pub(super) fn new(me: PeerId, nodes: u32, period: Duration, target: Target, links: Links) -> Auto {
+    pub(super) fn new(
+        me: PeerId,
+        nodes: u32,
+        period: Duration,
+        target: Target,
+        links: Links,
+    ) -> Auto {
         let strategy = hub::build(me, nodes, period, links);
-        Auto { me, nodes, target, strategy, plan: None, began: None }
+        Auto {
+            me,
+            nodes,
+            target,
+            strategy,
+            plan: None,
+            began: None,
+        }
     }
 
     /// Chooses and adopts a plan once the load has been measured.
@@ -47,8 +60,14 @@ impl Auto {
         let counts = (cx.values.len(), cx.operations);
         let (began, (values, operations)) = *self.began.get_or_insert((cx.now, counts));
         let seconds = cx.now.saturating_since(began).as_secs_f64();
-        let round_trips = self.strategy.links().peers().filter_map(|(_, link)| Link::round_trip(link));
-        let Some(slowest) = round_trips.max().filter(|_| seconds >= MEASUREMENT_SECS) else { return };
+        let round_trips = self
+            .strategy
+            .links()
+            .peers()
+            .filter_map(|(_, link)| Link::round_trip(link));
+        let Some(slowest) = round_trips.max().filter(|_| seconds >= MEASUREMENT_SECS) else {
+            return;
+        };
         // If the cluster was idle, the averages say little about the load, so measure again.
         if counts.0 == values || seconds > 2.0 * MEASUREMENT_SECS {
             self.began = None;
@@ -58,7 +77,10 @@ impl Auto {
         // Clients are assumed to ask all nodes equally often.
         let operations = f64::from(self.nodes) * (counts.1 - operations) as f64 / seconds;
         let load = Load {
-            arrivals: Poisson { nodes: self.nodes, values_per_second },
+            arrivals: Poisson {
+                nodes: self.nodes,
+                values_per_second,
+            },
             operations_per_second: operations.max(values_per_second),
             latency: slowest / 2,
         };
@@ -101,17 +123,28 @@ impl Load {
     /// messages within a latency limit, or the lowest latency within a message limit. If no plan meets the
     /// limit, returns the closest.
     fn best_plan(&self, target: Target) -> (Plan, String) {
-        let &Load { arrivals, operations_per_second, latency } = self;
+        let &Load {
+            arrivals,
+            operations_per_second,
+            latency,
+        } = self;
         let two_hops = |timeout| {
-            let on_first_values = cost_model::two_hops_on_first_values(&arrivals, Duration::ZERO, timeout);
+            let on_first_values =
+                cost_model::two_hops_on_first_values(&arrivals, Duration::ZERO, timeout);
             cost_model::two_hops_on_a_period(&arrivals, timeout).min(on_first_values)
         };
-        let plans = (0..=MAX_TIMEOUT_MS).map(Duration::from_millis).flat_map(|timeout| {
-            [
-                (Plan::Direct(timeout), cost_model::one_hop(&arrivals, timeout), timeout + latency),
-                (Plan::Hub(timeout), two_hops(timeout), timeout + latency * 2),
-            ]
-        });
+        let plans = (0..=MAX_TIMEOUT_MS)
+            .map(Duration::from_millis)
+            .flat_map(|timeout| {
+                [
+                    (
+                        Plan::Direct(timeout),
+                        cost_model::one_hop(&arrivals, timeout),
+                        timeout + latency,
+                    ),
+                    (Plan::Hub(timeout), two_hops(timeout), timeout + latency * 2),
+                ]
+            });
         // Rank plans by how far they exceed the limit, then by messages or latency, whichever is not limited.
         let rank = |&(_, cost, longest): &(Plan, f64, Duration)| match target {
             Target::Latency(most) => (longest.saturating_sub(most).as_secs_f64(), cost),
@@ -156,9 +189,14 @@ impl Strategy for Auto {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage) {
-        let PeerMessage::Link(link) = &message else { return };
+        let PeerMessage::Link(link) = &message else {
+            return;
+        };
         // The first node's plan wins. A node without a plan, even a restarted first node, adopts any peer's.
-        let plan = link.announcement().plan.filter(|_| from == hub::HUB || self.plan.is_none());
+        let plan = link
+            .announcement()
+            .plan
+            .filter(|_| from == hub::HUB || self.plan.is_none());
         cx.plan = self.plan;
         self.strategy.on_message(cx, from, message);
         if let Some(plan) = plan.filter(|plan| self.plan != Some(*plan)) {
@@ -189,7 +227,10 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
     const CHALLENGE: Load = Load {
-        arrivals: Poisson { nodes: 25, values_per_second: 50.0 },
+        arrivals: Poisson {
+            nodes: 25,
+            values_per_second: 50.0,
+        },
         operations_per_second: 100.0,
         latency: Duration::from_millis(100),
     };
@@ -202,10 +243,20 @@ mod tests {
     fn a_latency_target_takes_the_hub_where_there_is_time_for_two_hops() {
         let (hub, why) = CHALLENGE.best_plan(Target::Latency(MS * 600));
         assert_eq!(hub, Plan::Hub(MS * 400));
-        assert!(why.contains("50.0 values/s") && why.contains("100.0 operations/s"), "{why}");
-        assert!(why.contains("0.93 messages per operation and at most 600ms"), "{why}");
+        assert!(
+            why.contains("50.0 values/s") && why.contains("100.0 operations/s"),
+            "{why}"
+        );
+        assert!(
+            why.contains("0.93 messages per operation and at most 600ms"),
+            "{why}"
+        );
         assert_eq!(plan(Target::Latency(MS * 150)), Plan::Direct(MS * 50));
-        assert_eq!(plan(Target::Latency(MS * 50)), Plan::Direct(Duration::ZERO), "the nearest");
+        assert_eq!(
+            plan(Target::Latency(MS * 50)),
+            Plan::Direct(Duration::ZERO),
+            "the nearest"
+        );
     }
 
     #[test]
@@ -218,7 +269,16 @@ mod tests {
 
     #[test]
     fn two_nodes_need_no_hub() {
-        let pair = Load { arrivals: Poisson { nodes: 2, ..CHALLENGE.arrivals }, ..CHALLENGE };
-        assert_eq!(pair.best_plan(Target::Latency(MS * 600)).0, Plan::Direct(MS * 500));
+        let pair = Load {
+            arrivals: Poisson {
+                nodes: 2,
+                ..CHALLENGE.arrivals
+            },
+            ..CHALLENGE
+        };
+        assert_eq!(
+            pair.best_plan(Target::Latency(MS * 600)).0,
+            Plan::Direct(MS * 500)
+        );
     }
 }

@@ -29,7 +29,14 @@ pub(super) struct Detour {
 
 impl Detour {
     pub(super) fn new(me: PeerId, nodes: u32, period: Duration) -> Detour {
-        Detour { me, nodes, period, is_open: false, cut_off: Vec::new(), flush_at: None }
+        Detour {
+            me,
+            nodes,
+            period,
+            is_open: false,
+            cut_off: Vec::new(),
+            flush_at: None,
+        }
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -45,7 +52,10 @@ impl Detour {
     pub(super) fn on_value(&mut self, now: Time, index: u32, links: &mut Links) {
         self.cut_off.retain(|(_, until)| *until > now);
         let cut_off = |leaf: &PeerId| self.cut_off.iter().any(|(peer, _)| peer == leaf);
-        for leaf in self.other_leaves().filter(|leaf| self.is_open || cut_off(leaf)) {
+        for leaf in self
+            .other_leaves()
+            .filter(|leaf| self.is_open || cut_off(leaf))
+        {
             links.push(leaf, [index]);
             self.flush_at.get_or_insert(now + self.period);
         }
@@ -63,7 +73,9 @@ impl Detour {
     /// answers again.
     pub(super) fn update(&mut self, now: Time, links: &mut Links) {
         let hub = links.get(HUB);
-        let is_unreachable = hub.and_then(Link::unreachable_from).is_some_and(|from| from <= now);
+        let is_unreachable = hub
+            .and_then(Link::unreachable_from)
+            .is_some_and(|from| from <= now);
         if std::mem::replace(&mut self.is_open, is_unreachable) == is_unreachable {
             return;
         }
@@ -72,10 +84,12 @@ impl Detour {
             // so again.
             return self.cut_off.clear();
         }
-        let values: Vec<u32> =
-            hub.map(|hub| hub.unacknowledged().iter().copied().collect()).unwrap_or_default();
+        let values: Vec<u32> = hub
+            .map(|hub| hub.unacknowledged().iter().copied().collect())
+            .unwrap_or_default();
         if !values.is_empty() {
-            self.other_leaves().for_each(|leaf| links.push(leaf, values.iter().copied()));
+            self.other_leaves()
+                .for_each(|leaf| links.push(leaf, values.iter().copied()));
             self.flush_at = Some(now);
         }
     }
@@ -88,7 +102,10 @@ impl Detour {
 
     /// Returns when the hub will count as unreachable, or when values are next sent directly to other leaves.
     pub(super) fn deadline(&self, links: &Links) -> Option<Time> {
-        let opens_at = links.get(HUB).and_then(Link::unreachable_from).filter(|_| !self.is_open);
+        let opens_at = links
+            .get(HUB)
+            .and_then(Link::unreachable_from)
+            .filter(|_| !self.is_open);
         Time::earliest([opens_at, self.flush_at])
     }
 

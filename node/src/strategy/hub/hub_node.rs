@@ -35,7 +35,14 @@ pub(super) struct Hub {
 
 impl Hub {
     pub(super) fn new(nodes: u32, period: Duration, links: Links) -> Hub {
-        Hub { nodes, period, links, grid: None, flush_at: None, extra_from: Time::ZERO }
+        Hub {
+            nodes,
+            period,
+            links,
+            grid: None,
+            flush_at: None,
+            extra_from: Time::ZERO,
+        }
     }
 
     /// Returns when to forward values that arrive at `now`. `aimed` means that the leaf timed the batch for a
@@ -82,7 +89,10 @@ impl Hub {
     fn send(&self, cx: &mut Context<'_>, leaf: PeerId, mut message: Box<LinkMessage>) {
         message.announcement = self.grid.map(|grid| {
             let next = next_point(grid, self.period, cx.now).saturating_since(cx.now);
-            Box::new(Announcement { next_flush: Some(next), plan: None })
+            Box::new(Announcement {
+                next_flush: Some(next),
+                plan: None,
+            })
         });
         cx.send_link(leaf, message);
     }
@@ -112,7 +122,9 @@ impl Strategy for Hub {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage) {
-        let PeerMessage::Link(message) = message else { return };
+        let PeerMessage::Link(message) = message else {
+            return;
+        };
         if self.links.on_message(cx.now, from, &message).restarted {
             self.links.resync(from, cx.values.len());
         }
@@ -172,7 +184,11 @@ mod tests {
     #[test]
     fn in_a_long_period_the_first_batches_are_flushed_together_and_set_the_grid() {
         let mut hub = hub(1000);
-        assert_eq!(hub.next_flush(at(10), HUB, false), at(1210), "should no batch come");
+        assert_eq!(
+            hub.next_flush(at(10), HUB, false),
+            at(1210),
+            "should no batch come"
+        );
         assert_eq!(hub.next_flush(at(1000), PeerId(1), false), at(1100));
         assert_eq!(hub.next_flush(at(1101), PeerId(2), false), at(2000));
     }
@@ -181,12 +197,30 @@ mod tests {
     fn a_late_batch_gets_a_flush_of_its_own_but_not_often() {
         let mut hub = hub(400);
         assert_eq!(hub.next_flush(at(0), HUB, false), at(400));
-        assert_eq!(hub.next_flush(at(1), PeerId(1), true), at(400), "there was no flush before");
-        assert_eq!(hub.next_flush(at(430), PeerId(1), false), at(800), "not aimed");
-        assert_eq!(hub.next_flush(at(430), PeerId(1), true), at(430) + EXTRA_FLUSH_DELAY);
+        assert_eq!(
+            hub.next_flush(at(1), PeerId(1), true),
+            at(400),
+            "there was no flush before"
+        );
+        assert_eq!(
+            hub.next_flush(at(430), PeerId(1), false),
+            at(800),
+            "not aimed"
+        );
+        assert_eq!(
+            hub.next_flush(at(430), PeerId(1), true),
+            at(430) + EXTRA_FLUSH_DELAY
+        );
         assert_eq!(hub.next_flush(at(810), PeerId(1), true), at(1200));
-        assert_eq!(hub.next_flush(at(4020), PeerId(1), true), at(4020) + EXTRA_FLUSH_DELAY);
-        assert_eq!(hub.next_flush(at(8110), PeerId(1), true), at(8400), "early for the next flush, not late");
+        assert_eq!(
+            hub.next_flush(at(4020), PeerId(1), true),
+            at(4020) + EXTRA_FLUSH_DELAY
+        );
+        assert_eq!(
+            hub.next_flush(at(8110), PeerId(1), true),
+            at(8400),
+            "early for the next flush, not late"
+        );
     }
 
     #[test]

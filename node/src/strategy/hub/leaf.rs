@@ -60,7 +60,10 @@ impl Leaf {
         let sample = answered.sent_at + answered.ack_delay + next_flush;
         self.target = Some(self.target.map_or(sample, |target| {
             let nearest = next_point(target, self.period, sample - self.period / 2);
-            let (late, early) = (sample.saturating_since(nearest), nearest.saturating_since(sample));
+            let (late, early) = (
+                sample.saturating_since(nearest),
+                nearest.saturating_since(sample),
+            );
             // Correct only a quarter of the error, since this batch may have been delayed.
             nearest + late / 4 - early / 4
         }));
@@ -103,7 +106,9 @@ impl Strategy for Leaf {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_>, from: PeerId, message: PeerMessage) {
-        let PeerMessage::Link(message) = message else { return };
+        let PeerMessage::Link(message) = message else {
+            return;
+        };
         let heard = self.links.on_message(cx.now, from, &message);
         if from == HUB {
             if heard.restarted {
@@ -117,7 +122,8 @@ impl Strategy for Leaf {
                 self.flush_at = self.flush_at.map(|_| self.next_flush(cx.now));
             }
         } else {
-            self.detour.on_leaf_message(cx.now, from, message.hub_unreachable);
+            self.detour
+                .on_leaf_message(cx.now, from, message.hub_unreachable);
         }
         cx.values.insert_all(&message.values);
         while let Some(message) = self.links.poll(cx.now, from, cx.values, cx.rng) {
@@ -144,7 +150,11 @@ impl Strategy for Leaf {
     }
 
     fn deadline(&self) -> Option<Time> {
-        Time::earliest([self.flush_at, self.detour.deadline(&self.links), self.links.deadline()])
+        Time::earliest([
+            self.flush_at,
+            self.detour.deadline(&self.links),
+            self.links.deadline(),
+        ])
     }
 
     fn is_idle(&self) -> bool {
@@ -172,7 +182,13 @@ mod tests {
         assert_eq!(leaf.next_flush(at(5)), at(5));
         // Sent at 5 ms and acknowledged on arrival, 250 ms before the flush: a batch sent at 255 ms would
         // arrive exactly at the flush.
-        leaf.aim(AckedPacket { sent_at: at(5), ack_delay: Duration::ZERO }, MS * 250);
+        leaf.aim(
+            AckedPacket {
+                sent_at: at(5),
+                ack_delay: Duration::ZERO,
+            },
+            MS * 250,
+        );
         assert_eq!(leaf.next_flush(at(205)), at(255) - MARGIN);
         assert_eq!(leaf.next_flush(at(253)), at(655) - MARGIN);
         assert_eq!(leaf.next_flush(at(4255) - MARGIN), at(4255) - MARGIN);
@@ -181,10 +197,17 @@ mod tests {
     #[test]
     fn a_quarter_of_an_error_is_corrected() {
         let mut leaf = leaf(400);
-        let answered = |sent_at, ack_delay| AckedPacket { sent_at: at(sent_at), ack_delay: MS * ack_delay };
+        let answered = |sent_at, ack_delay| AckedPacket {
+            sent_at: at(sent_at),
+            ack_delay: MS * ack_delay,
+        };
         leaf.aim(answered(0, 0), MS * 300);
         leaf.aim(answered(690, 2), MS * 400);
-        assert_eq!(leaf.target, Some(at(1100) - MS * 2), "8 ms late, so it leaves earlier");
+        assert_eq!(
+            leaf.target,
+            Some(at(1100) - MS * 2),
+            "8 ms late, so it leaves earlier"
+        );
         leaf.aim(answered(1090, 28), MS * 400);
         assert_eq!(leaf.target, Some(at(1503)), "20 ms early");
     }
@@ -193,7 +216,10 @@ mod tests {
     fn first_batches_of_a_long_period_go_out_together() {
         let mut long = leaf(1000);
         long.on_topology(at(50));
-        assert_eq!((long.next_flush(at(60)), long.next_flush(at(950))), (at(950), at(950)));
+        assert_eq!(
+            (long.next_flush(at(60)), long.next_flush(at(950))),
+            (at(950), at(950))
+        );
         assert_eq!(long.next_flush(at(951)), at(1950));
         let mut short = leaf(400);
         short.on_topology(at(50));

@@ -27,7 +27,11 @@ impl TreeGrid {
         // Every row is reached through the leader's column, so that column must exist in a short last row
         // too.
         let column = ((side - 1) / 2).min(width(rows - 1).max(1) - 1);
-        TreeGrid { nodes, side, leader: PeerId(row * side + column) }
+        TreeGrid {
+            nodes,
+            side,
+            leader: PeerId(row * side + column),
+        }
     }
 
     /// Returns the root of the tree.
@@ -45,7 +49,10 @@ impl TreeGrid {
         let up = (on_spine && row <= middle_row && row > 0).then(|| node.0 - self.side);
         let down = (on_spine && row >= middle_row).then(|| node.0 + self.side);
         let children = [up, left, right, down].into_iter().flatten();
-        children.filter(|child| *child < self.nodes).map(PeerId).collect()
+        children
+            .filter(|child| *child < self.nodes)
+            .map(PeerId)
+            .collect()
     }
 
     /// Returns the maximum number of hops from the leader to any node.
@@ -114,9 +121,16 @@ mod tests {
             while let Some((node, depth)) = front.pop() {
                 reached[node.index()] += 1;
                 deepest = deepest.max(depth);
-                front.extend(grid.children(node).into_iter().map(|child| (child, depth + 1)));
+                front.extend(
+                    grid.children(node)
+                        .into_iter()
+                        .map(|child| (child, depth + 1)),
+                );
             }
-            assert!(reached.iter().all(|times| *times == 1), "{nodes} nodes: {reached:?}");
+            assert!(
+                reached.iter().all(|times| *times == 1),
+                "{nodes} nodes: {reached:?}"
+            );
             assert_eq!(grid.depth(), deepest, "{nodes} nodes");
         }
     }

@@ -82,7 +82,11 @@ impl Tree {
     /// Queues values for the children.
     fn add_for_children(&mut self, now: Time, new: Range<u32>) {
         if !self.children.is_empty() {
-            let start = if self.for_children.is_empty() { new.start } else { self.for_children.start };
+            let start = if self.for_children.is_empty() {
+                new.start
+            } else {
+                self.for_children.start
+            };
             self.for_children = start.min(new.start)..new.end;
         }
         self.start_ticker(now);
@@ -105,7 +109,9 @@ impl Tree {
     /// Returns the time of the first tick after `now`.
     fn next_tick(&self, now: Time) -> Time {
         let period = nanos(self.period);
-        let Some(ticks) = nanos(now.saturating_since(self.started)).checked_div(period) else { return now };
+        let Some(ticks) = nanos(now.saturating_since(self.started)).checked_div(period) else {
+            return now;
+        };
         self.started + Duration::from_nanos((ticks + 1).saturating_mul(period))
     }
 
@@ -120,7 +126,11 @@ impl Tree {
         }
         if let Some(leader) = self.leader.filter(|_| !self.for_leader.is_empty()) {
             let log = cx.values.as_slice();
-            let values = self.for_leader.drain(..).map(|index| log[index as usize]).collect();
+            let values = self
+                .for_leader
+                .drain(..)
+                .map(|index| log[index as usize])
+                .collect();
             self.post_in_parts(cx, leader, values);
         }
     }
@@ -131,9 +141,23 @@ impl Tree {
         loop {
             let (part, rest) = values.split_at(fitting(&values, MAX_BATCH));
             if rest.is_empty() {
-                return self.post(cx, Unacknowledged { to, values, backoff });
+                return self.post(
+                    cx,
+                    Unacknowledged {
+                        to,
+                        values,
+                        backoff,
+                    },
+                );
             }
-            self.post(cx, Unacknowledged { to, values: part.into(), backoff });
+            self.post(
+                cx,
+                Unacknowledged {
+                    to,
+                    values: part.into(),
+                    backoff,
+                },
+            );
             values = rest.into();
         }
     }
@@ -141,7 +165,13 @@ impl Tree {
     fn post(&mut self, cx: &mut Context<'_>, batch: Unacknowledged) {
         self.last_msg_id += 1;
         let msg_id = self.last_msg_id;
-        cx.send(batch.to, PeerMessage::TreeBatch { msg_id, values: batch.values.clone() });
+        cx.send(
+            batch.to,
+            PeerMessage::TreeBatch {
+                msg_id,
+                values: batch.values.clone(),
+            },
+        );
         self.in_flight.insert(msg_id, (cx.now + ACK_TIMEOUT, batch));
     }
 }
@@ -162,7 +192,12 @@ impl Strategy for Tree {
             PeerMessage::TreeBatch { msg_id, values } => {
                 let new = cx.values.insert_all(&values);
                 self.add_for_children(cx.now, new);
-                cx.send(from, PeerMessage::TreeAck { in_reply_to: msg_id });
+                cx.send(
+                    from,
+                    PeerMessage::TreeAck {
+                        in_reply_to: msg_id,
+                    },
+                );
             }
             PeerMessage::TreeAck { in_reply_to } => {
                 self.in_flight.remove(&in_reply_to);
@@ -175,12 +210,20 @@ impl Strategy for Tree {
         if self.tick_at.take_if(|at| *at <= cx.now).is_some() {
             self.flush(cx);
         }
-        while let Some(oldest) = self.in_flight.first_entry().filter(|oldest| oldest.get().0 <= cx.now) {
+        while let Some(oldest) = self
+            .in_flight
+            .first_entry()
+            .filter(|oldest| oldest.get().0 <= cx.now)
+        {
             let (msg_id, (_, batch)) = oldest.remove_entry();
             let at = cx.now + batch.backoff + cx.rng.below(JITTER);
             self.backing_off.insert((at, msg_id), batch);
         }
-        while let Some(first) = self.backing_off.first_entry().filter(|first| first.key().0 <= cx.now) {
+        while let Some(first) = self
+            .backing_off
+            .first_entry()
+            .filter(|first| first.key().0 <= cx.now)
+        {
             let mut batch = first.remove();
             if batch.backoff < BACKOFF_CEILING {
                 batch.backoff *= 2;
@@ -190,7 +233,10 @@ impl Strategy for Tree {
     }
 
     fn deadline(&self) -> Option<Time> {
-        let expires_at = self.in_flight.first_key_value().map(|(_, (expires_at, _))| *expires_at);
+        let expires_at = self
+            .in_flight
+            .first_key_value()
+            .map(|(_, (expires_at, _))| *expires_at);
         let backed_off_at = self.backing_off.first_key_value().map(|((at, _), _)| *at);
         Time::earliest([self.tick_at, expires_at, backed_off_at])
     }
@@ -207,8 +253,17 @@ mod tests {
     #[test]
     fn the_ticker_keeps_its_phase() {
         let ms = Duration::from_millis;
-        let tree = Tree::new(PeerId(0), 2, ms(200), Time::ZERO + ms(7), Incarnation::default());
-        let tick = |at: u64| tree.next_tick(Time::ZERO + ms(at)).saturating_since(Time::ZERO);
+        let tree = Tree::new(
+            PeerId(0),
+            2,
+            ms(200),
+            Time::ZERO + ms(7),
+            Incarnation::default(),
+        );
+        let tick = |at: u64| {
+            tree.next_tick(Time::ZERO + ms(at))
+                .saturating_since(Time::ZERO)
+        };
         assert_eq!(tick(7), ms(207));
         assert_eq!(tick(206), ms(207));
         assert_eq!(tick(207), ms(407));

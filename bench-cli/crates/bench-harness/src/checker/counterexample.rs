@@ -101,12 +101,20 @@ pub struct ValueRow {
 impl Counterexample {
     /// Creates a counterexample from the template `name` in `data/anomaly-texts.txt`. `details` maps the
     /// template's placeholders to their values.
-    pub fn new(name: &str, details: &[(&str, &dyn Display)], witnesses: Vec<WitnessOp>) -> Counterexample {
-        let template =
-            TEMPLATES.split("\n\n").find_map(|template| template.strip_prefix(name)?.strip_prefix('\n'));
-        let filled = details.iter().fold(template.unwrap_or(name).to_owned(), |template, (name, detail)| {
-            template.replace(&format!("{{{name}}}"), &truncated(detail.to_string()))
-        });
+    pub fn new(
+        name: &str,
+        details: &[(&str, &dyn Display)],
+        witnesses: Vec<WitnessOp>,
+    ) -> Counterexample {
+        let template = TEMPLATES
+            .split("\n\n")
+            .find_map(|template| template.strip_prefix(name)?.strip_prefix('\n'));
+        let filled = details.iter().fold(
+            template.unwrap_or(name).to_owned(),
+            |template, (name, detail)| {
+                template.replace(&format!("{{{name}}}"), &truncated(detail.to_string()))
+            },
+        );
         let (headline, advice) = filled.trim_end().split_once('\n').unwrap_or((&filled, ""));
         Counterexample {
             kind: name.to_owned(),
@@ -121,7 +129,8 @@ impl Counterexample {
     pub fn claim(&self) -> Claim {
         let mut lines = CLAIMS.lines().filter_map(|line| line.split_once(": "));
         let line = lines.find(|(_, kinds)| kinds.split(' ').any(|kind| kind == self.kind));
-        line.and_then(|(claim, _)| claim.parse().ok()).unwrap_or(Claim::WrongValue)
+        line.and_then(|(claim, _)| claim.parse().ok())
+            .unwrap_or(Claim::WrongValue)
     }
 
     /// Returns the anomaly's title: the headline up to its colon.
@@ -131,15 +140,22 @@ impl Counterexample {
 
     /// Returns the nodes that lack the lost value, each with the invocation time of its last read.
     pub fn lacking_nodes(&self, history: &History) -> impl Iterator<Item = (NodeId, u64)> {
-        self.lacking
-            .iter()
-            .filter_map(|&read| Some((history.node_named(&history.node_at(read))?, history.began(read))))
+        self.lacking.iter().filter_map(|&read| {
+            Some((
+                history.node_named(&history.node_at(read))?,
+                history.began(read),
+            ))
+        })
     }
 
     /// Returns a sentence such as `3 more of this type.`, or an empty string if there are no further
     /// anomalies.
     pub fn more(&self) -> String {
-        if self.others == 0 { String::new() } else { format!("{} more of this type.", self.others) }
+        if self.others == 0 {
+            String::new()
+        } else {
+            format!("{} more of this type.", self.others)
+        }
     }
 }
 
@@ -147,7 +163,10 @@ impl Counterexample {
 pub fn merged(counterexamples: impl IntoIterator<Item = Counterexample>) -> Vec<Counterexample> {
     let mut merged: Vec<Counterexample> = Vec::new();
     for counterexample in counterexamples {
-        match merged.iter_mut().find(|other| other.name() == counterexample.name()) {
+        match merged
+            .iter_mut()
+            .find(|other| other.name() == counterexample.name())
+        {
             Some(other) => other.others += 1 + counterexample.others,
             None => merged.push(counterexample),
         }
@@ -165,14 +184,26 @@ impl WitnessOp {
         answer: impl Into<String>,
     ) -> WitnessOp {
         let event = history.event(operation);
-        let answer = if event.kind == OpType::Ok { answer.into() } else { problem(event) };
+        let answer = if event.kind == OpType::Ok {
+            answer.into()
+        } else {
+            problem(event)
+        };
         let (request, answer) = (truncated(request.into()), truncated(answer));
-        WitnessOp { operation, request, answer, remark: String::new() }
+        WitnessOp {
+            operation,
+            request,
+            answer,
+            remark: String::new(),
+        }
     }
 
     /// Sets the remark.
     pub fn remark(self, remark: impl Into<String>) -> WitnessOp {
-        WitnessOp { remark: remark.into(), ..self }
+        WitnessOp {
+            remark: remark.into(),
+            ..self
+        }
     }
 }
 
@@ -191,10 +222,20 @@ pub fn problem(event: &Op) -> String {
         None => "no answer".to_owned(),
         Some(Value::Keyword(name)) if **name == *TIMED_OUT => "no answer in time".to_owned(),
         Some(Value::Str(text)) => match MalformedReply::parse(text) {
-            Some(MalformedReply { node, request, problems, .. }) => {
+            Some(MalformedReply {
+                node,
+                request,
+                problems,
+                ..
+            }) => {
                 format!("{node} {}", MalformedReply::phrase(&request, &problems))
             }
-            None => text.trim_start_matches("indeterminate: ").lines().next().unwrap_or_default().to_owned(),
+            None => text
+                .trim_start_matches("indeterminate: ")
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .to_owned(),
         },
         Some(error) => error_in_words(error),
     }
@@ -205,7 +246,11 @@ pub fn error_in_words(error: &Value) -> String {
     match error {
         Value::Vector(parts) if parts.len() == 2 => {
             let [name, text] = [&parts[0], &parts[1]].map(ToString::to_string);
-            format!("error {}: {}", name.trim_matches(':'), text.trim_matches('"'))
+            format!(
+                "error {}: {}",
+                name.trim_matches(':'),
+                text.trim_matches('"')
+            )
         }
         error => format!("error {error}"),
     }
@@ -227,16 +272,33 @@ impl Counterexample {
         let mut witnesses: Vec<WitnessOp> = Vec::new();
         for (index, event) in (0..).zip(history.events()) {
             let is_end = event.function == function && event.kind != OpType::Invoke;
-            if is_end && witnesses.iter().all(|witness| witness.answer != truncated(problem(event))) {
+            if is_end
+                && witnesses
+                    .iter()
+                    .all(|witness| witness.answer != truncated(problem(event)))
+            {
                 let value = json::from_edn(&history::file::value(history, &event.value, SHOWN));
-                let value = if value.is_null() { String::new() } else { format!(" {value}") };
-                witnesses.push(WitnessOp::new(history, index, format!("{}{value}", function.name()), ""));
+                let value = if value.is_null() {
+                    String::new()
+                } else {
+                    format!(" {value}")
+                };
+                witnesses.push(WitnessOp::new(
+                    history,
+                    index,
+                    format!("{}{value}", function.name()),
+                    "",
+                ));
                 if witnesses.len() == SHOWN {
                     break;
                 }
             }
         }
-        Counterexample::new("never-successful", &[("function", &function.name())], witnesses)
+        Counterexample::new(
+            "never-successful",
+            &[("function", &function.name())],
+            witnesses,
+        )
     }
 }
 
@@ -259,11 +321,21 @@ pub(crate) fn number_as_text_among(
     }
     let number = |event: &Op| -> Option<i64> {
         let value = history::file::value(history, &event.value, usize::MAX).to_string();
-        value.split('"').skip(1).step_by(2).find_map(|text| text.parse().ok())
+        value
+            .split('"')
+            .skip(1)
+            .step_by(2)
+            .find_map(|text| text.parse().ok())
     };
     let mut events = indices.map(|index| (index, history.event(index)));
-    let (index, event, value) = events.find_map(|(index, event)| Some((index, event, number(event)?)))?;
-    let witnesses = vec![WitnessOp::new(history, index, "read", format!("\"{value}\""))];
+    let (index, event, value) =
+        events.find_map(|(index, event)| Some((index, event, number(event)?)))?;
+    let witnesses = vec![WitnessOp::new(
+        history,
+        index,
+        "read",
+        format!("\"{value}\""),
+    )];
     Some(Counterexample::new(
         "number-as-text",
         &[("node", &history.node_of(event.process)), ("value", &value)],
@@ -298,9 +370,14 @@ mod tests {
     #[test]
     fn long_replies_are_shortened() {
         let long = "é".repeat(100_000);
-        let counterexample =
-            Counterexample::new("echo", &[("node", &"n0"), ("sent", &"a"), ("received", &long)], Vec::new());
-        assert!(counterexample.headline.chars().count() + counterexample.advice.chars().count() < 2000);
+        let counterexample = Counterexample::new(
+            "echo",
+            &[("node", &"n0"), ("sent", &"a"), ("received", &long)],
+            Vec::new(),
+        );
+        assert!(
+            counterexample.headline.chars().count() + counterexample.advice.chars().count() < 2000
+        );
         assert!(format!("{}{}", counterexample.headline, counterexample.advice).contains("éé …"));
     }
 
@@ -308,8 +385,17 @@ mod tests {
     fn each_listed_claim_is_that_of_a_known_anomaly() {
         for (claim, kinds) in CLAIMS.lines().map(|line| line.split_once(": ").unwrap()) {
             for kind in kinds.split(' ') {
-                assert!(TEMPLATES.lines().chain(CAUSES_FIRST.lines()).any(|line| line == kind), "{kind}");
-                assert_eq!(Counterexample::new(kind, &[], Vec::new()).claim().name(), claim);
+                assert!(
+                    TEMPLATES
+                        .lines()
+                        .chain(CAUSES_FIRST.lines())
+                        .any(|line| line == kind),
+                    "{kind}"
+                );
+                assert_eq!(
+                    Counterexample::new(kind, &[], Vec::new()).claim().name(),
+                    claim
+                );
             }
         }
     }

@@ -21,14 +21,19 @@ const SHOWN_NODES: usize = 2;
 pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option<String> {
     let mut seen: BTreeMap<usize, FxHashSet<Element>> = BTreeMap::new();
     for event in final_reads(history, clients) {
-        let Process::Client(process) = event.process else { continue };
-        let values = seen.entry(process as usize % clients.max(1) % nodes.max(1)).or_default();
+        let Process::Client(process) = event.process else {
+            continue;
+        };
+        let values = seen
+            .entry(process as usize % clients.max(1) % nodes.max(1))
+            .or_default();
         if let OpValue::Read(read) = event.value {
             values.extend(history.values(read));
         }
     }
-    let known: FxHashSet<Element> =
-        super::acknowledged(history).chain(seen.values().flatten().copied()).collect();
+    let known: FxHashSet<Element> = super::acknowledged(history)
+        .chain(seen.values().flatten().copied())
+        .collect();
     let broadcasts: Vec<(u64, Element)> = history
         .events()
         .iter()
@@ -40,9 +45,14 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
         .collect();
     // For each node, the indices in `broadcasts` of the values that it lacks.
     let lacked = |own: &FxHashSet<Element>| -> Vec<usize> {
-        (0..broadcasts.len()).filter(|&position| !own.contains(&broadcasts[position].1)).collect()
+        (0..broadcasts.len())
+            .filter(|&position| !own.contains(&broadcasts[position].1))
+            .collect()
     };
-    let mut gaps: Vec<(usize, Vec<usize>)> = seen.iter().map(|(node, own)| (*node, lacked(own))).collect();
+    let mut gaps: Vec<(usize, Vec<usize>)> = seen
+        .iter()
+        .map(|(node, own)| (*node, lacked(own)))
+        .collect();
     gaps.retain(|(_, lacked)| !lacked.is_empty());
     gaps.sort_by_key(|(_, lacked)| Reverse(lacked.len()));
     let shown = gaps.iter().take(SHOWN_NODES).map(|(node, lacked)| {
@@ -53,12 +63,17 @@ pub fn missing_values(history: &History, clients: usize, nodes: usize) -> Option
             (first, _) if last + 1 == broadcasts.len() => format!("from {first} s on"),
             (first, last) => format!("from {first} to {last} s"),
         };
-        let values =
-            lacked.iter().take(SHOWN_VALUES).map(|&position| history.edn(broadcasts[position].1).to_string());
+        let values = lacked
+            .iter()
+            .take(SHOWN_VALUES)
+            .map(|&position| history.edn(broadcasts[position].1).to_string());
         let more = (lacked.len() > SHOWN_VALUES).then(|| "…".to_owned());
         let values = values.chain(more).collect::<Vec<_>>().join(", ");
         let all = count(broadcasts.len(), "value");
-        format!("n{node} lacks {} of {all}, broadcast {when} ({values})", lacked.len())
+        format!(
+            "n{node} lacks {} of {all}, broadcast {when} ({values})",
+            lacked.len()
+        )
     });
     let others = match gaps.len().saturating_sub(SHOWN_NODES) {
         0 => None,
@@ -77,11 +92,13 @@ fn final_reads(history: &History, clients: usize) -> impl Iterator<Item = &Op> {
         event.kind == OpType::Invoke && event.process != Process::Nemesis
     });
     let is_unmarked = history.workload() == WorkloadKind::GSet;
-    let first = is_unmarked.then(|| invocations.take(clients).last()).flatten().unwrap_or(u32::MAX);
-    history
-        .events()
-        .iter()
-        .filter(move |event| event.kind == OpType::Ok && (event.is_final || event.invocation >= first))
+    let first = is_unmarked
+        .then(|| invocations.take(clients).last())
+        .flatten()
+        .unwrap_or(u32::MAX);
+    history.events().iter().filter(move |event| {
+        event.kind == OpType::Ok && (event.is_final || event.invocation >= first)
+    })
 }
 
 #[cfg(test)]
@@ -94,7 +111,12 @@ mod tests {
     fn history(values: usize, finals: &[&[usize]]) -> History {
         let mut text = String::new();
         let mut index = 0;
-        let mut line = |time: usize, kind: &str, process: usize, function: &str, value: &str, more: &str| {
+        let mut line = |time: usize,
+                        kind: &str,
+                        process: usize,
+                        function: &str,
+                        value: &str,
+                        more: &str| {
             text.push_str(&format!(
                 "{{:index {index}, :time {time}, :type :{kind}, :process {process}, :f :{function}, :value {value}{more}}}\n"
             ));
@@ -107,7 +129,14 @@ mod tests {
         }
         for (process, values) in finals.iter().enumerate() {
             let values: Vec<String> = values.iter().map(usize::to_string).collect();
-            line(100_000_000_000, "invoke", process, "read", "nil", ", :final? true");
+            line(
+                100_000_000_000,
+                "invoke",
+                process,
+                "read",
+                "nil",
+                ", :final? true",
+            );
             line(
                 100_000_000_001,
                 "ok",
@@ -123,7 +152,8 @@ mod tests {
     #[test]
     fn the_nodes_that_lack_values_are_named_with_the_times() {
         let all: Vec<usize> = (0..10).collect();
-        let said = |finals: &[&[usize]]| missing_values(&history(10, finals), finals.len(), finals.len());
+        let said =
+            |finals: &[&[usize]]| missing_values(&history(10, finals), finals.len(), finals.len());
         assert_eq!(said(&[&all, &all]), None);
         assert_eq!(said(&[]), None);
         assert_eq!(
@@ -134,8 +164,12 @@ mod tests {
             said(&[&all, &[0, 1, 4, 5, 6, 7, 8, 9]]).unwrap(),
             "n1 lacks 2 of 10 values, broadcast from 2.0 to 3.0 s (2, 3)"
         );
-        let without =
-            |missing: usize| all.iter().copied().filter(|&value| value != missing).collect::<Vec<_>>();
+        let without = |missing: usize| {
+            all.iter()
+                .copied()
+                .filter(|&value| value != missing)
+                .collect::<Vec<_>>()
+        };
         for (missing, when) in [(2, "2.0 s (2)"), (9, "9.0 s (9)")] {
             assert_eq!(
                 said(&[&all, &without(missing)]).unwrap(),
@@ -157,6 +191,10 @@ mod tests {
         let said = missing_values(&history(3, &finals), 2, 2);
         assert_eq!(said, None, "an earlier read had all");
         let finals: [&[usize]; 4] = [&all, &all[..2], &all, &all[..2]];
-        assert!(missing_values(&history(3, &finals), 2, 2).unwrap().starts_with("n1 lacks 1 of 3 values"));
+        assert!(
+            missing_values(&history(3, &finals), 2, 2)
+                .unwrap()
+                .starts_with("n1 lacks 1 of 3 values")
+        );
     }
 }

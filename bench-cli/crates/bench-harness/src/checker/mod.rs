@@ -37,7 +37,10 @@ pub struct Report {
 impl Report {
     /// Returns the worst verdict of all checkers.
     pub fn validity(&self) -> Validity {
-        self.stats.validity().max(self.availability.validity).max(self.workload.validity)
+        self.stats
+            .validity()
+            .max(self.availability.validity)
+            .max(self.workload.validity)
     }
 }
 
@@ -64,7 +67,11 @@ impl WorkloadResult {
         validity: Validity,
         details: impl IntoIterator<Item = (&'static str, Value)>,
     ) -> WorkloadResult {
-        WorkloadResult { validity, details: details.into_iter().collect(), ..WorkloadResult::default() }
+        WorkloadResult {
+            validity,
+            details: details.into_iter().collect(),
+            ..WorkloadResult::default()
+        }
     }
 
     /// Creates the result for a history that cannot be checked. `reason` becomes its `:error` and its only
@@ -79,9 +86,9 @@ impl WorkloadResult {
     pub fn has_anomaly(&self) -> bool {
         match &self.stories[..] {
             [] => self.validity == Validity::Invalid && !self.has_only_empty_graph(),
-            counterexamples => {
-                counterexamples.iter().any(|counterexample| counterexample.claim() != Claim::Nothing)
-            }
+            counterexamples => counterexamples
+                .iter()
+                .any(|counterexample| counterexample.claim() != Claim::Nothing),
         }
     }
 
@@ -109,10 +116,15 @@ impl WorkloadResult {
     pub fn of_set(history: &History) -> WorkloadResult {
         let set = set_full::check(history);
         let counterexample = set_counterexample::first_lost(history, &set);
-        let is_unread = set.validity == Validity::Unknown && set.attempts > 0 && counterexample.is_none();
-        let unread = is_unread.then(|| "nobody read the values after they had been added".to_owned());
+        let is_unread =
+            set.validity == Validity::Unknown && set.attempts > 0 && counterexample.is_none();
+        let unread =
+            is_unread.then(|| "nobody read the values after they had been added".to_owned());
         let verdict = WorkloadResult::new(set.validity, []).with(counterexample, unread);
-        WorkloadResult { set: Some(set), ..verdict }
+        WorkloadResult {
+            set: Some(set),
+            ..verdict
+        }
     }
 }
 
@@ -152,7 +164,11 @@ impl Stats {
     /// Counts the outcomes of the clients' operations in a history.
     pub fn of(history: &History) -> Stats {
         let mut counts = [[0; OpType::ALL.len()]; Function::ALL.len()];
-        for event in history.events().iter().filter(|event| event.process != Process::Nemesis) {
+        for event in history
+            .events()
+            .iter()
+            .filter(|event| event.process != Process::Nemesis)
+        {
             counts[event.function as usize][event.kind as usize] += 1;
         }
         let mut stats = Stats::default();
@@ -160,7 +176,9 @@ impl Stats {
             let [invocations, ok, fail, info] = counts;
             stats.invocations += invocations;
             if ok + fail + info > 0 {
-                stats.by_function.push((function, Outcomes { ok, fail, info }));
+                stats
+                    .by_function
+                    .push((function, Outcomes { ok, fail, info }));
             }
         }
         stats
@@ -168,11 +186,13 @@ impl Stats {
 
     /// Sums the outcomes over all functions.
     pub fn all(&self) -> Outcomes {
-        self.by_function.iter().fold(Outcomes::default(), |all, (_, one)| Outcomes {
-            ok: all.ok + one.ok,
-            fail: all.fail + one.fail,
-            info: all.info + one.info,
-        })
+        self.by_function
+            .iter()
+            .fold(Outcomes::default(), |all, (_, one)| Outcomes {
+                ok: all.ok + one.ok,
+                fail: all.fail + one.fail,
+                info: all.info + one.info,
+            })
     }
 
     /// Returns the types of operation that never succeeded. `crash` is exempt, since it cannot.
@@ -207,7 +227,10 @@ impl AvailabilityReport {
             Some(Availability::Total) => reached == 1.0,
             Some(Availability::Fraction(fraction)) => fraction <= reached,
         };
-        AvailabilityReport { validity: Validity::of(holds), ok_fraction }
+        AvailabilityReport {
+            validity: Validity::of(holds),
+            ok_fraction,
+        }
     }
 }
 
@@ -225,7 +248,10 @@ impl Exceptions {
     pub fn of(history: &History) -> Exceptions {
         let mut exceptions = Exceptions::default();
         for (index, event) in history.events().iter().enumerate() {
-            let failure = event.failure.as_ref().filter(|_| event.kind == OpType::Info);
+            let failure = event
+                .failure
+                .as_ref()
+                .filter(|_| event.kind == OpType::Info);
             if failure.is_some_and(|failure| failure.exception.is_some()) {
                 exceptions.count += 1;
                 exceptions.example.get_or_insert(index as u32);
@@ -243,7 +269,11 @@ impl Exceptions {
 pub fn missed_by_final_reads(history: &History) -> usize {
     let mut anywhere: FxHashSet<Element> = acknowledged(history).collect();
     let mut everywhere: Option<FxHashSet<Element>> = None;
-    for event in history.events().iter().filter(|event| event.is_final && event.kind == OpType::Ok) {
+    for event in history
+        .events()
+        .iter()
+        .filter(|event| event.is_final && event.kind == OpType::Ok)
+    {
         let listed: FxHashSet<Element> = match event.value {
             OpValue::Read(read) => history.values(read).iter().copied().collect(),
             OpValue::Nil => FxHashSet::default(),
@@ -260,10 +290,13 @@ pub fn missed_by_final_reads(history: &History) -> usize {
 
 /// Returns the values whose broadcasts were acknowledged.
 pub fn acknowledged(history: &History) -> impl Iterator<Item = Element> + '_ {
-    history.events().iter().filter_map(|event| match event.value {
-        OpValue::Element(element) if event.kind == OpType::Ok => Some(element),
-        _ => None,
-    })
+    history
+        .events()
+        .iter()
+        .filter_map(|event| match event.value {
+            OpValue::Element(element) if event.kind == OpType::Ok => Some(element),
+            _ => None,
+        })
 }
 
 /// Returns the values that were acknowledged or that some read returned. Losing any of them is an anomaly.
@@ -275,7 +308,10 @@ pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
             known.len = known.len.max(read.len);
         }
     }
-    let shown = longest.into_values().flat_map(|read| history.values(read)).copied();
+    let shown = longest
+        .into_values()
+        .flat_map(|read| history.values(read))
+        .copied();
     acknowledged(history).chain(shown).collect()
 }
 
@@ -283,8 +319,9 @@ pub fn known_to_clients(history: &History) -> FxHashSet<Element> {
 pub fn operation_latencies(history: &History) -> Option<Quantiles> {
     let events = history.events();
     let succeeded = events.iter().filter(|event| event.kind == OpType::Ok);
-    let mut latencies: Vec<u64> =
-        succeeded.map(|event| event.time - events[event.invocation as usize].time).collect();
+    let mut latencies: Vec<u64> = succeeded
+        .map(|event| event.time - events[event.invocation as usize].time)
+        .collect();
     Quantiles::of(&mut latencies)
 }
 

@@ -40,7 +40,11 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     let events = || (0..).zip(history.events());
     let adds = || events().filter(|(_, event)| event.value == OpValue::Element(value));
     let (index, added) = adds().max_by_key(|(_, event)| event.kind == OpType::Ok)?;
-    if set.lost.is_empty() && lacking.iter().all(|read| history.event(read.index).invocation < index) {
+    if set.lost.is_empty()
+        && lacking
+            .iter()
+            .all(|read| history.event(read.index).invocation < index)
+    {
         // Every read that lacks the value began before the value was added, so none of them proves a loss.
         return None;
     }
@@ -50,7 +54,12 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
         lacking.retain(is_evidence);
     }
     let origin = history.node_of(added.process);
-    let add = WitnessOp::new(history, index, format!("{} {named}", added.function.name()), "ok");
+    let add = WitnessOp::new(
+        history,
+        index,
+        format!("{} {named}", added.function.name()),
+        "ok",
+    );
     let read = |read: &&LastRead, what: &str| {
         WitnessOp::new(
             history,
@@ -61,13 +70,22 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
     };
     let name = match () {
         () if added.kind != OpType::Ok => "lost-after-a-read",
-        () if having.is_empty() && lacking.iter().any(|read| read.node == origin) => "lost-at-its-origin",
+        () if having.is_empty() && lacking.iter().any(|read| read.node == origin) => {
+            "lost-at-its-origin"
+        }
         () if having.iter().all(|read| read.node == origin) => "lost-elsewhere",
         () => "lost-by-some",
     };
-    let details: [(&str, &dyn Display); 4] =
-        [("node", &origin), ("value", &named), ("lacking", &names(&lacking)), ("having", &names(&having))];
-    let lacked = lacking.iter().take(2).map(|lacking| read(lacking, "without"));
+    let details: [(&str, &dyn Display); 4] = [
+        ("node", &origin),
+        ("value", &named),
+        ("lacking", &names(&lacking)),
+        ("having", &names(&having)),
+    ];
+    let lacked = lacking
+        .iter()
+        .take(2)
+        .map(|lacking| read(lacking, "without"));
     let had = having.iter().take(1).map(|having| read(having, "with"));
     let witnesses = std::iter::once(add).chain(lacked).chain(had).collect();
     Some(Counterexample {
@@ -82,14 +100,23 @@ pub(super) fn first_lost(history: &History, set: &SetFull) -> Option<Counterexam
 /// Returns the successful read that each node began last, in node order.
 fn last_reads(history: &History) -> Vec<LastRead> {
     let mut reads: Vec<LastRead> = Vec::new();
-    let is_read = |(_, event): &(u32, &Op)| event.kind == OpType::Ok && event.function == Function::Read;
+    let is_read =
+        |(_, event): &(u32, &Op)| event.kind == OpType::Ok && event.function == Function::Read;
     let mut all: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_read).collect();
     all.sort_by_key(|(_, event)| event.invocation);
     for (index, event) in all.into_iter().rev() {
         let node = history.node_of(event.process);
         if reads.iter().all(|read| read.node != node) {
-            let values = if let OpValue::Read(read) = event.value { history.values(read) } else { &[] };
-            reads.push(LastRead { node: node.into_owned(), index, values: values.to_vec() });
+            let values = if let OpValue::Read(read) = event.value {
+                history.values(read)
+            } else {
+                &[]
+            };
+            reads.push(LastRead {
+                node: node.into_owned(),
+                index,
+                values: values.to_vec(),
+            });
         }
     }
     let position = |read: &LastRead| history.node_named(&read.node);
@@ -102,11 +129,33 @@ fn picture(history: &History, missing: &[Element], reads: &[LastRead]) -> Diagra
     const SHOWN: usize = 8;
     let missing = &missing[..missing.len().min(SHOWN)];
     let row = |read: &LastRead| {
-        let cell = |value| if read.values.contains(value) { ("✓", false) } else { ("missing", true) };
-        let values = missing.iter().map(cell).map(|(text, is_missing)| (text.to_owned(), is_missing));
-        ValueRow { name: read.node.clone(), values: values.collect() }
+        let cell = |value| {
+            if read.values.contains(value) {
+                ("✓", false)
+            } else {
+                ("missing", true)
+            }
+        };
+        let values = missing
+            .iter()
+            .map(cell)
+            .map(|(text, is_missing)| (text.to_owned(), is_missing));
+        ValueRow {
+            name: read.node.clone(),
+            values: values.collect(),
+        }
     };
-    let values = missing.iter().map(|&value| (history.edn(value).to_string(), false)).collect();
-    let header = ValueRow { name: "value".to_owned(), values };
-    Diagram::Rows(std::iter::once(header).chain(reads.iter().map(row)).collect())
+    let values = missing
+        .iter()
+        .map(|&value| (history.edn(value).to_string(), false))
+        .collect();
+    let header = ValueRow {
+        name: "value".to_owned(),
+        values,
+    };
+    Diagram::Rows(
+        std::iter::once(header)
+            .chain(reads.iter().map(row))
+            .collect(),
+    )
 }

@@ -76,7 +76,13 @@ impl Quantiles {
     pub fn of(values: &mut [u64]) -> Option<Quantiles> {
         values.sort_unstable();
         let at = |point| quantile(values, point);
-        Some(Quantiles { min: at(0.0)?, median: at(0.5)?, p95: at(0.95)?, p99: at(0.99)?, max: at(1.0)? })
+        Some(Quantiles {
+            min: at(0.0)?,
+            median: at(0.5)?,
+            p95: at(0.95)?,
+            p99: at(0.99)?,
+            max: at(1.0)?,
+        })
     }
 }
 
@@ -164,10 +170,17 @@ fn gather(history: &History) -> (FxHashMap<Element, ValueState>, Vec<ReadSequenc
                 });
                 let at = extended.unwrap_or_else(|| {
                     current.insert(event.process, series.len());
-                    series.push(ReadSequence { log, reads: Vec::new() });
+                    series.push(ReadSequence {
+                        log,
+                        reads: Vec::new(),
+                    });
                     series.len() - 1
                 });
-                series[at].reads.push(Read { invoked: event.invocation, completed: index, len });
+                series[at].reads.push(Read {
+                    invoked: event.invocation,
+                    completed: index,
+                    len,
+                });
             }
             _ => {}
         }
@@ -187,20 +200,32 @@ fn observe(
     for (position, read) in series.reads.iter().enumerate() {
         let len = read.len as usize;
         for element in &log[visited..len] {
-            let Some(state) = states.get_mut(element) else { continue };
+            let Some(state) = states.get_mut(element) else {
+                continue;
+            };
             if std::mem::replace(&mut state.listed_by, number) != number {
                 state.observe(series, position);
             }
         }
         visited = len;
     }
-    states.values_mut().filter(|state| state.listed_by != number).for_each(|state| state.miss(series.last()));
+    states
+        .values_mut()
+        .filter(|state| state.listed_by != number)
+        .for_each(|state| state.miss(series.last()));
 }
 
 impl ValueState {
     /// Creates the state of a value whose broadcast is invoked at history index `index`.
     fn added(element: Element, index: u32) -> ValueState {
-        ValueState { element, added: index, known: NEVER, last_present: 0, last_absent: 0, listed_by: NEVER }
+        ValueState {
+            element,
+            added: index,
+            known: NEVER,
+            last_present: 0,
+            last_absent: 0,
+            listed_by: NEVER,
+        }
     }
 
     /// Records that the value is present in the read at `position` and in all later reads of `series`, and
@@ -240,16 +265,29 @@ fn summarise<'a>(history: &History, states: impl Iterator<Item = &'a ValueState>
         result.attempts += 1;
         // The time from event `known` until just after event `until`, in whole milliseconds.
         let latency = |known: u32, until: Option<u32>| {
-            until.map_or(0, |until| (time(until) + 1).saturating_sub(time(known)) / 1_000_000)
+            until.map_or(0, |until| {
+                (time(until) + 1).saturating_sub(time(known)) / 1_000_000
+            })
         };
         let known = Some(state.known).filter(|&known| known != NEVER);
-        match (known, state.last_present.checked_sub(1), state.last_absent.checked_sub(1)) {
-            (Some(known), Some(present), absent) if absent.is_none_or(|absent| absent < present) => {
+        match (
+            known,
+            state.last_present.checked_sub(1),
+            state.last_absent.checked_sub(1),
+        ) {
+            (Some(known), Some(present), absent)
+                if absent.is_none_or(|absent| absent < present) =>
+            {
                 let stable_latency = latency(known, absent);
                 stable_latencies.push(stable_latency);
                 if stable_latency > 0 {
                     result.stale.push(state.element);
-                    stale.push(Stale { element: state.element, stable_latency, known, last_absent: absent });
+                    stale.push(Stale {
+                        element: state.element,
+                        stable_latency,
+                        known,
+                        last_absent: absent,
+                    });
                 }
             }
             (Some(known), present, Some(absent)) if known < absent => {

@@ -17,7 +17,11 @@ pub enum Validity {
 impl Validity {
     /// Returns `Valid` if `holds` is true, otherwise `Invalid`.
     pub const fn of(holds: bool) -> Validity {
-        if holds { Validity::Valid } else { Validity::Invalid }
+        if holds {
+            Validity::Valid
+        } else {
+            Validity::Invalid
+        }
     }
 
     /// Returns the status with which Maelstrom exits after a run with this verdict.
@@ -33,7 +37,8 @@ impl Validity {
     /// results.
     pub fn of_exit_status(status: i32) -> Option<Validity> {
         let all = [Validity::Valid, Validity::Unknown, Validity::Invalid];
-        all.into_iter().find(|validity| i32::from(validity.exit_status()) == status)
+        all.into_iter()
+            .find(|validity| i32::from(validity.exit_status()) == status)
     }
 }
 

@@ -32,17 +32,44 @@ pub struct PlannedFault {
 /// A view of [`schedule::FaultAction`]. The duration of a kill encodes an [`Outage`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FaultAction {
-    Isolate { node: Target, duration: Duration },
-    IsolateOnly { node: Target, duration: Duration },
-    Partition { side: Vec<NodeId>, duration: Duration },
-    Cut { src: Target, dest: Target, duration: Duration },
-    Slow { src: Target, dest: Target, delay: Duration, duration: Duration },
-    Kill { node: Target, duration: Duration },
-    Pause { node: Target, duration: Duration },
+    Isolate {
+        node: Target,
+        duration: Duration,
+    },
+    IsolateOnly {
+        node: Target,
+        duration: Duration,
+    },
+    Partition {
+        side: Vec<NodeId>,
+        duration: Duration,
+    },
+    Cut {
+        src: Target,
+        dest: Target,
+        duration: Duration,
+    },
+    Slow {
+        src: Target,
+        dest: Target,
+        delay: Duration,
+        duration: Duration,
+    },
+    Kill {
+        node: Target,
+        duration: Duration,
+    },
+    Pause {
+        node: Target,
+        duration: Duration,
+    },
     Delay(Duration),
     Drop,
     Duplicate,
-    Clock { node: Target, offset_ms: i64 },
+    Clock {
+        node: Target,
+        offset_ms: i64,
+    },
 }
 
 /// What the duration of a [`FaultAction::Kill`] stands for. A power loss adds 2^40 s to the downtime, and a torn
@@ -57,12 +84,22 @@ impl Outage {
     const MARK: Duration = Duration::from_secs(1 << 40);
 
     pub fn new(downtime: Duration, is_power_loss: bool) -> Outage {
-        Outage { downtime, loss: if is_power_loss { DataLoss::Unsynced } else { DataLoss::None } }
+        Outage {
+            downtime,
+            loss: if is_power_loss {
+                DataLoss::Unsynced
+            } else {
+                DataLoss::None
+            },
+        }
     }
 
     /// Returns a power loss that waits, from its crash point on, for a write that spans two sectors, and tears it.
     pub fn mid_write(downtime: Duration) -> Outage {
-        Outage { downtime, loss: DataLoss::TornWrite }
+        Outage {
+            downtime,
+            loss: DataLoss::TornWrite,
+        }
     }
 
     /// Decodes the duration of a kill.
@@ -88,8 +125,12 @@ impl Outage {
 
     /// Returns the action that inflicts this outage on a node.
     pub fn on(self, node: Target) -> FaultAction {
-        let mark = Outage::MARK * (u32::from(self.is_power_loss()) + u32::from(self.is_mid_write()));
-        FaultAction::Kill { node, duration: self.downtime + mark }
+        let mark =
+            Outage::MARK * (u32::from(self.is_power_loss()) + u32::from(self.is_mid_write()));
+        FaultAction::Kill {
+            node,
+            duration: self.downtime + mark,
+        }
     }
 }
 
@@ -164,7 +205,11 @@ impl Plan {
 
 impl PlannedFault {
     pub fn new(trigger: Trigger, action: FaultAction) -> PlannedFault {
-        PlannedFault { trigger, lag: Duration::ZERO, action }
+        PlannedFault {
+            trigger,
+            lag: Duration::ZERO,
+            action,
+        }
     }
 
     pub fn to_text(&self, names: &[String]) -> String {
@@ -211,7 +256,13 @@ mod tests {
             node: Target::Node(NodeId(0)),
             duration: Duration::from_secs(mark) + Duration::from_millis(millis),
         });
-        assert_eq!(plan.faults.iter().map(|fault| fault.action.clone()).collect::<Vec<_>>(), kills);
+        assert_eq!(
+            plan.faults
+                .iter()
+                .map(|fault| fault.action.clone())
+                .collect::<Vec<_>>(),
+            kills
+        );
         assert_eq!(kills.map(|kill| kill.is_power_loss()), [false, true, true]);
         assert_eq!(plan.to_text(&names), text);
     }

@@ -49,7 +49,12 @@ impl Value {
 
     /// Creates a map with keyword keys.
     pub fn record(entries: impl IntoIterator<Item = (&'static str, Value)>) -> Value {
-        Value::Map(entries.into_iter().map(|(key, value)| (Value::keyword(key), value)).collect())
+        Value::Map(
+            entries
+                .into_iter()
+                .map(|(key, value)| (Value::keyword(key), value))
+                .collect(),
+        )
     }
 
     /// Looks up a map key by its EDN text, such as `:valid?` or `0.5`.
@@ -58,7 +63,10 @@ impl Value {
             Value::Keyword(name) => key.strip_prefix(':') == Some(name),
             other => other.to_string() == key,
         };
-        self.entries()?.iter().find(|(candidate, _)| is_key(candidate)).map(|(_, value)| value)
+        self.entries()?
+            .iter()
+            .find(|(candidate, _)| is_key(candidate))
+            .map(|(_, value)| value)
     }
 
     /// Follows a path of keys through nested maps, like Clojure's `get-in`. See [`Value::get`].
@@ -68,7 +76,11 @@ impl Value {
 
     /// Returns the value of an [`Int`](Value::Int). Does not convert floats.
     pub fn as_int(&self) -> Option<i64> {
-        if let Value::Int(int) = self { Some(*int) } else { None }
+        if let Value::Int(int) = self {
+            Some(*int)
+        } else {
+            None
+        }
     }
 
     /// Returns the value of a float, or of an integer converted to a float.
@@ -82,12 +94,20 @@ impl Value {
 
     /// Returns the entries of a map, in the order written.
     pub fn entries(&self) -> Option<&[(Value, Value)]> {
-        if let Value::Map(entries) = self { Some(entries) } else { None }
+        if let Value::Map(entries) = self {
+            Some(entries)
+        } else {
+            None
+        }
     }
 
     /// Returns the items of a list or a vector, but not of a set.
     pub fn items(&self) -> Option<&[Value]> {
-        if let Value::List(items) | Value::Vector(items) = self { Some(items) } else { None }
+        if let Value::List(items) | Value::Vector(items) = self {
+            Some(items)
+        } else {
+            None
+        }
     }
 }
 

@@ -85,10 +85,13 @@ impl<'a> Reader<'a> {
             Some(b'{') => self.map(depth),
             Some(b'#') => self.dispatch(depth),
             Some(b'"') => self.string(),
-            Some(b'\\') => Err(self.error(self.position, "a character, which Maelstrom does not write")),
-            Some(byte @ (b')' | b']' | b'}')) => {
-                Err(self.error(self.position, format!("'{}' closes nothing", char::from(byte))))
+            Some(b'\\') => {
+                Err(self.error(self.position, "a character, which Maelstrom does not write"))
             }
+            Some(byte @ (b')' | b']' | b'}')) => Err(self.error(
+                self.position,
+                format!("'{}' closes nothing", char::from(byte)),
+            )),
             Some(_) => self.token(),
         }
     }
@@ -107,7 +110,8 @@ impl<'a> Reader<'a> {
         let close = char::from(open.close);
         match self.peek() {
             None => {
-                let problem = format!("opened here and never closed by '{close}'; the text is cut off");
+                let problem =
+                    format!("opened here and never closed by '{close}'; the text is cut off");
                 Err(self.error(open.at, problem))
             }
             Some(byte) if byte == open.close => {
@@ -133,11 +137,22 @@ impl<'a> Reader<'a> {
 
     /// Reads a space and a number of up to nine digits that another space follows. Most of a history is such numbers.
     fn small_number(&mut self) -> Option<Value> {
-        let rest = self.text.as_bytes().get(self.position..)?.strip_prefix(b" ")?;
-        let length = rest.iter().take(10).position(|byte| !byte.is_ascii_digit())?;
-        let (digits @ [b'1'..=b'9', ..], [b' ', ..]) = rest.split_at(length) else { return None };
+        let rest = self
+            .text
+            .as_bytes()
+            .get(self.position..)?
+            .strip_prefix(b" ")?;
+        let length = rest
+            .iter()
+            .take(10)
+            .position(|byte| !byte.is_ascii_digit())?;
+        let (digits @ [b'1'..=b'9', ..], [b' ', ..]) = rest.split_at(length) else {
+            return None;
+        };
         self.position += 1 + length;
-        Some(Value::Int(digits.iter().fold(0, |number, digit| 10 * number + i64::from(digit - b'0'))))
+        Some(Value::Int(digits.iter().fold(0, |number, digit| {
+            10 * number + i64::from(digit - b'0')
+        })))
     }
 
     fn map(&mut self, depth: usize) -> Result<Value, ReadError> {
@@ -146,13 +161,18 @@ impl<'a> Reader<'a> {
         loop {
             self.peek();
             let at = self.position;
-            let Some(key) = self.next(open)? else { return Ok(Value::Map(entries)) };
+            let Some(key) = self.next(open)? else {
+                return Ok(Value::Map(entries));
+            };
             let text = &self.text[at..self.position];
             if !keys.insert(text) {
-                return Err(self.error(at, format!("the key {text} for the second time in one map")));
+                return Err(
+                    self.error(at, format!("the key {text} for the second time in one map"))
+                );
             }
             let value = self.next(open)?;
-            let lacks_value = || self.error(self.position - 1, "a map with a key that has no value");
+            let lacks_value =
+                || self.error(self.position - 1, "a map with a key that has no value");
             entries.push((key, value.ok_or_else(lacks_value)?));
         }
     }
@@ -197,9 +217,12 @@ impl<'a> Reader<'a> {
                 self.position = end + 1;
                 return Ok(Value::Str(text));
             }
-            let Some(escape) = self.text[end + 1..].chars().next() else { break };
-            let (character, length) = unescape(&self.text[end + 1..])
-                .ok_or_else(|| self.error(end, format!("\"\\{escape}\" is not an escape in a string")))?;
+            let Some(escape) = self.text[end + 1..].chars().next() else {
+                break;
+            };
+            let (character, length) = unescape(&self.text[end + 1..]).ok_or_else(|| {
+                self.error(end, format!("\"\\{escape}\" is not an escape in a string"))
+            })?;
             text.push(character);
             from = end + 1 + length;
         }
@@ -207,11 +230,18 @@ impl<'a> Reader<'a> {
     }
 
     fn token(&mut self) -> Result<Value, ReadError> {
-        self.atom(self.position + token_length(&self.text[self.position..]), parse_token)
+        self.atom(
+            self.position + token_length(&self.text[self.position..]),
+            parse_token,
+        )
     }
 
     /// Consumes the text up to the byte offset `end`, and converts it with `value`.
-    fn atom(&mut self, end: usize, value: impl Fn(&str) -> Option<Value>) -> Result<Value, ReadError> {
+    fn atom(
+        &mut self,
+        end: usize,
+        value: impl Fn(&str) -> Option<Value>,
+    ) -> Result<Value, ReadError> {
         let text = &self.text[self.position..end];
         let Some(value) = value(text) else {
             let shown: String = text.chars().take(40).collect();
@@ -232,8 +262,9 @@ fn unescape(text: &str) -> Option<(char, usize)> {
         'f' => '\u{c}',
         'b' => '\u{8}',
         'u' => {
-            let digits =
-                text.get(1..5).filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
+            let digits = text
+                .get(1..5)
+                .filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()))?;
             return Some((char::from_u32(u32::from_str_radix(digits, 16).ok()?)?, 5));
         }
         _ => return None,
@@ -243,8 +274,9 @@ fn unescape(text: &str) -> Option<(char, usize)> {
 
 /// Returns the length in bytes of the token at the start of `text`.
 fn token_length(text: &str) -> usize {
-    let ends =
-        |&byte: &u8| matches!(byte, 0..=b' ' | b',' | b'"' | b';' | b'\\') || b"()[]{}".contains(&byte);
+    let ends = |&byte: &u8| {
+        matches!(byte, 0..=b' ' | b',' | b'"' | b';' | b'\\') || b"()[]{}".contains(&byte)
+    };
     text.as_bytes().iter().position(ends).unwrap_or(text.len())
 }
 
@@ -258,7 +290,8 @@ fn parse_token(token: &str) -> Option<Value> {
     let name = keyword.unwrap_or(token);
     let is_symbolic = |c: char| {
         // Maelstrom turns any JSON key into a keyword, so keywords need not be ASCII.
-        let is_letter = c.is_ascii_alphanumeric() || !c.is_ascii() && !c.is_whitespace() && keyword.is_some();
+        let is_letter =
+            c.is_ascii_alphanumeric() || !c.is_ascii() && !c.is_whitespace() && keyword.is_some();
         is_letter || "-?_!.*+$%&=<>/:#'|".contains(c) || keyword.is_some() && "@^~`".contains(c)
     };
     if name.is_empty() || name.starts_with(['#', ':']) || !name.chars().all(is_symbolic) {
@@ -283,9 +316,15 @@ fn parse_number(token: &str) -> Option<Value> {
     let unsigned = number.strip_prefix('-').unwrap_or(number);
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     if digits(unsigned)
-        || unsigned.split_once('/').is_some_and(|(above, below)| digits(above) && digits(below))
+        || unsigned
+            .split_once('/')
+            .is_some_and(|(above, below)| digits(above) && digits(below))
     {
-        return Some(number.parse().map_or_else(|_| Value::Number(number.to_owned()), Value::Int));
+        return Some(
+            number
+                .parse()
+                .map_or_else(|_| Value::Number(number.to_owned()), Value::Int),
+        );
     }
     number.parse().ok().map(Value::Float)
 }
@@ -300,19 +339,31 @@ mod tests {
 
     #[test]
     fn a_tag_without_a_space_swallows_nothing() {
-        let text =
-            "{:workload {:valid? false, :op #jepsen.history.Op{:index 1, :f :x}, :n 2}, :valid? false}";
+        let text = "{:workload {:valid? false, :op #jepsen.history.Op{:index 1, :f :x}, :n 2}, :valid? false}";
         let edn = parse(text).unwrap();
         assert_eq!(edn.get(":valid?"), Some(&Value::Bool(false)));
         assert_eq!(edn.at(&[":workload", ":n"]), Some(&Value::Int(2)));
-        assert_eq!(edn.at(&[":workload", ":op", ":index"]), Some(&Value::Int(1)));
+        assert_eq!(
+            edn.at(&[":workload", ":op", ":index"]),
+            Some(&Value::Int(1))
+        );
     }
 
     #[test]
     fn numbers_keep_their_values() {
         use Value::{Float, Int};
-        let expected = [Int(1), Float(1.5), Int(-2), Int(3), Float(4.25), Float(1000.0)];
-        assert_eq!(parse("[1N 1.5M -2 +3 4.25 1e3]").unwrap(), Value::Vector(expected.into()));
+        let expected = [
+            Int(1),
+            Float(1.5),
+            Int(-2),
+            Int(3),
+            Float(4.25),
+            Float(1000.0),
+        ];
+        assert_eq!(
+            parse("[1N 1.5M -2 +3 4.25 1e3]").unwrap(),
+            Value::Vector(expected.into())
+        );
         let large = Value::Number(u64::MAX.to_string());
         assert_eq!(parse(&u64::MAX.to_string()).unwrap(), large);
         assert_eq!(parse("-1/3").unwrap(), Value::Number("-1/3".to_owned()));
@@ -326,28 +377,65 @@ mod tests {
 
     #[test]
     fn broken_text_is_refused_with_its_place() {
-        assert_eq!(problem(""), "line 1, column 1: no value at all; the text is empty");
+        assert_eq!(
+            problem(""),
+            "line 1, column 1: no value at all; the text is empty"
+        );
         assert_eq!(
             problem("{:a 1\n :b [2"),
             "line 2, column 5: opened here and never closed by ']'; the text is cut off"
         );
-        assert_eq!(problem("{:a 1)"), "line 1, column 6: ')' where '}' should close");
-        assert_eq!(problem("{:a}"), "line 1, column 4: a map with a key that has no value");
-        assert_eq!(problem("{:a 1, :a 2}"), "line 1, column 8: the key :a for the second time in one map");
-        assert_eq!(problem("{} {}"), "line 1, column 4: a second value where the text should end");
-        assert_eq!(problem("[#_x 1]"), "line 1, column 2: a '#' form that Maelstrom does not write");
-        assert_eq!(problem("[##Nan]"), "line 1, column 2: \"##Nan\" is not an EDN value");
-        assert_eq!(problem(r#""a\q""#), r#"line 1, column 3: "\q" is not an escape in a string"#);
-        assert_eq!(problem("[\\a]"), "line 1, column 2: a character, which Maelstrom does not write");
-        assert_eq!(problem("[1Kr5]"), "line 1, column 2: \"1Kr5\" is not an EDN value");
-        assert_eq!(problem("\"abc"), "line 1, column 1: a string that never ends; the text is cut off");
+        assert_eq!(
+            problem("{:a 1)"),
+            "line 1, column 6: ')' where '}' should close"
+        );
+        assert_eq!(
+            problem("{:a}"),
+            "line 1, column 4: a map with a key that has no value"
+        );
+        assert_eq!(
+            problem("{:a 1, :a 2}"),
+            "line 1, column 8: the key :a for the second time in one map"
+        );
+        assert_eq!(
+            problem("{} {}"),
+            "line 1, column 4: a second value where the text should end"
+        );
+        assert_eq!(
+            problem("[#_x 1]"),
+            "line 1, column 2: a '#' form that Maelstrom does not write"
+        );
+        assert_eq!(
+            problem("[##Nan]"),
+            "line 1, column 2: \"##Nan\" is not an EDN value"
+        );
+        assert_eq!(
+            problem(r#""a\q""#),
+            r#"line 1, column 3: "\q" is not an escape in a string"#
+        );
+        assert_eq!(
+            problem("[\\a]"),
+            "line 1, column 2: a character, which Maelstrom does not write"
+        );
+        assert_eq!(
+            problem("[1Kr5]"),
+            "line 1, column 2: \"1Kr5\" is not an EDN value"
+        );
+        assert_eq!(
+            problem("\"abc"),
+            "line 1, column 1: a string that never ends; the text is cut off"
+        );
         assert!(problem(&"[".repeat(2_000)).contains("nested more than"));
     }
 
     #[test]
     fn long_runs_of_blanks_and_comments_do_no_harm() {
-        let text =
-            format!("{}{}{{:a{}1}}", " ".repeat(100_000), "; x\n".repeat(20_000), "\n".repeat(100_000));
+        let text = format!(
+            "{}{}{{:a{}1}}",
+            " ".repeat(100_000),
+            "; x\n".repeat(20_000),
+            "\n".repeat(100_000)
+        );
         assert_eq!(parse(&text).unwrap().get(":a"), Some(&Value::Int(1)));
     }
 

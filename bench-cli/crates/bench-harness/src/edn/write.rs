@@ -33,7 +33,12 @@ impl Value {
     }
 
     /// Writes the value, wrapping it if it does not fit when it starts at `column`. `None` disables wrapping.
-    fn write(&self, out: &mut impl fmt::Write, column: Option<usize>, wrapped: Wrapped) -> fmt::Result {
+    fn write(
+        &self,
+        out: &mut impl fmt::Write,
+        column: Option<usize>,
+        wrapped: Wrapped,
+    ) -> fmt::Result {
         let column = column.filter(|column| column + self.to_string().chars().count() > MAX_WIDTH);
         let items_column = column.filter(|_| wrapped == Wrapped::All);
         match self {
@@ -194,13 +199,25 @@ mod tests {
     #[test]
     fn compact_output_wraps_maps_but_not_lists() {
         let numbers = || (0..100).map(Value::Int).collect();
-        let value = Value::record([("stale", Value::List(numbers())), ("lost", Value::Set(numbers()))]);
-        assert_eq!((value.compact().lines().count(), value.pretty().lines().count()), (2, 200));
+        let value = Value::record([
+            ("stale", Value::List(numbers())),
+            ("lost", Value::Set(numbers())),
+        ]);
+        assert_eq!(
+            (
+                value.compact().lines().count(),
+                value.pretty().lines().count()
+            ),
+            (2, 200)
+        );
         assert_eq!(crate::edn::parse(&value.compact()), Ok(value));
     }
 
     #[test]
     fn strings_are_escaped() {
-        assert_eq!(Value::Str("a \"b\"\n\\".into()).to_string(), r#""a \"b\"\n\\""#);
+        assert_eq!(
+            Value::Str("a \"b\"\n\\".into()).to_string(),
+            r#""a \"b\"\n\\""#
+        );
     }
 }

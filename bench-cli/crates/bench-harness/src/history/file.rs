@@ -27,23 +27,38 @@ pub fn event(history: &History, index: u32, function: &'static str) -> Value {
         ("f", Value::keyword(function)),
         ("value", value(history, &event.value, usize::MAX)),
     ];
-    let is_final = event.is_final.then(|| (&final_flag(event.function)[1..], Value::Bool(true)));
+    let is_final = event
+        .is_final
+        .then(|| (&final_flag(event.function)[1..], Value::Bool(true)));
     let failure = event.failure.as_deref();
     let exception = failure.and_then(|failure| Some(("exception", failure.exception.clone()?)));
     let error = failure.map(|failure| ("error", failure.error.clone()));
-    Value::record(entries.into_iter().chain(is_final).chain(exception).chain(error))
+    Value::record(
+        entries
+            .into_iter()
+            .chain(is_final)
+            .chain(exception)
+            .chain(error),
+    )
 }
 
 /// Converts the event at `index` to a tagged `jepsen.history.Op`, as it appears in `results.edn`.
 pub fn operation(history: &History, index: u32) -> Value {
     let function = history.event(index).function.name();
-    Value::Tagged("jepsen.history.Op", Box::new(event(history, index, function)))
+    Value::Tagged(
+        "jepsen.history.Op",
+        Box::new(event(history, index, function)),
+    )
 }
 
 /// Returns the EDN key that marks an operation as final, meaning that it runs after the recovery period.
 /// Kafka's final `assign` uses a different key, which makes later polls restart at the first message.
 fn final_flag(function: Function) -> &'static str {
-    if function == Function::Assign { ":seek-to-beginning?" } else { ":final?" }
+    if function == Function::Assign {
+        ":seek-to-beginning?"
+    } else {
+        ":final?"
+    }
 }
 
 /// Converts an operation's value to EDN. A read of a set is truncated to `shown` elements.
@@ -53,8 +68,16 @@ pub fn value(history: &History, value: &OpValue, shown: usize) -> Value {
         OpValue::Element(element) => history.edn(*element),
         OpValue::Read(read) => {
             let values = history.values(*read);
-            let more = (values.len() > shown).then(|| Value::Symbol(format!("… {} values", values.len())));
-            Value::Vector(values.iter().take(shown).map(|value| history.edn(*value)).chain(more).collect())
+            let more =
+                (values.len() > shown).then(|| Value::Symbol(format!("… {} values", values.len())));
+            Value::Vector(
+                values
+                    .iter()
+                    .take(shown)
+                    .map(|value| history.edn(*value))
+                    .chain(more)
+                    .collect(),
+            )
         }
         OpValue::Edn(value) => (**value).clone(),
     }
@@ -79,13 +102,35 @@ pub fn write_text(history: &History, out: &mut impl Write) -> io::Result<()> {
 
 /// Writes one event as in Maelstrom's log, without a newline. A read of a set is truncated to `shown`
 /// elements.
-pub fn write_event(history: &History, event: &Op, shown: usize, out: &mut impl Write) -> io::Result<()> {
-    let Op { process, kind, function, .. } = event;
-    let colon = if *process == Process::Nemesis { ":" } else { "" };
+pub fn write_event(
+    history: &History,
+    event: &Op,
+    shown: usize,
+    out: &mut impl Write,
+) -> io::Result<()> {
+    let Op {
+        process,
+        kind,
+        function,
+        ..
+    } = event;
+    let colon = if *process == Process::Nemesis {
+        ":"
+    } else {
+        ""
+    };
     let value = value(history, &event.value, shown);
-    write!(out, "{colon}{process}\t:{}\t:{}\t{value}", kind.name(), function.name())?;
+    write!(
+        out,
+        "{colon}{process}\t:{}\t:{}\t{value}",
+        kind.name(),
+        function.name()
+    )?;
     match event.failure.as_deref() {
-        Some(OperationError { error: Value::Str(text), .. }) => write!(out, "\t{text}"),
+        Some(OperationError {
+            error: Value::Str(text),
+            ..
+        }) => write!(out, "\t{text}"),
         Some(OperationError { error, .. }) => write!(out, "\t{error}"),
         None => Ok(()),
     }
@@ -115,8 +160,12 @@ pub fn read_edn(text: &str) -> Result<History, HistoryError> {
 /// If a line is not a valid event.
 pub fn read_edn_of(text: &str, workload: WorkloadKind) -> Result<History, HistoryError> {
     let (mut history, mut open) = (History::new(workload), FxHashMap::default());
-    for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.trim().is_empty()) {
-        read_event(&mut history, &mut open, text).map_err(|problem| HistoryError { line, problem })?;
+    for (line, text) in (1..)
+        .zip(text.lines())
+        .filter(|(_, text)| !text.trim().is_empty())
+    {
+        read_event(&mut history, &mut open, text)
+            .map_err(|problem| HistoryError { line, problem })?;
     }
     Ok(history)
 }
@@ -130,8 +179,13 @@ pub fn workload_of(text: &str, named: Option<WorkloadKind>) -> Option<WorkloadKi
     use WorkloadKind::{Broadcast, GCounter, GSet, PnCounter};
     let of_line = |line: &str| {
         let event = edn::parse(line).ok()?;
-        let Value::Keyword(function) = event.get(":f")? else { return None };
-        WorkloadKind::of_operation(function.parse().ok()?, event.get(":value").unwrap_or(&Value::Nil))
+        let Value::Keyword(function) = event.get(":f")? else {
+            return None;
+        };
+        WorkloadKind::of_operation(
+            function.parse().ok()?,
+            event.get(":value").unwrap_or(&Value::Nil),
+        )
     };
     // Look at operations other than reads first. Most lines are reads, but several workloads have reads, so
     // they are weaker evidence.
@@ -180,13 +234,20 @@ pub fn add_messages(history: &mut History, text: &str) {
 }
 
 /// Parses one line and appends its event. `open` maps each process to the index of its pending invocation.
-fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &str) -> Result<(), String> {
+fn read_event(
+    history: &mut History,
+    open: &mut FxHashMap<Process, u32>,
+    line: &str,
+) -> Result<(), String> {
     let map = edn::parse(line).map_err(|error| error.to_string())?;
     let (index, written) = (history.next_index(), whole(&map, ":index")?);
     if written != i64::from(index) {
-        return Err(format!("the index is {written} where {index} is expected; is a line missing?"));
+        return Err(format!(
+            "the index is {written} where {index} is expected; is a line missing?"
+        ));
     }
-    let time = u64::try_from(whole(&map, ":time")?).map_err(|_| "the time is negative".to_owned())?;
+    let time =
+        u64::try_from(whole(&map, ":time")?).map_err(|_| "the time is negative".to_owned())?;
     let kind: OpType = named(&map, ":type")?;
     let function: Function = named(&map, ":f")?;
     let process = match map.get(":process") {
@@ -196,7 +257,10 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
             .map_err(|_| "the process is not a small whole number".to_owned())?,
     };
     let failure = map.get(":error").map(|error| {
-        Box::new(OperationError { exception: map.get(":exception").cloned(), error: error.clone() })
+        Box::new(OperationError {
+            exception: map.get(":exception").cloned(),
+            error: error.clone(),
+        })
     });
     let is_final = map.get(final_flag(function)) == Some(&Value::Bool(true));
     let value = read_value(history, map, function, process)?;
@@ -205,9 +269,24 @@ fn read_event(history: &mut History, open: &mut FxHashMap<Process, u32>, line: &
         // A nemesis operation has type `info` for both its invocation and its completion. Nemesis operations
         // never overlap, so if none is pending, this event is an invocation.
         None if kind == OpType::Invoke || process == Process::Nemesis => {
-            open.insert(process, history.invoke(time, process, Invocation { function, value, is_final }));
+            open.insert(
+                process,
+                history.invoke(
+                    time,
+                    process,
+                    Invocation {
+                        function,
+                        value,
+                        is_final,
+                    },
+                ),
+            );
         }
-        None => return Err(format!("process {process} completes an operation that it has not begun")),
+        None => {
+            return Err(format!(
+                "process {process} completes an operation that it has not begun"
+            ));
+        }
     }
     Ok(())
 }
@@ -218,8 +297,12 @@ fn read_value(
     function: Function,
     process: Process,
 ) -> Result<OpValue, String> {
-    let Value::Map(entries) = event else { return Err("this is not a map".to_owned()) };
-    let value = entries.into_iter().find(|(key, _)| *key == Value::keyword("value"));
+    let Value::Map(entries) = event else {
+        return Err("this is not a map".to_owned());
+    };
+    let value = entries
+        .into_iter()
+        .find(|(key, _)| *key == Value::keyword("value"));
     // Maelstrom 0.2.1 and older omit `:value` if it is nil.
     let value = value.map_or(Value::Nil, |(_, value)| value);
     let is_set = history.workload().is_set() && process != Process::Nemesis;
@@ -237,11 +320,16 @@ fn read_value(
 
 fn whole(map: &Value, key: &str) -> Result<i64, String> {
     let value = map.get(key).ok_or_else(|| format!("{key} is missing"))?;
-    value.as_int().ok_or_else(|| format!("{key} is {value} and not a whole number"))
+    value
+        .as_int()
+        .ok_or_else(|| format!("{key} is {value} and not a whole number"))
 }
 
 fn named<T: FromStr<Err = InvalidSetting>>(map: &Value, key: &str) -> Result<T, String> {
     let value = map.get(key).ok_or_else(|| format!("{key} is missing"))?;
-    let Value::Keyword(name) = value else { return Err(format!("{key} is {value} and not a keyword")) };
-    name.parse().map_err(|error: InvalidSetting| format!("{key} is {value}: {error}"))
+    let Value::Keyword(name) = value else {
+        return Err(format!("{key} is {value} and not a keyword"));
+    };
+    name.parse()
+        .map_err(|error: InvalidSetting| format!("{key} is {value}: {error}"))
 }

@@ -27,16 +27,25 @@ impl MalformedReply {
         let (_, rest) = message.split_once("Malformed RPC response. Maelstrom sent node ")?;
         let (node, rest) = rest.split_once(" the following request:")?;
         let (request, rest) = rest.split_once("\nAnd expected a response")?;
-        let (body, rest) =
-            rest.split_once("\n... but instead received")?.1.split_once("\nThis is malformed because:")?;
+        let (body, rest) = rest
+            .split_once("\n... but instead received")?
+            .1
+            .split_once("\nThis is malformed because:")?;
         let errors = rest.split("\nSee doc/").next()?;
-        let Some(Value::Str(request)) = edn::parse(request).ok()?.get(":type").cloned() else { return None };
+        let Some(Value::Str(request)) = edn::parse(request).ok()?.get(":type").cloned() else {
+            return None;
+        };
         let body = edn::parse(body).unwrap_or(Value::Nil);
         let problems = match edn::parse(errors) {
             Ok(Value::Map(errors)) => problems(&format!("{request}_ok"), &body, &errors),
             _ => errors.split_whitespace().collect::<Vec<_>>().join(" "),
         };
-        Some(MalformedReply { node: node.to_owned(), request, body: short(&from_edn(&body)), problems })
+        Some(MalformedReply {
+            node: node.to_owned(),
+            request,
+            body: short(&from_edn(&body)),
+            problems,
+        })
     }
 }
 
@@ -46,7 +55,9 @@ fn problems(reply: &str, body: &Value, errors: &[(Value, Value)]) -> String {
         let key = key.to_string();
         let written = short(&body.get(&key).map(from_edn));
         match (key.trim_start_matches(':'), error.to_string().as_str()) {
-            ("type", "missing-required-key") => (0, format!("type is missing; it should be \"{reply}\"")),
+            ("type", "missing-required-key") => {
+                (0, format!("type is missing; it should be \"{reply}\""))
+            }
             ("type", _) => (0, format!("type is {written}, not \"{reply}\"")),
             (key, "missing-required-key") => (1, format!("{key} is missing")),
             (key, "disallowed-key") => (2, format!("{key:?} is not a field of {reply}")),
@@ -55,7 +66,11 @@ fn problems(reply: &str, body: &Value, errors: &[(Value, Value)]) -> String {
     };
     let mut problems: Vec<(u8, String)> = errors.iter().map(describe).collect();
     problems.sort();
-    problems.into_iter().map(|(_, problem)| problem).collect::<Vec<_>>().join("; ")
+    problems
+        .into_iter()
+        .map(|(_, problem)| problem)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 #[cfg(test)]
@@ -70,8 +85,16 @@ mod tests {
                 "{:values disallowed-key,\n :messages missing-required-key}",
                 r#"messages is missing; "values" is not a field of read_ok"#,
             ),
-            (r#"{:type "ok"}"#, r#"{:type (not (= "read_ok" "ok"))}"#, r#"type is "ok", not "read_ok""#),
-            ("{:messages 5}", "{:messages (not (sequential? 5))}", "messages is 5, which has the wrong form"),
+            (
+                r#"{:type "ok"}"#,
+                r#"{:type (not (= "read_ok" "ok"))}"#,
+                r#"type is "ok", not "read_ok""#,
+            ),
+            (
+                "{:messages 5}",
+                "{:messages (not (sequential? 5))}",
+                "messages is 5, which has the wrong form",
+            ),
             ("{}", "{:a\n #<unreadable>}", "{:a #<unreadable>}"),
         ] {
             let message = format!(
@@ -80,7 +103,10 @@ mod tests {
                  because:\n\n{errors}\n\nSee doc/protocol.md for more guidance."
             );
             let reply = MalformedReply::parse(&message).expect("a report");
-            assert_eq!([&reply.node, &reply.request, &reply.problems], ["n2", "read", problems]);
+            assert_eq!(
+                [&reply.node, &reply.request, &reply.problems],
+                ["n2", "read", problems]
+            );
         }
         assert_eq!(MalformedReply::parse("Client read timeout"), None);
     }

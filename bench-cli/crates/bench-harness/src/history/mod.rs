@@ -114,7 +114,11 @@ pub enum OpValue {
 impl OpValue {
     /// Returns the EDN value, or nil for the `Element` and `Read` variants.
     pub fn edn(&self) -> &Value {
-        if let OpValue::Edn(value) = self { value } else { &Value::Nil }
+        if let OpValue::Edn(value) = self {
+            value
+        } else {
+            &Value::Nil
+        }
     }
 }
 
@@ -137,7 +141,11 @@ pub struct Invocation {
 impl Invocation {
     /// Creates an invocation that is not marked as final.
     pub const fn new(function: Function, value: OpValue) -> Invocation {
-        Invocation { function, value, is_final: false }
+        Invocation {
+            function,
+            value,
+            is_final: false,
+        }
     }
 }
 
@@ -160,9 +168,16 @@ impl OperationError {
         let text = || Value::Str(message.to_owned());
         let class = Value::Symbol("clojure.lang.ExceptionInfo".to_owned());
         let via = Value::record([("type", class), ("message", text()), ("data", data.clone())]);
-        let exception = Value::record([("via", Value::Vector(vec![via])), ("cause", text()), ("data", data)]);
+        let exception = Value::record([
+            ("via", Value::Vector(vec![via])),
+            ("cause", text()),
+            ("data", data),
+        ]);
         let error = Value::Str(format!("indeterminate: {message}"));
-        Box::new(OperationError { exception: Some(exception), error })
+        Box::new(OperationError {
+            exception: Some(exception),
+            error,
+        })
     }
 
     fn data(&self, key: &str) -> Option<&Value> {
@@ -192,10 +207,13 @@ impl OperationError {
     /// Like [`OperationError::malformed_reply`], but also for a history that Maelstrom wrote.
     #[doc(hidden)]
     pub fn malformation(&self) -> Option<(String, String)> {
-        let ours =
-            self.malformed_reply().map(|(request, problems)| (request.to_owned(), problems.to_owned()));
+        let ours = self
+            .malformed_reply()
+            .map(|(request, problems)| (request.to_owned(), problems.to_owned()));
         ours.or_else(|| match &self.error {
-            Value::Str(text) => MalformedReply::parse(text).map(|reply| (reply.request, reply.problems)),
+            Value::Str(text) => {
+                MalformedReply::parse(text).map(|reply| (reply.request, reply.problems))
+            }
             _ => None,
         })
     }
@@ -221,14 +239,21 @@ pub struct Op {
 impl Op {
     /// Returns whether this is the completion of an operation that timed out.
     pub fn is_time_out(&self) -> bool {
-        self.failure.as_ref().is_some_and(|failure| *failure.cause() == Value::keyword(TIMED_OUT))
+        self.failure
+            .as_ref()
+            .is_some_and(|failure| *failure.cause() == Value::keyword(TIMED_OUT))
     }
 
     /// Returns whether this is a successful Kafka poll whose result is missing, as in Maelstrom 0.2.3's
     /// histories.
     pub fn lacks_messages(&self) -> bool {
-        let poll = self.value.edn().items().and_then(|items| items.first()?.items());
-        (self.function, self.kind) == (Function::Poll, OpType::Ok) && poll.is_some_and(|poll| poll.len() == 1)
+        let poll = self
+            .value
+            .edn()
+            .items()
+            .and_then(|items| items.first()?.items());
+        (self.function, self.kind) == (Function::Poll, OpType::Ok)
+            && poll.is_some_and(|poll| poll.len() == 1)
     }
 }
 
@@ -250,7 +275,10 @@ pub struct History {
 impl History {
     /// Creates an empty history.
     pub fn new(workload: WorkloadKind) -> History {
-        History { workload, ..History::default() }
+        History {
+            workload,
+            ..History::default()
+        }
     }
 
     pub fn workload(&self) -> WorkloadKind {
@@ -301,7 +329,10 @@ impl History {
 
     /// Looks up a node by name.
     pub fn node_named(&self, name: &str) -> Option<NodeId> {
-        self.nodes().iter().position(|node| node == name).map(|index| NodeId(index as u32))
+        self.nodes()
+            .iter()
+            .position(|node| node == name)
+            .map(|index| NodeId(index as u32))
     }
 
     /// Returns the invocation time of the operation whose event is at `index`.
@@ -312,10 +343,17 @@ impl History {
     /// Returns each client operation as its invocation and, if it completed, its completion.
     pub fn operations(&self) -> impl Iterator<Item = (&Op, Option<&Op>)> {
         let mut completions = vec![None; self.events.len()];
-        for event in self.events.iter().filter(|event| event.kind != OpType::Invoke) {
+        for event in self
+            .events
+            .iter()
+            .filter(|event| event.kind != OpType::Invoke)
+        {
             completions[event.invocation as usize] = Some(event);
         }
-        self.events.iter().zip(completions).filter(|(event, _)| event.kind == OpType::Invoke)
+        self.events
+            .iter()
+            .zip(completions)
+            .filter(|(event, _)| event.kind == OpType::Invoke)
     }
 
     /// Appends an event.
@@ -326,9 +364,26 @@ impl History {
     /// Records an invocation and returns its index.
     pub fn invoke(&mut self, time: u64, process: Process, operation: Invocation) -> u32 {
         let invocation = self.next_index();
-        let kind = if process == Process::Nemesis { OpType::Info } else { OpType::Invoke };
-        let Invocation { function, value, is_final } = operation;
-        self.push(Op { time, process, kind, function, value, is_final, failure: None, invocation });
+        let kind = if process == Process::Nemesis {
+            OpType::Info
+        } else {
+            OpType::Invoke
+        };
+        let Invocation {
+            function,
+            value,
+            is_final,
+        } = operation;
+        self.push(Op {
+            time,
+            process,
+            kind,
+            function,
+            value,
+            is_final,
+            failure: None,
+            invocation,
+        });
         invocation
     }
 
@@ -343,7 +398,13 @@ impl History {
         failure: Option<Box<OperationError>>,
     ) {
         let invoked = self.event(invocation).clone();
-        self.push(Op { time, kind, value: value.unwrap_or(invoked.value), failure, ..invoked });
+        self.push(Op {
+            time,
+            kind,
+            value: value.unwrap_or(invoked.value),
+            failure,
+            ..invoked
+        });
     }
 
     /// Replaces the value of the event at `index`.
@@ -414,8 +475,13 @@ impl History {
 
     /// Stores the JSON array that a read of a set returned. Anything but an array gives [`OpValue::Nil`].
     pub fn set_read(&mut self, process: u32, elements: &Json) -> OpValue {
-        let Json::Array(items) = elements else { return OpValue::Nil };
-        let elements: Vec<Element> = items.iter().map(|item| self.element(&json::to_edn(item))).collect();
+        let Json::Array(items) = elements else {
+            return OpValue::Nil;
+        };
+        let elements: Vec<Element> = items
+            .iter()
+            .map(|item| self.element(&json::to_edn(item)))
+            .collect();
         OpValue::Read(self.add_read(Process::Client(process), &elements))
     }
 
@@ -432,7 +498,10 @@ mod tests {
     const P: Process = Process::Client(0);
 
     fn ints(history: &mut History, values: &[i64]) -> Vec<Element> {
-        values.iter().map(|&value| history.element(&Value::Int(value))).collect()
+        values
+            .iter()
+            .map(|&value| history.element(&Value::Int(value)))
+            .collect()
     }
 
     #[test]
@@ -444,7 +513,10 @@ mod tests {
         let other_process = history.add_read(Process::Client(1), &all);
         assert_eq!(first.log, second.log);
         assert_ne!(first.log, other_process.log);
-        assert_eq!((history.values(first), history.values(second)), (&all[..1], &all[..]));
+        assert_eq!(
+            (history.values(first), history.values(second)),
+            (&all[..1], &all[..])
+        );
     }
 
     #[test]

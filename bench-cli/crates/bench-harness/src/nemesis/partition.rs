@@ -29,7 +29,11 @@ impl PartitionKind {
     pub fn grudge(self, nodes: usize, rng: &mut RngStream) -> Grudge {
         let mut order: Vec<NodeId> = (0..nodes as u32).map(NodeId).collect();
         if self == PartitionKind::MajoritiesRing {
-            return if nodes <= 5 { ring(order, rng) } else { woven_majorities(nodes, rng) };
+            return if nodes <= 5 {
+                ring(order, rng)
+            } else {
+                woven_majorities(nodes, rng)
+            };
         }
         rng.shuffle(&mut order);
         let small = match self {
@@ -95,9 +99,15 @@ fn woven_majorities(nodes: usize, rng: &mut RngStream) -> Grudge {
             degree[from] += 1;
         }
     }
-    let cut =
-        |node: usize| (0..nodes).filter(|&other| !linked[node][other]).map(|i| NodeId(i as u32)).collect();
-    (0..nodes).map(|node| (NodeId(node as u32), cut(node))).collect()
+    let cut = |node: usize| {
+        (0..nodes)
+            .filter(|&other| !linked[node][other])
+            .map(|i| NodeId(i as u32))
+            .collect()
+    };
+    (0..nodes)
+        .map(|node| (NodeId(node as u32), cut(node)))
+        .collect()
 }
 
 #[cfg(test)]
@@ -118,10 +128,22 @@ mod tests {
 
     #[test]
     fn clean_splits_have_the_right_sides() {
-        assert_eq!(sizes(&PartitionKind::One.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
-        assert_eq!(sizes(&PartitionKind::MinorityThird.grudge(5, &mut rng())), [1, 1, 1, 1, 4]);
-        assert_eq!(sizes(&PartitionKind::Majority.grudge(5, &mut rng())), [2, 2, 2, 3, 3]);
-        assert_eq!(sizes(&PartitionKind::MinorityThird.grudge(3, &mut rng())), [0, 0, 0]);
+        assert_eq!(
+            sizes(&PartitionKind::One.grudge(5, &mut rng())),
+            [1, 1, 1, 1, 4]
+        );
+        assert_eq!(
+            sizes(&PartitionKind::MinorityThird.grudge(5, &mut rng())),
+            [1, 1, 1, 1, 4]
+        );
+        assert_eq!(
+            sizes(&PartitionKind::Majority.grudge(5, &mut rng())),
+            [2, 2, 2, 3, 3]
+        );
+        assert_eq!(
+            sizes(&PartitionKind::MinorityThird.grudge(3, &mut rng())),
+            [0, 0, 0]
+        );
     }
 
     #[test]
@@ -130,10 +152,16 @@ mod tests {
             let grudge = PartitionKind::MajoritiesRing.grudge(nodes, &mut rng());
             assert_eq!(grudge.len(), nodes);
             for (node, dropped) in &grudge {
-                assert!(nodes - dropped.len() >= majority(nodes), "{nodes} nodes: {grudge:?}");
+                assert!(
+                    nodes - dropped.len() >= majority(nodes),
+                    "{nodes} nodes: {grudge:?}"
+                );
                 assert!(!dropped.contains(node));
             }
         }
-        assert_eq!(sizes(&PartitionKind::MajoritiesRing.grudge(5, &mut rng())), [2; 5]);
+        assert_eq!(
+            sizes(&PartitionKind::MajoritiesRing.grudge(5, &mut rng())),
+            [2; 5]
+        );
     }
 }

@@ -30,7 +30,11 @@ named!(Targets, "target",
 impl Targets {
     /// Returns the `:value` of the nemesis's invocation: a keyword, or nil for [`Targets::Some`].
     pub fn edn(self) -> Value {
-        if self == Targets::Some { Value::Nil } else { Value::keyword(self.name()) }
+        if self == Targets::Some {
+            Value::Nil
+        } else {
+            Value::keyword(self.name())
+        }
     }
 
     /// Draws the target nodes at random from a cluster of `nodes` nodes.
@@ -61,9 +65,12 @@ mod tests {
     #[test]
     fn each_choice_has_its_number_of_different_nodes() {
         let mut rng = RngStream::new(1, Purpose::ProcessFaults);
-        for (nodes, counts) in
-            [(1, [1, 0, 0, 1, 1]), (3, [1, 0, 1, 2, 3]), (5, [1, 1, 2, 3, 5]), (25, [1, 8, 12, 13, 25])]
-        {
+        for (nodes, counts) in [
+            (1, [1, 0, 0, 1, 1]),
+            (3, [1, 0, 1, 2, 3]),
+            (5, [1, 1, 2, 3, 5]),
+            (25, [1, 8, 12, 13, 25]),
+        ] {
             for (targets, count) in Targets::ALL[1..].iter().zip(counts) {
                 let mut chosen = targets.choose(nodes, &mut rng);
                 chosen.sort_unstable();
@@ -71,10 +78,15 @@ mod tests {
                 assert_eq!(chosen.len(), count, "{targets:?} of {nodes}");
             }
         }
-        let counts: Vec<usize> = (0..300).map(|_| Targets::Some.choose(3, &mut rng).len()).collect();
+        let counts: Vec<usize> = (0..300)
+            .map(|_| Targets::Some.choose(3, &mut rng).len())
+            .collect();
         for count in 1..=3 {
             let times = counts.iter().filter(|&&found| found == count).count();
-            assert!((70..130).contains(&times), "{count} nodes were chosen {times} times");
+            assert!(
+                (70..130).contains(&times),
+                "{count} nodes were chosen {times} times"
+            );
         }
     }
 }

@@ -45,18 +45,35 @@ pub fn changes(history: &History) -> Vec<FaultChange> {
 }
 
 fn completions(history: &History) -> impl Iterator<Item = &Op> {
-    let is_done =
-        |(index, event): &(u32, &Op)| event.process == Process::Nemesis && event.invocation != *index;
-    (0..).zip(history.events()).filter(is_done).map(|(_, event)| event)
+    let is_done = |(index, event): &(u32, &Op)| {
+        event.process == Process::Nemesis && event.invocation != *index
+    };
+    (0..)
+        .zip(history.events())
+        .filter(is_done)
+        .map(|(_, event)| event)
 }
 
 /// Returns the period of each fault, ordered by start time.
 pub fn periods(history: &History) -> Vec<FaultPeriod> {
     let mut periods: Vec<FaultPeriod> = Vec::new();
     for event in completions(history) {
-        let Some(FaultChange { time, fault, begins, nodes }) = change(event) else { continue };
+        let Some(FaultChange {
+            time,
+            fault,
+            begins,
+            nodes,
+        }) = change(event)
+        else {
+            continue;
+        };
         if begins {
-            periods.push(FaultPeriod { fault, nodes, began: time, ended: u64::MAX });
+            periods.push(FaultPeriod {
+                fault,
+                nodes,
+                began: time,
+                ended: u64::MAX,
+            });
         } else {
             // End only the faults of the nodes that this event lists. Jepsen lists all nodes, whereas a
             // plan restarts or resumes one node at a time.
@@ -79,19 +96,31 @@ fn change(event: &Op) -> Option<FaultChange> {
         Function::Kill => (Fault::Kill, true, changed_nodes(result)?),
         Function::Start => (Fault::Kill, false, changed_nodes(result)?),
         Function::Pause => (Fault::Pause, true, changed_nodes(result)?),
-        Function::Resume => (Fault::Pause, false, changed_nodes(result).unwrap_or_default()),
+        Function::Resume => (
+            Fault::Pause,
+            false,
+            changed_nodes(result).unwrap_or_default(),
+        ),
         Function::StartPartition => (Fault::Partition, true, smaller_side(result)?),
         Function::StopPartition => (Fault::Partition, false, Vec::new()),
         _ => return None,
     };
-    Some(FaultChange { time: event.time, fault, begins, nodes })
+    Some(FaultChange {
+        time: event.time,
+        fault,
+        begins,
+        nodes,
+    })
 }
 
 /// Returns the nodes whose state changed in a nemesis result such as `{"n1" :killed, "n2" :not-running}`, or
 /// `None` if there are none.
 fn changed_nodes(result: &Value) -> Option<Vec<String>> {
     let untouched = ["already-running", "not-running"].map(Value::keyword);
-    let nodes = result.entries()?.iter().filter(|(_, result)| !untouched.contains(result));
+    let nodes = result
+        .entries()?
+        .iter()
+        .filter(|(_, result)| !untouched.contains(result));
     let nodes: Vec<String> = nodes.map(|(node, _)| name(node)).collect();
     (!nodes.is_empty()).then_some(nodes)
 }
@@ -105,14 +134,24 @@ fn smaller_side(result: &Value) -> Option<Vec<String>> {
         if let Value::Set(dropped) = dropped
             && !dropped.is_empty()
         {
-            sides.entry(dropped.iter().map(name).collect()).or_default().insert(name(node));
+            sides
+                .entry(dropped.iter().map(name).collect())
+                .or_default()
+                .insert(name(node));
         }
     }
     let smallest = sides.values().min_by_key(|side| side.len())?;
     // The partition has two sides only if each group drops exactly the other group's messages. Links that are
     // cut in only one direction do not qualify.
-    let is_split = sides.len() == 2 && sides.iter().all(|(dropped, side)| sides.get(side) == Some(dropped));
-    Some(if is_split { smallest.iter().cloned().collect() } else { Vec::new() })
+    let is_split = sides.len() == 2
+        && sides
+            .iter()
+            .all(|(dropped, side)| sides.get(side) == Some(dropped));
+    Some(if is_split {
+        smallest.iter().cloned().collect()
+    } else {
+        Vec::new()
+    })
 }
 
 /// Returns a node's name from an EDN string or symbol.
@@ -129,11 +168,18 @@ mod tests {
     fn after(operations: &[(Function, &str)]) -> Vec<(Fault, String, u64, u64)> {
         let mut history = History::default();
         for (time, &(function, result)) in (0..).zip(operations) {
-            let invocation = history.invoke(time, Process::Nemesis, Invocation::new(function, OpValue::Nil));
+            let invocation = history.invoke(
+                time,
+                Process::Nemesis,
+                Invocation::new(function, OpValue::Nil),
+            );
             let result = crate::edn::parse(result).expect("EDN");
             history.complete(time, invocation, OpType::Info, Some(result.into()), None);
         }
-        periods(&history).iter().map(|one| (one.fault, one.nodes.join(" "), one.began, one.ended)).collect()
+        periods(&history)
+            .iter()
+            .map(|one| (one.fault, one.nodes.join(" "), one.began, one.ended))
+            .collect()
     }
 
     #[test]
@@ -142,7 +188,10 @@ mod tests {
             (Function::Kill, r#"{"n1" :killed}"#),
             (Function::Pause, r#"{"n1" :not-running, "n2" :paused}"#),
             (Function::Start, r#"{"n1" :started, "n2" :already-running}"#),
-            (Function::StartPartition, r#"[:isolated {"n1" #{"n3"}, "n2" #{"n3"}, "n3" #{"n1" "n2"}}]"#),
+            (
+                Function::StartPartition,
+                r#"[:isolated {"n1" #{"n3"}, "n2" #{"n3"}, "n3" #{"n1" "n2"}}]"#,
+            ),
             (Function::StopPartition, ":network-healed"),
             (Function::StopPartition, ":network-healed"),
         ]);
@@ -159,7 +208,10 @@ mod tests {
         let faults = after(&[
             (Function::Kill, "{}"),
             (Function::Pause, r#"{"n1" :not-running}"#),
-            (Function::StartPartition, r#"[:isolated {"n1" #{}, "n2" #{}}]"#),
+            (
+                Function::StartPartition,
+                r#"[:isolated {"n1" #{}, "n2" #{}}]"#,
+            ),
         ]);
         assert_eq!(faults, []);
     }

@@ -57,8 +57,8 @@ pub struct DelayDistribution([u64; SHARES.len()]);
 
 /// The cumulative probabilities, in millionths, at which each [`DelayDistribution`] lists a quantile.
 const SHARES: [u32; 13] = [
-    0, 50_000, 100_000, 250_000, 500_000, 750_000, 900_000, 950_000, 975_000, 990_000, 999_000, 999_900,
-    1_000_000,
+    0, 50_000, 100_000, 250_000, 500_000, 750_000, 900_000, 950_000, 975_000, 990_000, 999_000,
+    999_900, 1_000_000,
 ];
 
 impl DelayDistribution {
@@ -71,9 +71,13 @@ impl DelayDistribution {
     pub fn nanos(&self, rng: &mut RngStream) -> u64 {
         let share = rng.below(1_000_000) as u32;
         // For so few shares, counting is faster than a binary search.
-        let next = SHARES.iter().map(|&listed| u32::from(listed <= share)).sum::<u32>() as usize;
+        let next = SHARES
+            .iter()
+            .map(|&listed| u32::from(listed <= share))
+            .sum::<u32>() as usize;
         let [low, high] = [next - 1, next].map(|at| self.0[at] * 1_000);
-        low + (high - low) * u64::from(share - SHARES[next - 1]) / u64::from(SHARES[next] - SHARES[next - 1])
+        low + (high - low) * u64::from(share - SHARES[next - 1])
+            / u64::from(SHARES[next] - SHARES[next - 1])
     }
 }
 
@@ -104,14 +108,19 @@ impl HostDelays {
     /// Returns the delays measured at this noise level.
     pub fn of(noise: Noise) -> &'static HostDelays {
         static BY_NOISE: LazyLock<BTreeMap<String, HostDelays>> = LazyLock::new(|| {
-            toml::from_str(include_str!("../../data/host-delays.toml")).expect("a test reads the file")
+            toml::from_str(include_str!("../../data/host-delays.toml"))
+                .expect("a test reads the file")
         });
         &BY_NOISE[noise.name()]
     }
 
     /// Returns the stage delays that apply at `now`: the crowded or the quiet ones.
     pub fn stages(&self, now: Time, recent: &RecentDeliveries) -> &StageDelays {
-        if recent.is_crowded(now) { &self.crowded } else { &self.quiet }
+        if recent.is_crowded(now) {
+            &self.crowded
+        } else {
+            &self.quiet
+        }
     }
 }
 
@@ -163,7 +172,10 @@ pub struct DeliveryTiming {
 impl DeliveryTiming {
     /// Returns the timing of real Maelstrom at this noise level.
     pub fn maelstrom(noise: Noise) -> DeliveryTiming {
-        DeliveryTiming { take_delay: Self::TAKE_DELAY, overshoot: Some(&HostDelays::of(noise).overshoot) }
+        DeliveryTiming {
+            take_delay: Self::TAKE_DELAY,
+            overshoot: Some(&HostDelays::of(noise).overshoot),
+        }
     }
 
     /// An estimate of how long it takes to wake a thread. The exact value does not matter: sleeps are rounded
@@ -178,8 +190,9 @@ impl DeliveryTiming {
 /// intervals. Their density below 1 ms is proportional to the delay's distribution function, and the share of
 /// intervals above 2/rate gives its tail. The table is based on 23,268 intervals from 12 runs. The mean delay
 /// was 0.31 ms (0.06 to 0.70 ms in single runs), which lowers a rate of 100 op/s to 97.
-pub static DISPATCH_LATENESS: DelayDistribution =
-    DelayDistribution([50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000]);
+pub static DISPATCH_LATENESS: DelayDistribution = DelayDistribution([
+    50, 65, 80, 110, 170, 250, 400, 800, 1_800, 3_000, 10_000, 19_000, 20_000,
+]);
 
 /// Returns the factor by which to scale [`DISPATCH_LATENESS`] at `rate` operations per second.
 ///
@@ -198,8 +211,9 @@ mod tests {
 
     fn sample(distribution: &DelayDistribution) -> Vec<Duration> {
         let mut rng = RngStream::new(1, Purpose::Dispatch);
-        let mut sample: Vec<Duration> =
-            (0..100_000).map(|_| Duration::from_nanos(distribution.nanos(&mut rng))).collect();
+        let mut sample: Vec<Duration> = (0..100_000)
+            .map(|_| Duration::from_nanos(distribution.nanos(&mut rng)))
+            .collect();
         sample.sort_unstable();
         sample
     }
@@ -212,8 +226,9 @@ mod tests {
     fn a_machine_is_crowded_while_several_nodes_have_just_got_messages() {
         let delays = HostDelays::of(Noise::Idle);
         let us = |us: u64| Time::ZERO + Duration::from_micros(us);
-        let crowded =
-            |recent: &RecentDeliveries, at| std::ptr::eq(delays.stages(us(at), recent), &delays.crowded);
+        let crowded = |recent: &RecentDeliveries, at| {
+            std::ptr::eq(delays.stages(us(at), recent), &delays.crowded)
+        };
         let mut recent = RecentDeliveries::default();
         // Messages to a single node never make the machine crowded.
         for at in 0..10 {
@@ -223,14 +238,23 @@ mod tests {
         for (at, node) in [(100, 1), (200, 2), (300, 3)] {
             recent.on_delivery(us(at), NodeId(node));
         }
-        assert!(crowded(&recent, 400) && !crowded(&recent, 401), "the first of them was at 0");
+        assert!(
+            crowded(&recent, 400) && !crowded(&recent, 401),
+            "the first of them was at 0"
+        );
     }
 
     #[test]
     fn a_sample_has_the_quantiles_of_the_table() {
-        let of_hosts = [Noise::Idle, Noise::Busy].map(HostDelays::of).into_iter().flat_map(|host| {
-            [&host.overshoot].into_iter().chain(of_stages(&host.quiet)).chain(of_stages(&host.crowded))
-        });
+        let of_hosts = [Noise::Idle, Noise::Busy]
+            .map(HostDelays::of)
+            .into_iter()
+            .flat_map(|host| {
+                [&host.overshoot]
+                    .into_iter()
+                    .chain(of_stages(&host.quiet))
+                    .chain(of_stages(&host.crowded))
+            });
         for distribution in of_hosts.chain([&DISPATCH_LATENESS]) {
             let sample = sample(distribution);
             // Skip the extreme quantiles: only ten samples lie beyond 99.99 %.
@@ -245,7 +269,9 @@ mod tests {
     #[test]
     fn samples_stay_within_the_table() {
         let sample = sample(&DISPATCH_LATENESS);
-        assert!(sample[0] >= Duration::from_micros(50) && sample[99_999] <= Duration::from_millis(20));
+        assert!(
+            sample[0] >= Duration::from_micros(50) && sample[99_999] <= Duration::from_millis(20)
+        );
     }
 
     #[test]

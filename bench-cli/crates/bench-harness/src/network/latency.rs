@@ -25,7 +25,10 @@ impl Latency {
             LatencyDistribution::Uniform => rng.below(mean.saturating_mul(2)),
             LatencyDistribution::Exponential => exponential(mean, rng),
         };
-        Time::from_nanos(sent.as_nanos().saturating_add(millis.saturating_mul(MILLISECOND)))
+        Time::from_nanos(
+            sent.as_nanos()
+                .saturating_add(millis.saturating_mul(MILLISECOND)),
+        )
     }
 
     /// Returns the lowest latency that [`Latency::after`] draws.
@@ -87,7 +90,10 @@ mod tests {
     }
 
     fn sample_of(distribution: LatencyDistribution) -> Vec<f64> {
-        let latency = Latency { mean: Duration::from_millis(100), distribution };
+        let latency = Latency {
+            mean: Duration::from_millis(100),
+            distribution,
+        };
         let mut rng = RngStream::new(5, Purpose::Network);
         (0..N).map(|_| millis(latency, &mut rng) as f64).collect()
     }
@@ -98,7 +104,11 @@ mod tests {
 
     #[test]
     fn constant_is_constant() {
-        assert!(sample_of(LatencyDistribution::Constant).iter().all(|&ms| ms == 100.0));
+        assert!(
+            sample_of(LatencyDistribution::Constant)
+                .iter()
+                .all(|&ms| ms == 100.0)
+        );
     }
 
     #[test]
@@ -116,23 +126,38 @@ mod tests {
         assert!((mean(&values) - 99.5).abs() < 1.2, "{}", mean(&values));
         for (limit, share) in [(100.0, (-1.0_f64).exp()), (300.0, (-3.0_f64).exp())] {
             let beyond = values.iter().filter(|&&ms| ms >= limit).count() as f64 / f64::from(N);
-            assert!((beyond - share).abs() < 0.005, "a share of {beyond} reaches {limit} ms, not {share}");
+            assert!(
+                (beyond - share).abs() < 0.005,
+                "a share of {beyond} reaches {limit} ms, not {share}"
+            );
         }
     }
 
     #[test]
     fn no_mean_is_too_long() {
         for &distribution in LatencyDistribution::ALL {
-            let latency = Latency { mean: Duration::MAX, distribution };
-            let arrival = latency.after(Time::from_nanos(1), &mut RngStream::new(1, Purpose::Network));
-            assert!(arrival > Time::from_nanos(u64::MAX / 1_000), "{distribution:?}: {arrival:?}");
+            let latency = Latency {
+                mean: Duration::MAX,
+                distribution,
+            };
+            let arrival = latency.after(
+                Time::from_nanos(1),
+                &mut RngStream::new(1, Purpose::Network),
+            );
+            assert!(
+                arrival > Time::from_nanos(u64::MAX / 1_000),
+                "{distribution:?}: {arrival:?}"
+            );
         }
     }
 
     #[test]
     fn a_mean_of_zero_means_no_latency() {
         for &distribution in LatencyDistribution::ALL {
-            let latency = Latency { mean: Duration::ZERO, distribution };
+            let latency = Latency {
+                mean: Duration::ZERO,
+                distribution,
+            };
             assert_eq!(millis(latency, &mut RngStream::new(1, Purpose::Network)), 0);
         }
     }

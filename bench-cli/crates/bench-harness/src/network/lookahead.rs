@@ -27,12 +27,16 @@ impl<M: Clone> Network<M> {
         let earliest_deadline = now + self.latency.minimum();
         loop {
             let inbox = &self.inboxes[node.index()];
-            let last = inbox.scheduled().next_back().map(|last| (last.at, last.due));
+            let last = inbox
+                .scheduled()
+                .next_back()
+                .map(|last| (last.at, last.due));
             let (free_at, due) = last.unwrap_or((now, now));
             let Some(head) = inbox.waiting.front() else {
                 return free_at.max(horizon.min(now + self.latency.shortest()));
             };
-            let is_next = free_at < horizon && head.deadline <= earliest_deadline && !inbox.is_paused;
+            let is_next =
+                free_at < horizon && head.deadline <= earliest_deadline && !inbox.is_paused;
             if !is_next || self.inbox_rngs.is_empty() || self.is_cut_off(node, head) {
                 return free_at;
             }
@@ -45,14 +49,31 @@ impl<M: Clone> Network<M> {
 
     /// Returns the earliest time at which a message that a node has not sent yet could arrive.
     pub(crate) fn quiet_until(&self, now: Time) -> Time {
-        if self.planned.is_some() { now } else { now + self.latency.shortest() }
+        if self.planned.is_some() {
+            now
+        } else {
+            now + self.latency.shortest()
+        }
     }
 
     /// Returns the time, ID, sender and payload of the node's decided deliveries, in order.
-    pub(crate) fn next_deliveries(&self, node: NodeId) -> impl Iterator<Item = (Time, u64, Address, &M)> {
-        self.inboxes[node.index()].scheduled().filter(|_| self.planned.is_none()).map(|scheduled| {
-            let Scheduled { at, message: InFlight { id, src, payload, .. }, .. } = scheduled;
-            (*at, *id, *src, payload)
-        })
+    pub(crate) fn next_deliveries(
+        &self,
+        node: NodeId,
+    ) -> impl Iterator<Item = (Time, u64, Address, &M)> {
+        self.inboxes[node.index()]
+            .scheduled()
+            .filter(|_| self.planned.is_none())
+            .map(|scheduled| {
+                let Scheduled {
+                    at,
+                    message:
+                        InFlight {
+                            id, src, payload, ..
+                        },
+                    ..
+                } = scheduled;
+                (*at, *id, *src, payload)
+            })
     }
 }

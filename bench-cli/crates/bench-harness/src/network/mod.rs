@@ -114,7 +114,11 @@ impl<M> Inbox<M> {
     }
 
     fn take_scheduled(&mut self) -> impl Iterator<Item = InFlight<M>> + use<M> {
-        self.taken.take().into_iter().chain(std::mem::take(&mut self.following)).map(|one| one.message)
+        self.taken
+            .take()
+            .into_iter()
+            .chain(std::mem::take(&mut self.following))
+            .map(|one| one.message)
     }
 }
 
@@ -140,8 +144,12 @@ struct InFlight<M> {
 impl<M: Clone> Network<M> {
     /// Creates a network of `nodes` nodes without partitions.
     pub fn new(nodes: usize, latency: Latency, timing: DeliveryTiming, seed: u64) -> Network<M> {
-        let inbox =
-            || Inbox { waiting: VecDeque::new(), taken: None, following: VecDeque::new(), is_paused: false };
+        let inbox = || Inbox {
+            waiting: VecDeque::new(),
+            taken: None,
+            following: VecDeque::new(),
+            is_paused: false,
+        };
         Network {
             inboxes: (0..nodes).map(|_| inbox()).collect(),
             wake_ups: TimerQueue::new(nodes),
@@ -164,7 +172,10 @@ impl<M: Clone> Network<M> {
         for dest in (0..self.inboxes.len() as u32).map(NodeId) {
             self.empty(now, dest, Loss::Ended);
         }
-        let held = self.planned.as_mut().map(|planned| std::mem::take(&mut planned.held));
+        let held = self
+            .planned
+            .as_mut()
+            .map(|planned| std::mem::take(&mut planned.held));
         for (dest, message) in held.unwrap_or_default() {
             self.lose(now, dest, [message], Loss::Ended);
         }
@@ -178,10 +189,16 @@ impl<M: Clone> Network<M> {
 
     /// Returns the sender, receiver and payload of each message in flight.
     pub(crate) fn undelivered(&self) -> impl Iterator<Item = (Address, NodeId, &M)> {
-        (0..).map(NodeId).zip(&self.inboxes).flat_map(|(dest, inbox)| {
-            let messages = inbox.scheduled().map(|one| &one.message).chain(&inbox.waiting);
-            messages.map(move |message| (message.src, dest, &message.payload))
-        })
+        (0..)
+            .map(NodeId)
+            .zip(&self.inboxes)
+            .flat_map(|(dest, inbox)| {
+                let messages = inbox
+                    .scheduled()
+                    .map(|one| &one.message)
+                    .chain(&inbox.waiting);
+                messages.map(move |message| (message.src, dest, &message.payload))
+            })
     }
 
     /// Drops all messages in flight to `dest`.
@@ -193,17 +210,27 @@ impl<M: Clone> Network<M> {
         self.lose(now, dest, taken.chain(waiting), why);
     }
 
-    fn lose(&mut self, at: Time, dest: NodeId, messages: impl IntoIterator<Item = InFlight<M>>, why: Loss) {
+    fn lose(
+        &mut self,
+        at: Time,
+        dest: NodeId,
+        messages: impl IntoIterator<Item = InFlight<M>>,
+        why: Loss,
+    ) {
         let dest = Address::Node(dest);
         let messages = messages.into_iter();
-        self.lost.extend(messages.map(|InFlight { src, sent, payload, .. }| Lost {
-            src,
-            dest,
-            payload,
-            sent,
-            at,
-            why,
-        }));
+        self.lost.extend(messages.map(
+            |InFlight {
+                 src, sent, payload, ..
+             }| Lost {
+                src,
+                dest,
+                payload,
+                sent,
+                at,
+                why,
+            },
+        ));
     }
 
     pub fn counts(&self) -> MessageCounts {
@@ -215,7 +242,13 @@ impl<M: Clone> Network<M> {
         let id = self.count_sent(src, Address::Node(dest));
         if matches!(src, Address::Node(_)) && self.faults.any() {
             if self.rng.chance(self.faults.loss) {
-                let message = InFlight { deadline: now, id, src, sent: now, payload };
+                let message = InFlight {
+                    deadline: now,
+                    id,
+                    src,
+                    sent: now,
+                    payload,
+                };
                 return self.lose(now, dest, [message], Loss::Chance);
             }
             if self.rng.chance(self.faults.duplication) {
@@ -230,7 +263,17 @@ impl<M: Clone> Network<M> {
             Address::Client(_) => now,
             Address::Node(_) | Address::Service(_) => self.latency.after(now, &mut self.rng),
         };
-        self.insert(now, dest, InFlight { deadline, id, src, sent: now, payload });
+        self.insert(
+            now,
+            dest,
+            InFlight {
+                deadline,
+                id,
+                src,
+                sent: now,
+                payload,
+            },
+        );
     }
 
     #[inline]
@@ -239,14 +282,20 @@ impl<M: Clone> Network<M> {
         let inbox = &mut self.inboxes[dest.index()];
         if inbox.taken.is_some() || inbox.is_paused {
             let key = (deadline, id);
-            let position = inbox.waiting.partition_point(|other| (other.deadline, other.id) <= key);
+            let position = inbox
+                .waiting
+                .partition_point(|other| (other.deadline, other.id) <= key);
             inbox.waiting.insert(position, message);
         } else {
             // The delivery thread is idle, so the queue is empty.
             if self.is_cut_off(dest, &message) {
                 return self.lose(now, dest, [message], Loss::Partition);
             }
-            let taken_at = if deadline == now { now } else { now + self.timing.take_delay };
+            let taken_at = if deadline == now {
+                now
+            } else {
+                now + self.timing.take_delay
+            };
             let scheduled = self.schedule(taken_at, taken_at, dest, message);
             self.take(dest, scheduled);
         }
@@ -268,7 +317,13 @@ impl<M: Clone> Network<M> {
         let taken = self.inboxes[dest.index()].taken.take();
         let Scheduled { due, message, .. } =
             taken.expect("a delivery thread sleeps only when it has taken a message");
-        let InFlight { id, src, sent, payload, .. } = message;
+        let InFlight {
+            id,
+            src,
+            sent,
+            payload,
+            ..
+        } = message;
         match src {
             Address::Client(_) => {
                 self.counts.clients.received += 1;
@@ -283,7 +338,14 @@ impl<M: Clone> Network<M> {
         } else {
             self.take_next(now, due, dest);
         }
-        Some(Delivery { id, src, dest, payload, sent, due })
+        Some(Delivery {
+            id,
+            src,
+            dest,
+            payload,
+            sent,
+            due,
+        })
     }
 
     /// Returns the delivery time, ID, sender and payload of the message that the node's delivery thread has
@@ -341,30 +403,49 @@ impl<M: Clone> Network<M> {
 
     fn is_cut_off(&self, node: NodeId, message: &InFlight<M>) -> bool {
         matches!(message.src, Address::Node(src) if self.cut_links.contains(&(src, node)))
-            && self.planned.as_ref().is_none_or(|planned| !planned.spared.contains(&message.id))
+            && self
+                .planned
+                .as_ref()
+                .is_none_or(|planned| !planned.spared.contains(&message.id))
     }
 
     /// Hands a message to the node's delivery thread, and schedules the thread's wake-up.
     fn take(&mut self, node: NodeId, scheduled: Scheduled<M>) {
-        self.wake_ups.set(node.index(), (scheduled.at, scheduled.message.id));
+        self.wake_ups
+            .set(node.index(), (scheduled.at, scheduled.message.id));
         self.inboxes[node.index()].taken = Some(scheduled);
     }
 
     /// Decides when to deliver a message that the node's delivery thread takes at `now`.
-    fn schedule(&mut self, now: Time, free: Time, node: NodeId, message: InFlight<M>) -> Scheduled<M> {
+    fn schedule(
+        &mut self,
+        now: Time,
+        free: Time,
+        node: NodeId,
+        message: InFlight<M>,
+    ) -> Scheduled<M> {
         let wakes_from = after_whole_millis(now, message.deadline);
         let sleeps = wakes_from > now;
         let at = match self.timing.overshoot {
             Some(overshoot) if sleeps => {
-                let rng = self.inbox_rngs.get_mut(node.index()).unwrap_or(&mut self.overshoot_rng);
+                let rng = self
+                    .inbox_rngs
+                    .get_mut(node.index())
+                    .unwrap_or(&mut self.overshoot_rng);
                 if let Some(planned) = &mut self.planned {
-                    *rng = planned.streams.next(Purpose::Overshoot, now, (message.src, node), "");
+                    *rng = planned
+                        .streams
+                        .next(Purpose::Overshoot, now, (message.src, node), "");
                 }
                 overshoot.after(wakes_from, rng)
             }
             _ => wakes_from,
         };
-        let due = if sleeps { at } else { now.min(free.max(message.deadline)) };
+        let due = if sleeps {
+            at
+        } else {
+            now.min(free.max(message.deadline))
+        };
         Scheduled { at, due, message }
     }
 

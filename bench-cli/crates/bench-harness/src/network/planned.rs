@@ -37,8 +37,11 @@ impl<M: Clone> Network<M> {
     /// Gives each message its own random stream, so that its latency, loss and duplication do not depend on
     /// which other messages are sent.
     pub(crate) fn stabilise(&mut self, seed: u64) {
-        let traffic =
-            PlannedTraffic { streams: StableStreams::new(seed), spared: Vec::new(), held: Vec::new() };
+        let traffic = PlannedTraffic {
+            streams: StableStreams::new(seed),
+            spared: Vec::new(),
+            held: Vec::new(),
+        };
         self.planned = Some(Box::new(traffic));
     }
 
@@ -52,19 +55,34 @@ impl<M: Clone> Network<M> {
         payload: M,
         fate: Fate,
     ) {
-        let Some(planned) = &mut self.planned else { return self.send(now, src, dest, payload) };
-        self.rng =
-            planned.streams.next(Purpose::Network, now, (src, dest), &kind(&payload).unwrap_or_default());
-        planned.spared.extend(fate.is_spared.then_some(self.next_id));
+        let Some(planned) = &mut self.planned else {
+            return self.send(now, src, dest, payload);
+        };
+        self.rng = planned.streams.next(
+            Purpose::Network,
+            now,
+            (src, dest),
+            &kind(&payload).unwrap_or_default(),
+        );
+        planned
+            .spared
+            .extend(fate.is_spared.then_some(self.next_id));
         let id = self.count_sent(src, Address::Node(dest));
         let is_exposed = matches!(src, Address::Node(_));
         let is_lost = self.rng.chance(self.faults.loss) && is_exposed;
         let is_repeated = self.rng.chance(self.faults.duplication) && is_exposed;
-        let message = InFlight { deadline: now, id, src, sent: now, payload };
+        let message = InFlight {
+            deadline: now,
+            id,
+            src,
+            sent: now,
+            payload,
+        };
         if is_lost || fate.is_dropped {
             return self.lose(now, dest, [message], Loss::Chance);
         }
-        for mut copy in std::iter::repeat_n(message, 1 + usize::from(is_repeated) + fate.duplicates) {
+        for mut copy in std::iter::repeat_n(message, 1 + usize::from(is_repeated) + fate.duplicates)
+        {
             if !matches!(src, Address::Client(_)) {
                 copy.deadline = self.latency.after(now, &mut self.rng);
             }
@@ -74,13 +92,30 @@ impl<M: Clone> Network<M> {
 
     /// Drops, duplicates or delays a message between servers just before its delivery, as `fate` specifies.
     /// Returns the message if it should still be delivered now.
-    pub(crate) fn intercept(&mut self, now: Time, delivery: Delivery<M>, fate: Fate) -> Option<Delivery<M>> {
+    pub(crate) fn intercept(
+        &mut self,
+        now: Time,
+        delivery: Delivery<M>,
+        fate: Fate,
+    ) -> Option<Delivery<M>> {
         let is_delivered = !fate.is_dropped && fate.delay.is_zero();
         if is_delivered && fate.duplicates == 0 {
             return Some(delivery);
         }
-        let Delivery { id, src, dest, sent, .. } = delivery;
-        let message = InFlight { deadline: now, id, src, sent, payload: delivery.payload.clone() };
+        let Delivery {
+            id,
+            src,
+            dest,
+            sent,
+            ..
+        } = delivery;
+        let message = InFlight {
+            deadline: now,
+            id,
+            src,
+            sent,
+            payload: delivery.payload.clone(),
+        };
         self.counts.servers.received -= u64::from(!is_delivered);
         if fate.is_dropped {
             self.lose(now, dest, [message], Loss::Chance);
@@ -95,7 +130,13 @@ impl<M: Clone> Network<M> {
     fn hold(&mut self, now: Time, dest: NodeId, message: InFlight<M>, delay: Duration) {
         match &mut self.planned {
             Some(planned) if !delay.is_zero() => {
-                planned.held.push((dest, InFlight { deadline: message.deadline + delay, ..message }));
+                planned.held.push((
+                    dest,
+                    InFlight {
+                        deadline: message.deadline + delay,
+                        ..message
+                    },
+                ));
             }
             _ => self.insert(now, dest, message),
         }
@@ -104,13 +145,20 @@ impl<M: Clone> Network<M> {
     /// Returns the earliest deadline of a delayed message, or [`Time::NEVER`].
     pub(crate) fn next_release(&self) -> Time {
         let held = self.planned.iter().flat_map(|planned| &planned.held);
-        held.map(|(_, message)| message.deadline).min().unwrap_or(Time::NEVER)
+        held.map(|(_, message)| message.deadline)
+            .min()
+            .unwrap_or(Time::NEVER)
     }
 
     /// Queues the delayed messages that are due by `now`.
     pub(crate) fn release(&mut self, now: Time) {
-        let Some(planned) = &mut self.planned else { return };
-        let due: Vec<_> = planned.held.extract_if(.., |(_, message)| message.deadline <= now).collect();
+        let Some(planned) = &mut self.planned else {
+            return;
+        };
+        let due: Vec<_> = planned
+            .held
+            .extract_if(.., |(_, message)| message.deadline <= now)
+            .collect();
         for (dest, message) in due {
             self.insert(now, dest, message);
         }

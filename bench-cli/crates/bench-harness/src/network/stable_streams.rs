@@ -19,7 +19,11 @@ pub(crate) struct StableStreams {
 
 impl StableStreams {
     pub(crate) fn new(seed: u64) -> StableStreams {
-        StableStreams { seed, millisecond: 0, repeats: FxHashMap::default() }
+        StableStreams {
+            seed,
+            millisecond: 0,
+            repeats: FxHashMap::default(),
+        }
     }
 
     /// Returns the random stream for a message of type `kind` that travels on `link`. The stream depends on
@@ -43,7 +47,10 @@ impl StableStreams {
             Address::Client(_) => u64::MAX,
         };
         let attributes = [purpose as u64, millisecond, src, u64::from(link.1.0)];
-        let hash = attributes.into_iter().chain(kind.bytes().map(u64::from)).fold(mix(self.seed, 0), mix);
+        let hash = attributes
+            .into_iter()
+            .chain(kind.bytes().map(u64::from))
+            .fold(mix(self.seed, 0), mix);
         let repeats = self.repeats.entry(hash).or_default();
         *repeats += 1;
         RngStream::new(mix(hash, *repeats), purpose)

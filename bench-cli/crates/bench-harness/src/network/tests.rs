@@ -8,11 +8,17 @@ use crate::network::counts::Count;
 use crate::settings::{LatencyDistribution, Noise};
 
 /// Ideal timers: deliveries are early or late only by the rounding to whole milliseconds.
-const EXACT: DeliveryTiming = DeliveryTiming { take_delay: Duration::ZERO, overshoot: None };
+const EXACT: DeliveryTiming = DeliveryTiming {
+    take_delay: Duration::ZERO,
+    overshoot: None,
+};
 const CLIENT: Address = Address::Client(ClientId(0));
 
 fn network(timing: DeliveryTiming) -> Network<&'static str> {
-    let latency = Latency { mean: Duration::from_millis(100), distribution: LatencyDistribution::Constant };
+    let latency = Latency {
+        mean: Duration::from_millis(100),
+        distribution: LatencyDistribution::Constant,
+    };
     Network::new(3, latency, timing, 1)
 }
 
@@ -42,7 +48,13 @@ fn a_message_between_nodes_takes_the_latency() {
     let mut network = network(EXACT);
     network.send(micros(5), node(0), NodeId(1), "hello");
     assert_eq!(drain(&mut network), [(100_005, "hello")]);
-    assert_eq!(network.counts().servers, Count { sent: 1, received: 1 });
+    assert_eq!(
+        network.counts().servers,
+        Count {
+            sent: 1,
+            received: 1
+        }
+    );
     assert_eq!(network.counts().clients, Count::default());
 }
 
@@ -60,7 +72,14 @@ fn a_clients_request_waits_behind_the_held_message() {
     network.send(micros(0), node(0), NodeId(1), "gossip");
     network.send(micros(30_000), CLIENT, NodeId(1), "read");
     network.send(micros(30_000), CLIENT, NodeId(2), "read elsewhere");
-    assert_eq!(drain(&mut network), [(30_000, "read elsewhere"), (100_000, "gossip"), (100_000, "read")]);
+    assert_eq!(
+        drain(&mut network),
+        [
+            (30_000, "read elsewhere"),
+            (100_000, "gossip"),
+            (100_000, "read")
+        ]
+    );
 }
 
 #[test]
@@ -69,7 +88,10 @@ fn a_waiting_request_overtakes_waiting_gossip() {
     network.send(micros(0), node(0), NodeId(1), "first");
     network.send(micros(10_000), node(2), NodeId(1), "second");
     network.send(micros(20_000), CLIENT, NodeId(1), "read");
-    assert_eq!(drain(&mut network), [(100_000, "first"), (100_000, "read"), (110_000, "second")]);
+    assert_eq!(
+        drain(&mut network),
+        [(100_000, "first"), (100_000, "read"), (110_000, "second")]
+    );
 }
 
 #[test]
@@ -77,7 +99,10 @@ fn the_rest_of_a_latency_is_rounded_down_when_the_node_is_free() {
     let mut network = network(EXACT);
     network.send(micros(0), node(0), NodeId(1), "first");
     network.send(micros(10_700), node(2), NodeId(1), "second");
-    assert_eq!(drain(&mut network), [(100_000, "first"), (110_000, "second")]);
+    assert_eq!(
+        drain(&mut network),
+        [(100_000, "first"), (110_000, "second")]
+    );
 }
 
 #[test]
@@ -86,7 +111,12 @@ fn messages_behind_a_late_delivery_are_late_as_well() {
     network.send(micros(0), node(0), NodeId(1), "first");
     network.send(micros(10_000), node(2), NodeId(1), "second");
     network.send(micros(20_000), CLIENT, NodeId(1), "read");
-    network.send(micros(120_000), CLIENT, NodeId(1), "read of one that was late itself");
+    network.send(
+        micros(120_000),
+        CLIENT,
+        NodeId(1),
+        "read of one that was late itself",
+    );
     let late = micros(150_000);
     let due: Vec<(u64, &str)> = std::iter::from_fn(|| network.poll_delivery(late))
         .map(|delivery| (delivery.due.as_nanos() / 1000, delivery.payload))
@@ -106,7 +136,9 @@ fn messages_for_a_node_that_does_not_read_are_not_late() {
     network.pause(NodeId(1));
     network.send(micros(0), node(0), NodeId(1), "gossip");
     network.resume(micros(150_000), NodeId(1));
-    let delivery = network.poll_delivery(micros(150_000)).expect("a message that is due");
+    let delivery = network
+        .poll_delivery(micros(150_000))
+        .expect("a message that is due");
     assert_eq!(delivery.due, micros(150_000));
 }
 
@@ -114,7 +146,12 @@ fn messages_for_a_node_that_does_not_read_are_not_late() {
 fn a_partition_drops_when_the_message_is_taken() {
     let mut network = network(EXACT);
     network.send(micros(0), node(0), NodeId(1), "held before the partition");
-    network.send(micros(1_000), node(0), NodeId(1), "taken during the partition");
+    network.send(
+        micros(1_000),
+        node(0),
+        NodeId(1),
+        "taken during the partition",
+    );
     network.cut_links.insert((NodeId(0), NodeId(1)));
     network.send(micros(2_000), node(2), NodeId(1), "from the other side");
     network.send(micros(3_000), node(1), NodeId(0), "the way back is open");
@@ -126,7 +163,13 @@ fn a_partition_drops_when_the_message_is_taken() {
             (103_000, "the way back is open")
         ]
     );
-    assert_eq!(network.counts().servers, Count { sent: 4, received: 3 });
+    assert_eq!(
+        network.counts().servers,
+        Count {
+            sent: 4,
+            received: 3
+        }
+    );
 }
 
 #[test]
@@ -141,19 +184,34 @@ fn a_paused_node_gets_the_rest_when_it_reads_again() {
 
 #[test]
 fn messages_between_nodes_get_lost_and_doubled_as_often_as_asked() {
-    let latency = Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
+    let latency = Latency {
+        mean: Duration::ZERO,
+        distribution: LatencyDistribution::Constant,
+    };
     let mut network = Network::new(2, latency, EXACT, 3);
-    network.faults = MessageFaults { loss: 0.2, duplication: 0.1 };
+    network.faults = MessageFaults {
+        loss: 0.2,
+        duplication: 0.1,
+    };
     let (from_node, from_client) = (Address::Node(NodeId(0)), Address::Client(ClientId(0)));
     for _ in 0..10_000 {
         network.send(Time::ZERO, from_node, NodeId(1), ());
         network.send(Time::ZERO, from_client, NodeId(1), ());
     }
     while network.poll_delivery(Time::ZERO).is_some() {}
-    let MessageCounts { clients, servers, .. } = network.counts();
-    assert_eq!((clients.sent, clients.received, servers.sent), (10_000, 10_000, 10_000));
+    let MessageCounts {
+        clients, servers, ..
+    } = network.counts();
+    assert_eq!(
+        (clients.sent, clients.received, servers.sent),
+        (10_000, 10_000, 10_000)
+    );
     // 80 % arrive, and a tenth of those arrive twice.
-    assert!((8_600..9_000).contains(&servers.received), "{}", servers.received);
+    assert!(
+        (8_600..9_000).contains(&servers.received),
+        "{}",
+        servers.received
+    );
 }
 
 #[test]
@@ -161,13 +219,19 @@ fn waiting_messages_come_in_the_order_of_their_deadlines() {
     let mut network = network(EXACT);
     network.pause(NodeId(1));
     // Messages from clients have no latency.
-    for (at, src, payload) in
-        [(0, node(0), "third"), (0, node(2), "fourth"), (1, CLIENT, "first"), (2, CLIENT, "second")]
-    {
+    for (at, src, payload) in [
+        (0, node(0), "third"),
+        (0, node(2), "fourth"),
+        (1, CLIENT, "first"),
+        (2, CLIENT, "second"),
+    ] {
         network.send(micros(at), src, NodeId(1), payload);
     }
     network.resume(micros(3), NodeId(1));
-    let delivered: Vec<&str> = drain(&mut network).into_iter().map(|(_, payload)| payload).collect();
+    let delivered: Vec<&str> = drain(&mut network)
+        .into_iter()
+        .map(|(_, payload)| payload)
+        .collect();
     assert_eq!(delivered, ["first", "second", "third", "fourth"]);
 }
 
@@ -182,10 +246,15 @@ fn lost_messages_are_kept_with_the_reason() {
     network.kill(micros(4), NodeId(2));
     network.restart(micros(5), NodeId(2));
     network.send(micros(6), node(1), NodeId(0), "on its way");
-    network.faults = MessageFaults { loss: 1.0, duplication: 0.0 };
+    network.faults = MessageFaults {
+        loss: 1.0,
+        duplication: 0.0,
+    };
     network.send(micros(7), node(1), NodeId(0), "unlucky");
     let lost = network.take_lost(micros(9)).into_iter();
-    let lost: Vec<_> = lost.map(|lost| (lost.payload, lost.sent, lost.at, lost.why)).collect();
+    let lost: Vec<_> = lost
+        .map(|lost| (lost.payload, lost.sent, lost.at, lost.why))
+        .collect();
     let expected = [
         ("cut", 1, 1, Loss::Partition),
         ("killed", 2, 4, Loss::Killed),
@@ -193,5 +262,8 @@ fn lost_messages_are_kept_with_the_reason() {
         ("unlucky", 7, 7, Loss::Chance),
         ("on its way", 6, 9, Loss::Ended),
     ];
-    assert_eq!(lost, expected.map(|(payload, sent, at, why)| (payload, micros(sent), micros(at), why)));
+    assert_eq!(
+        lost,
+        expected.map(|(payload, sent, at, why)| (payload, micros(sent), micros(at), why))
+    );
 }

@@ -36,7 +36,9 @@ impl TrafficMeter {
 
     /// Counts a message, unless it is from or to a client. `body_len` returns the size of its body as compact JSON.
     pub fn add(&mut self, src: Address, dest: Address, body_len: impl FnOnce() -> usize) {
-        let (Some(src_len), Some(dest_len)) = (self.name_len(src), self.name_len(dest)) else { return };
+        let (Some(src_len), Some(dest_len)) = (self.name_len(src), self.name_len(dest)) else {
+            return;
+        };
         self.total.messages += 1;
         self.total.bytes += (ENVELOPE.len() + src_len + dest_len + body_len()) as u64;
         self.count_at(src);
@@ -46,7 +48,15 @@ impl TrafficMeter {
     }
 
     pub fn total(&self) -> Traffic {
-        Traffic { busiest: self.messages_by_node.iter().copied().max().unwrap_or_default(), ..self.total }
+        Traffic {
+            busiest: self
+                .messages_by_node
+                .iter()
+                .copied()
+                .max()
+                .unwrap_or_default(),
+            ..self.total
+        }
     }
 
     fn name_len(&self, address: Address) -> Option<usize> {
@@ -84,14 +94,20 @@ fn split_string(text: &str) -> (&str, &str) {
         is_escaped = byte == b'\\' && !is_escaped;
         is_end
     };
-    text.split_at(text.bytes().skip(1).position(is_end).map_or(text.len(), |index| index + 2))
+    text.split_at(
+        text.bytes()
+            .skip(1)
+            .position(is_end)
+            .map_or(text.len(), |index| index + 2),
+    )
 }
 
 fn string_len(string: &str) -> usize {
     if !string.contains('\\') {
         return string.len();
     }
-    serde_json::from_str::<String>(string).map_or(string.len(), |text| crate::json::quoted(&text).len())
+    serde_json::from_str::<String>(string)
+        .map_or(string.len(), |text| crate::json::quoted(&text).len())
 }
 
 /// Measures the text between two strings.
@@ -103,8 +119,12 @@ fn unquoted_len(text: &str) -> usize {
     }
     let is_separator = |c: char| c <= ' ' || matches!(c, ',' | ':' | '[' | ']' | '{' | '}');
     let token_len = |token: &str| {
-        let float = token.contains(FLOAT_MARKS).then(|| serde_json::Number::from_f64(token.parse().ok()?));
-        float.flatten().map_or(token.len(), |float| float.to_string().len())
+        let float = token
+            .contains(FLOAT_MARKS)
+            .then(|| serde_json::Number::from_f64(token.parse().ok()?));
+        float
+            .flatten()
+            .map_or(token.len(), |float| float.to_string().len())
     };
     let punctuation = text.chars().filter(|&c| c > ' ' && is_separator(c)).count();
     punctuation + text.split(is_separator).map(token_len).sum::<usize>()
@@ -119,29 +139,61 @@ mod tests {
     #[test]
     fn the_size_does_not_depend_on_the_spelling() {
         for (written, compact) in [
-            ("{\"type\": \"a b\",\t\"values\": [1, -20] }", r#"{"type":"a b","values":[1,-20]}"#),
-            (r#"{"a": "\u003c\u00e9\/\ud83d\ude00\u000a"}"#, r#"{"a":"<é/😀\n"}"#),
-            (r#"{"a\\": "\" 1.50 \\", "b": ""}"#, r#"{"a\\":"\" 1.50 \\","b":""}"#),
+            (
+                "{\"type\": \"a b\",\t\"values\": [1, -20] }",
+                r#"{"type":"a b","values":[1,-20]}"#,
+            ),
+            (
+                r#"{"a": "\u003c\u00e9\/\ud83d\ude00\u000a"}"#,
+                r#"{"a":"<é/😀\n"}"#,
+            ),
+            (
+                r#"{"a\\": "\" 1.50 \\", "b": ""}"#,
+                r#"{"a\\":"\" 1.50 \\","b":""}"#,
+            ),
             (
                 "[1.50, 1E2, true, false, null, 123456789012345678901]",
                 "[1.5,100.0,true,false,null,123456789012345678901]",
             ),
             (r#"["\ud800", 1e999]"#, r#"["\ud800",1e999]"#),
         ] {
-            assert_eq!([written, compact].map(compact_len), [compact.len(); 2], "{written}");
+            assert_eq!(
+                [written, compact].map(compact_len),
+                [compact.len(); 2],
+                "{written}"
+            );
         }
     }
 
     #[test]
     fn services_count_but_clients_do_not() {
         let node = |index| Address::Node(NodeId(index));
-        let (client, service) = (Address::Client(ClientId(0)), Address::Service(Service::LinKv));
+        let (client, service) = (
+            Address::Client(ClientId(0)),
+            Address::Service(Service::LinKv),
+        );
         let mut meter = TrafficMeter::new(&node_names(11));
-        let routes = [(node(0), node(10)), (node(10), node(10)), (node(1), service), (service, node(2))];
-        for (src, dest) in routes.into_iter().chain([(client, node(10)), (node(10), client)]) {
+        let routes = [
+            (node(0), node(10)),
+            (node(10), node(10)),
+            (node(1), service),
+            (service, node(2)),
+        ];
+        for (src, dest) in routes
+            .into_iter()
+            .chain([(client, node(10)), (node(10), client)])
+        {
             meter.add(src, dest, || "{}".len());
         }
-        let line = |(src, dest)| format!(r#"{{"src":"{src}","dest":"{dest}","body":{{}}}}"#).len() as u64;
-        assert_eq!(meter.total(), Traffic { messages: 4, bytes: routes.map(line).iter().sum(), busiest: 2 });
+        let line =
+            |(src, dest)| format!(r#"{{"src":"{src}","dest":"{dest}","body":{{}}}}"#).len() as u64;
+        assert_eq!(
+            meter.total(),
+            Traffic {
+                messages: 4,
+                bytes: routes.map(line).iter().sum(),
+                busiest: 2
+            }
+        );
     }
 }

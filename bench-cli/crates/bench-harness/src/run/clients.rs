@@ -102,17 +102,23 @@ impl<P: Payload> Run<P> {
         // discards them while it waits for this reply.
         let unread = std::mem::take(&mut caller.unread);
         self.network.count_received_by_client(unread);
-        self.network.send(now, Address::Client(client), node, request(msg_id));
+        self.network
+            .send(now, Address::Client(client), node, request(msg_id));
         let at = now + self.timeout_of(kind);
         // Keep the queue sorted by deadline. Appending is not enough, because `init` has a different timeout
         // from the other requests.
         let position = self.timeouts.partition_point(|other| other.at <= at);
-        self.timeouts.insert(position, Timeout { at, client, msg_id });
+        self.timeouts
+            .insert(position, Timeout { at, client, msg_id });
     }
 
     /// Returns the timeout for a request of type `kind`.
     fn timeout_of(&self, kind: &str) -> Duration {
-        if kind == "init" { INIT_TIMEOUT } else { self.workload.timeout() }
+        if kind == "init" {
+            INIT_TIMEOUT
+        } else {
+            self.workload.timeout()
+        }
     }
 
     /// Returns the earliest deadline of an outstanding request, or [`Time::NEVER`]. Discards the deadlines of
@@ -131,10 +137,14 @@ impl<P: Payload> Run<P> {
     /// Fails the requests that have timed out.
     pub(super) fn expire(&mut self, now: Time) {
         while self.next_expiry() <= now {
-            let Some(timeout) = self.timeouts.pop_front() else { return };
+            let Some(timeout) = self.timeouts.pop_front() else {
+                return;
+            };
             let client = &mut self.clients[timeout.client.0 as usize];
             let owner = client.owner;
-            let Some(call) = client.waiting_for.take() else { continue };
+            let Some(call) = client.waiting_for.take() else {
+                continue;
+            };
             client.expired.push(call);
             match owner {
                 Owner::Init(node) | Owner::Setup(node) => self.fail(SetupError::Silent {
@@ -142,8 +152,12 @@ impl<P: Payload> Run<P> {
                     rpc: call.kind,
                     timeout: self.timeout_of(call.kind),
                 }),
-                Owner::Restart(node) => self.handle_restart_answer(now, node, timeout.client, false),
-                Owner::Thread(thread) => self.expire_request(now, thread, timeout.client, call.msg_id),
+                Owner::Restart(node) => {
+                    self.handle_restart_answer(now, node, timeout.client, false)
+                }
+                Owner::Thread(thread) => {
+                    self.expire_request(now, thread, timeout.client, call.msg_id)
+                }
                 Owner::Liveness => {}
             }
         }
@@ -158,13 +172,22 @@ impl<P: Payload> Run<P> {
     ) -> Result<(), Undeliverable> {
         let timeout = self.workload.timeout();
         let is_checking = self.clear_suspect(now, dest, &payload);
-        let client = self.clients.get_mut(dest.0 as usize).ok_or(Undeliverable::NoClient(dest))?;
+        let client = self
+            .clients
+            .get_mut(dest.0 as usize)
+            .ok_or(Undeliverable::NoClient(dest))?;
         if is_checking && !(client.is_open && matches!(client.owner, Owner::Restart(_))) {
             return Ok(());
         }
         if !client.is_open {
-            let late = client.expired.iter().find(|call| payload.in_reply_to() == Some(call.msg_id));
-            let late = late.map(|call| Undeliverable::Late { request: call.kind, timeout });
+            let late = client
+                .expired
+                .iter()
+                .find(|call| payload.in_reply_to() == Some(call.msg_id));
+            let late = late.map(|call| Undeliverable::Late {
+                request: call.kind,
+                timeout,
+            });
             return Err(late.unwrap_or(Undeliverable::NoClient(dest)));
         }
         let owner = client.owner;
@@ -173,7 +196,11 @@ impl<P: Payload> Run<P> {
             self.network.count_sent(src, Address::Client(dest));
             return Ok(());
         };
-        let field = self.settings.workload.elements_field().filter(|_| call.kind == "read");
+        let field = self
+            .settings
+            .workload
+            .elements_field()
+            .filter(|_| call.kind == "read");
         let elements = field.and_then(|field| payload.elements(call.msg_id, field));
         let is_answer = elements.is_some() || payload.in_reply_to() == Some(call.msg_id);
         if is_answer {
@@ -182,8 +209,13 @@ impl<P: Payload> Run<P> {
         self.network.count_sent(src, Address::Client(dest));
         self.network.count_received_by_client(1);
         if !is_answer {
-            let is_late = payload.in_reply_to().is_some_and(|msg_id| (1..call.msg_id).contains(&msg_id));
-            let error = Undeliverable::NoAnswer { request: call.kind, msg_id: call.msg_id };
+            let is_late = payload
+                .in_reply_to()
+                .is_some_and(|msg_id| (1..call.msg_id).contains(&msg_id));
+            let error = Undeliverable::NoAnswer {
+                request: call.kind,
+                msg_id: call.msg_id,
+            };
             return if is_late { Ok(()) } else { Err(error) };
         }
         if let (Owner::Thread(thread), Some(elements)) = (owner, elements) {
@@ -210,10 +242,17 @@ impl<P: Payload> Run<P> {
     /// Notes that the driver has stopped reading a node's output. Fails the run at once if the set-up is
     /// waiting for that node.
     pub fn handle_unread(&mut self, node: NodeId) {
-        let sets_up =
-            |client: &&Client| matches!(client.owner, Owner::Init(of) | Owner::Setup(of) if of == node);
-        if let Some(call) = self.clients.iter().filter(sets_up).find_map(|client| client.waiting_for) {
-            self.fail(SetupError::Unread { node: self.names[node.index()].clone(), rpc: call.kind });
+        let sets_up = |client: &&Client| matches!(client.owner, Owner::Init(of) | Owner::Setup(of) if of == node);
+        if let Some(call) = self
+            .clients
+            .iter()
+            .filter(sets_up)
+            .find_map(|client| client.waiting_for)
+        {
+            self.fail(SetupError::Unread {
+                node: self.names[node.index()].clone(),
+                rpc: call.kind,
+            });
         }
     }
 
@@ -221,7 +260,11 @@ impl<P: Payload> Run<P> {
     fn set_up(&mut self, now: Time, node: NodeId, request: &'static str, reply: Reply) {
         if let Some(answer) = setup_failure(request, reply) {
             let node = self.names[node.index()].clone();
-            return self.fail(SetupError::Refused { node, rpc: request, answer });
+            return self.fail(SetupError::Refused {
+                node,
+                rpc: request,
+                answer,
+            });
         }
         match &mut self.phase {
             RunPhase::Init(1) => self.begin_set_up(now),

@@ -57,17 +57,32 @@ impl<P: Payload> Run<P> {
     pub fn begin_liveness_check(&mut self, now: Time) {
         let had_faults = self.settings.message_faults.any()
             || !self.fired_faults().is_empty()
-            || self.history.events().iter().any(|event| event.process == Process::Nemesis);
+            || self
+                .history
+                .events()
+                .iter()
+                .any(|event| event.process == Process::Nemesis);
         let mut distinct = BTreeMap::new();
-        for suspect in std::mem::take(&mut self.liveness.suspects).into_values().rev() {
+        for suspect in std::mem::take(&mut self.liveness.suspects)
+            .into_values()
+            .rev()
+        {
             let Unanswered { node, request, .. } = &suspect;
             let key = (node.index(), request.kind, format!("{:?}", request.fields));
             if distinct.len() < MAX_SUSPECTS || distinct.contains_key(&key) {
                 distinct.insert(key, suspect);
             }
         }
-        self.liveness.suspects = distinct.into_values().map(|suspect| (suspect.operation, suspect)).collect();
-        self.liveness.check = Some(Check { rounds: 0, next_round: now, last_answer: now, had_faults });
+        self.liveness.suspects = distinct
+            .into_values()
+            .map(|suspect| (suspect.operation, suspect))
+            .collect();
+        self.liveness.check = Some(Check {
+            rounds: 0,
+            next_round: now,
+            last_answer: now,
+            had_faults,
+        });
         self.network.faults = MessageFaults::default();
         self.advance(now);
     }
@@ -81,22 +96,36 @@ impl<P: Payload> Run<P> {
     /// Returns for how long the liveness check has seen no answer.
     #[doc(hidden)]
     pub fn silence(&self, now: Time) -> Duration {
-        self.liveness.check.map_or(Duration::ZERO, |check| now.saturating_since(check.last_answer))
+        self.liveness.check.map_or(Duration::ZERO, |check| {
+            now.saturating_since(check.last_answer)
+        })
     }
 
     /// Remembers a request whose timeout is the last event of the history.
     pub(super) fn suspect(&mut self, node: NodeId, request: Call, client: ClientId, msg_id: u64) {
         let operation = self.history.events().len() as u32 - 1;
-        self.liveness.suspects.insert(operation, Unanswered { node, request, operation });
+        self.liveness.suspects.insert(
+            operation,
+            Unanswered {
+                node,
+                request,
+                operation,
+            },
+        );
         self.liveness.awaited.insert((client.0, msg_id), operation);
     }
 
     /// Clears the suspect that `reply` answers, if any. Returns whether the liveness check is under way.
     pub(super) fn clear_suspect(&mut self, now: Time, client: ClientId, reply: &P) -> bool {
-        let Liveness { suspects, awaited, check } = &mut self.liveness;
+        let Liveness {
+            suspects,
+            awaited,
+            check,
+        } = &mut self.liveness;
         if !awaited.is_empty()
-            && let Some(operation) =
-                reply.in_reply_to().and_then(|msg_id| awaited.remove(&(client.0, msg_id)))
+            && let Some(operation) = reply
+                .in_reply_to()
+                .and_then(|msg_id| awaited.remove(&(client.0, msg_id)))
         {
             suspects.remove(&operation);
             if let Some(check) = check {
@@ -108,25 +137,37 @@ impl<P: Payload> Run<P> {
 
     /// Heals the faults, and then sends the round of requests that is due.
     pub(super) fn repeat_unanswered(&mut self, now: Time) {
-        let Some(mut check) = self.liveness.check else { return };
+        let Some(mut check) = self.liveness.check else {
+            return;
+        };
         if !self.end_faults(now) {
             return;
         }
         if check.next_round <= now {
-            for Unanswered { node, mut request, operation } in self.liveness.suspects.clone().into_values() {
+            for Unanswered {
+                node,
+                mut request,
+                operation,
+            } in self.liveness.suspects.clone().into_values()
+            {
                 // No client repeats a value, so a node that has it from before a fault need not answer again.
                 if let OpValue::Element(_) = self.history.event(operation).value
                     && check.had_faults
                     && check.rounds % 2 == 1
                 {
                     let fresh = FRESH_VALUES + self.clients.len() as i64;
-                    request.fields.values_mut().for_each(|value| *value = fresh.into());
+                    request
+                        .fields
+                        .values_mut()
+                        .for_each(|value| *value = fresh.into());
                 }
                 let client = self.open_client(Owner::Liveness);
-                self.network.send(now, Address::Client(client), node, P::request(&request, 1));
+                self.network
+                    .send(now, Address::Client(client), node, P::request(&request, 1));
                 self.liveness.awaited.insert((client.0, 1), operation);
             }
-            check.next_round = now + FIRST_INTERVAL.saturating_mul(2_u32.saturating_pow(check.rounds));
+            check.next_round =
+                now + FIRST_INTERVAL.saturating_mul(2_u32.saturating_pow(check.rounds));
             check.rounds += 1;
         }
         (self.wake, self.liveness.check) = (check.next_round, Some(check));

@@ -39,13 +39,17 @@ impl<P: Payload> Run<P> {
     /// then, nodes receive only messages that are already in flight.
     pub fn quiet_until(&mut self, now: Time) -> Time {
         let limit = self.network.quiet_until(now);
-        self.nodes().map(|node| self.next_request(now, node)).fold(limit, Time::min)
+        self.nodes()
+            .map(|node| self.next_request(now, node))
+            .fold(limit, Time::min)
     }
 
     /// Returns the earliest time at which a client may send `node` a request, or the nemesis may act.
     fn next_request(&mut self, now: Time, node: NodeId) -> Time {
         let earliest = match self.phase {
-            RunPhase::Main if self.is_nemesis_free() && !self.settings.latency.minimum().is_zero() => {
+            RunPhase::Main
+                if self.is_nemesis_free() && !self.settings.latency.minimum().is_zero() =>
+            {
                 if self.forecast.is_empty() {
                     self.forecast = self.forecast_requests(now);
                 }
@@ -64,7 +68,11 @@ impl<P: Payload> Run<P> {
     /// up to the first that is certainly free.
     fn forecast_requests(&self, now: Time) -> Vec<Time> {
         let mut generator = self.generator.clone();
-        let mut may_be_busy: Vec<bool> = self.threads.iter().map(|thread| !thread.is_free()).collect();
+        let mut may_be_busy: Vec<bool> = self
+            .threads
+            .iter()
+            .map(|thread| !thread.is_free())
+            .collect();
         let mut earliest = vec![Time::NEVER; self.names.len()];
         let mut reach = |thread: usize, at: Time| {
             let earliest = &mut earliest[self.threads[thread].node().index()];
@@ -80,8 +88,9 @@ impl<P: Payload> Run<P> {
                 Due::Operate if self.workload.skip(&mut generator.rng) => {
                     end = end.min(at + self.settings.latency.mean);
                     let in_turn = (turn..count).chain(0..turn);
-                    let free =
-                        in_turn.inspect(|&thread| reach(thread, at)).find(|&thread| !may_be_busy[thread]);
+                    let free = in_turn
+                        .inspect(|&thread| reach(thread, at))
+                        .find(|&thread| !may_be_busy[thread]);
                     let Some(free) = free else { break };
                     (may_be_busy[free], turn) = (true, (turn + 1) % (count + 1));
                 }
@@ -90,7 +99,9 @@ impl<P: Payload> Run<P> {
         }
         if !self.workload.skip(&mut generator.rng) {
             // The reply to a pending request may trigger another.
-            (0..count).filter(|&thread| may_be_busy[thread]).for_each(|thread| reach(thread, now));
+            (0..count)
+                .filter(|&thread| may_be_busy[thread])
+                .for_each(|thread| reach(thread, now));
         }
         earliest.iter().map(|earliest| at.min(*earliest)).collect()
     }

@@ -112,7 +112,9 @@ pub enum Undeliverable {
     },
     /// The client is waiting for a reply, but `in_reply_to` matches none of its requests. Real Maelstrom
     /// ignores such a message.
-    #[error("a right answer to this {request} has \"in_reply_to\": {msg_id}, the msg_id of the request")]
+    #[error(
+        "a right answer to this {request} has \"in_reply_to\": {msg_id}, the msg_id of the request"
+    )]
     NoAnswer {
         /// The request's `type`.
         request: &'static str,
@@ -156,7 +158,10 @@ impl<P: Payload> Run<P> {
     /// Creates a run for the nodes in `names`, which the driver must then start. `names.len()` overrides the
     /// node count in `settings`.
     pub fn new(settings: Settings, names: Vec<String>, seed: u64) -> Run<P> {
-        let settings = Settings { node_count: names.len(), ..settings };
+        let settings = Settings {
+            node_count: names.len(),
+            ..settings
+        };
         let nodes = names.len();
         let clients = settings.client_count();
         let timing = DeliveryTiming::maelstrom(settings.noise);
@@ -172,7 +177,9 @@ impl<P: Payload> Run<P> {
             services: Services::new(settings.latency, timing, seed),
             traffic: TrafficMeter::new(&names),
             clients: Vec::new(),
-            threads: (0..clients).map(|client| Thread::new(client, nodes)).collect(),
+            threads: (0..clients)
+                .map(|client| Thread::new(client, nodes))
+                .collect(),
             free_threads: clients,
             next_thread: 0,
             workload: settings.workload.clients(&settings, &mut generator.rng),
@@ -232,13 +239,22 @@ impl<P: Payload> Run<P> {
 
     /// Returns the messages that were dropped or are still in flight. Call this when the run is over.
     pub fn take_lost(&mut self, now: Time) -> Vec<Lost<P>> {
-        self.network.take_lost(now).into_iter().chain(self.services.take_lost(now)).collect()
+        self.network
+            .take_lost(now)
+            .into_iter()
+            .chain(self.services.take_lost(now))
+            .collect()
     }
 
     /// Returns what [`Run::take_lost`] would, and leaves the messages in flight.
     #[doc(hidden)]
     pub fn lost(&self, now: Time) -> Vec<Lost<P>> {
-        self.network.clone().take_lost(now).into_iter().chain(self.services.lost(now)).collect()
+        self.network
+            .clone()
+            .take_lost(now)
+            .into_iter()
+            .chain(self.services.lost(now))
+            .collect()
     }
 
     /// Removes and returns the messages dropped so far.
@@ -248,7 +264,10 @@ impl<P: Payload> Run<P> {
 
     /// Returns the sender, receiver and payload of each message in flight to a node or a service.
     pub fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
-        let to_nodes = self.network.undelivered().map(|(src, dest, body)| (src, Address::Node(dest), body));
+        let to_nodes = self
+            .network
+            .undelivered()
+            .map(|(src, dest, body)| (src, Address::Node(dest), body));
         to_nodes.chain(self.services.undelivered())
     }
 
@@ -273,7 +292,9 @@ impl<P: Payload> Run<P> {
         };
         let client = self.open_client(owner);
         let names = std::mem::take(&mut self.names);
-        self.call(now, client, node, "init", |msg_id| P::init(node, &names, msg_id));
+        self.call(now, client, node, "init", |msg_id| {
+            P::init(node, &names, msg_id)
+        });
         self.names = names;
         if let Owner::Restart(_) = owner {
             self.handle_restart(now, node, client);
@@ -296,7 +317,8 @@ impl<P: Payload> Run<P> {
         match dest {
             Address::Node(node) => {
                 let fate = self.fire_at_send(now, src, dest, &payload);
-                self.network.send_with(now, (src, node), P::kind, payload, fate);
+                self.network
+                    .send_with(now, (src, node), P::kind, payload, fate);
             }
             Address::Service(service) => {
                 let fate = self.fire_at_send(now, src, dest, &payload);
@@ -354,7 +376,10 @@ impl<P: Payload> Run<P> {
     /// Returns the earliest time at which a message is due or [`Run::handle_timeout`] has work to do, or
     /// [`Time::NEVER`].
     pub fn next_deadline(&mut self) -> Time {
-        self.network.next_deadline().min(self.services.next_deadline()).min(self.next_timeout())
+        self.network
+            .next_deadline()
+            .min(self.services.next_deadline())
+            .min(self.next_timeout())
     }
 
     fn next_timeout(&mut self) -> Time {
@@ -390,7 +415,9 @@ impl<P: Payload> Run<P> {
         self.phase = RunPhase::SetUp(self.names.len());
         for node in (0..self.names.len() as u32).map(NodeId) {
             let client = self.open_client(Owner::Setup(node));
-            self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
+            self.call(now, client, node, call.kind, |msg_id| {
+                P::request(&call, msg_id)
+            });
         }
     }
 

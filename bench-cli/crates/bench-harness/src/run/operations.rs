@@ -95,14 +95,21 @@ impl<P: Payload> Run<P> {
             }
             RunPhase::Main => self.operate(now).then_some(RunPhase::Draining),
             RunPhase::Draining => {
-                if self.free_threads < self.threads.len() || self.has_pending_faults() || self.must_sleep(now)
+                if self.free_threads < self.threads.len()
+                    || self.has_pending_faults()
+                    || self.must_sleep(now)
                 {
                     return None;
                 }
-                if self.workload.last(FinalTurn::default(), &mut self.generator.rng).is_none() {
+                if self
+                    .workload
+                    .last(FinalTurn::default(), &mut self.generator.rng)
+                    .is_none()
+                {
                     return Some(RunPhase::Done);
                 }
-                self.end_faults(now).then(|| RunPhase::Recovery(now + self.settings.recovery))
+                self.end_faults(now)
+                    .then(|| RunPhase::Recovery(now + self.settings.recovery))
             }
             RunPhase::Recovery(until) if now < until => {
                 self.wake = until;
@@ -113,7 +120,10 @@ impl<P: Payload> Run<P> {
                 self.generator.nemesis_rng.shuffle(&mut order);
                 Some(RunPhase::Final { since, order })
             }
-            RunPhase::Final { since, ref mut order } => {
+            RunPhase::Final {
+                since,
+                ref mut order,
+            } => {
                 let order = std::mem::take(order);
                 let is_over = self.operate_final(now, since, &order);
                 self.phase = RunPhase::Final { since, order };
@@ -141,9 +151,16 @@ impl<P: Payload> Run<P> {
             self.generator.start_limit(now);
         }
         loop {
-            match self.generator.step(now, self.free_threads > 0, self.is_nemesis_free()) {
+            match self
+                .generator
+                .step(now, self.free_threads > 0, self.is_nemesis_free())
+            {
                 Due::Operate => {
-                    let turn = Turn { now, threads: &self.threads, next: self.next_thread };
+                    let turn = Turn {
+                        now,
+                        threads: &self.threads,
+                        next: self.next_thread,
+                    };
                     let (thread, operation) = self.workload.next(&turn, &mut self.generator.rng);
                     self.count_turn();
                     self.begin(now, thread, operation);
@@ -163,9 +180,17 @@ impl<P: Payload> Run<P> {
     fn operate_final(&mut self, now: Time, since: Time, order: &[usize]) -> bool {
         for &thread in order {
             while self.threads[thread].pending.is_none() {
-                let Thread { final_invoked: done, ref mut next_final, .. } = self.threads[thread];
+                let Thread {
+                    final_invoked: done,
+                    ref mut next_final,
+                    ..
+                } = self.threads[thread];
                 let due = next_final.take().or_else(|| {
-                    let turn = FinalTurn { thread, done, elapsed: now.saturating_since(since) };
+                    let turn = FinalTurn {
+                        thread,
+                        done,
+                        elapsed: now.saturating_since(since),
+                    };
                     let (after, operation) = self.workload.last(turn, &mut self.generator.rng)?;
                     Some((now + after, operation))
                 });
@@ -196,7 +221,9 @@ impl<P: Payload> Run<P> {
     pub(super) fn begin(&mut self, now: Time, thread: usize, operation: Invocation) {
         let process = self.threads[thread].process;
         let step = self.workload.begin(process, &operation);
-        let invocation = self.history.invoke(self.relative(now), Process::Client(process), operation);
+        let invocation =
+            self.history
+                .invoke(self.relative(now), Process::Client(process), operation);
         self.threads[thread].pending = Some(invocation);
         self.free_threads -= 1;
         self.take(now, thread, step);
@@ -208,7 +235,9 @@ impl<P: Payload> Run<P> {
             Step::Ask(call) => {
                 let client = self.client_of(thread);
                 let node = self.threads[thread].node;
-                self.call(now, client, node, call.kind, |msg_id| P::request(&call, msg_id));
+                self.call(now, client, node, call.kind, |msg_id| {
+                    P::request(&call, msg_id)
+                });
                 self.threads[thread].request = Some(call);
             }
             Step::Done(value) => self.end(now, thread, OpType::Ok, value, None),
@@ -218,9 +247,13 @@ impl<P: Payload> Run<P> {
 
     /// Returns the thread's client. After a crash, opens a new one unless the workload reuses its clients.
     fn client_of(&mut self, thread: usize) -> ClientId {
-        let Thread { process, client, .. } = self.threads[thread];
+        let Thread {
+            process, client, ..
+        } = self.threads[thread];
         match client {
-            Some((client, opened_for)) if opened_for == process || self.workload.keeps_clients() => {
+            Some((client, opened_for))
+                if opened_for == process || self.workload.keeps_clients() =>
+            {
                 return client;
             }
             Some((client, _)) => self.close_client(client),
@@ -233,7 +266,9 @@ impl<P: Payload> Run<P> {
 
     /// Continues or completes the thread's operation with the reply to a request of type `request`.
     pub(super) fn answer(&mut self, now: Time, thread: usize, request: &'static str, reply: Reply) {
-        let Some(invocation) = self.threads[thread].pending else { return };
+        let Some(invocation) = self.threads[thread].pending else {
+            return;
+        };
         match reply {
             Reply::Done(value) => self.end(now, thread, OpType::Ok, value, None),
             Reply::Error { code, text } => {
@@ -242,17 +277,33 @@ impl<P: Payload> Run<P> {
                 self.fail_operation(now, thread, is_definite, error);
             }
             Reply::Body(body) => {
-                let Op { function, ref value, is_final, .. } = *self.history.event(invocation);
-                let operation = Invocation { function, value: value.clone(), is_final };
+                let Op {
+                    function,
+                    ref value,
+                    is_final,
+                    ..
+                } = *self.history.event(invocation);
+                let operation = Invocation {
+                    function,
+                    value: value.clone(),
+                    is_final,
+                };
                 let process = self.threads[thread].process;
-                let caller = Caller { process, request, operation: &operation, history: &mut self.history };
+                let caller = Caller {
+                    process,
+                    request,
+                    operation: &operation,
+                    history: &mut self.history,
+                };
                 match self.workload.answered(caller, &body) {
                     Ok(step) => self.take(now, thread, step),
                     Err(malformed) => {
                         let node = &self.names[self.threads[thread].node.index()];
                         let shown = short(&body);
-                        let message =
-                            format!("{node} {}\n{shown}", MalformedReply::phrase(request, &malformed.0));
+                        let message = format!(
+                            "{node} {}\n{shown}",
+                            MalformedReply::phrase(request, &malformed.0)
+                        );
                         let data = Value::record([
                             ("type", Value::keyword("malformed-rpc-response")),
                             ("body", json::record(&body)),
@@ -279,7 +330,13 @@ impl<P: Payload> Run<P> {
     }
 
     /// Completes an operation whose request has timed out, and keeps that request for the liveness check.
-    pub(super) fn expire_request(&mut self, now: Time, thread: usize, client: ClientId, msg_id: u64) {
+    pub(super) fn expire_request(
+        &mut self,
+        now: Time,
+        thread: usize,
+        client: ClientId,
+        msg_id: u64,
+    ) {
         self.complete_timeout(now, thread);
         if let Some(request) = self.threads[thread].request.take() {
             self.suspect(self.threads[thread].node, request, client, msg_id);
@@ -288,18 +345,32 @@ impl<P: Payload> Run<P> {
 
     /// Completes an operation after an error or a timeout, as the workload's [`ErrorPolicy`] demands.
     fn fail_operation(&mut self, now: Time, thread: usize, is_definite: bool, error: Value) {
-        let Some(invocation) = self.threads[thread].pending else { return };
+        let Some(invocation) = self.threads[thread].pending else {
+            return;
+        };
         let function = self.history.event(invocation).function;
         let (kind, failure) = match self.workload.errors() {
             ErrorPolicy::Recorded { idempotent } => {
                 let is_failure = is_definite || idempotent == Some(function);
-                let kind = if is_failure { OpType::Fail } else { OpType::Info };
-                (kind, Box::new(OperationError { exception: None, error }))
+                let kind = if is_failure {
+                    OpType::Fail
+                } else {
+                    OpType::Info
+                };
+                (
+                    kind,
+                    Box::new(OperationError {
+                        exception: None,
+                        error,
+                    }),
+                )
             }
             ErrorPolicy::Thrown => {
                 let node = &self.names[self.threads[thread].node.index()];
                 let message = match &error {
-                    Value::Keyword(_) => format!("{node} did not answer {} in time", function.name()),
+                    Value::Keyword(_) => {
+                        format!("{node} did not answer {} in time", function.name())
+                    }
                     error => format!("{node} answered {} with {error}", function.name()),
                 };
                 let data = Value::record([("type", Value::keyword("rpc-error")), ("body", error)]);
@@ -318,8 +389,11 @@ impl<P: Payload> Run<P> {
         value: Option<OpValue>,
         failure: Option<Box<OperationError>>,
     ) {
-        let Some(invocation) = self.threads[thread].pending.take() else { return };
-        self.history.complete(self.relative(now), invocation, kind, value, failure);
+        let Some(invocation) = self.threads[thread].pending.take() else {
+            return;
+        };
+        self.history
+            .complete(self.relative(now), invocation, kind, value, failure);
         if kind == OpType::Info {
             self.threads[thread].process += self.threads.len() as u32;
         }

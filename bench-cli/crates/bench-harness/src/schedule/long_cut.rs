@@ -23,14 +23,21 @@ impl Plan {
     /// Returns operations of `broadcast` at the rate of `settings`, and cuts that all heal at its time limit.
     #[doc(hidden)]
     pub fn long_cut(settings: &Settings, seed: u64) -> Plan {
-        Plan { operations: operations(settings, seed), faults: cuts(settings, seed), ..Plan::default() }
+        Plan {
+            operations: operations(settings, seed),
+            faults: cuts(settings, seed),
+            ..Plan::default()
+        }
     }
 
     /// Returns whether real time can follow the plan too, since it only cuts nodes off at given times.
     #[doc(hidden)]
     pub fn only_isolates(&self) -> bool {
         let is_timed_cut = |fault: &PlannedFault| {
-            matches!((&fault.trigger, &fault.action), (Trigger::At(_), FaultAction::Isolate { .. }))
+            matches!(
+                (&fault.trigger, &fault.action),
+                (Trigger::At(_), FaultAction::Isolate { .. })
+            )
         };
         self.stalls.is_empty() && !self.faults.is_empty() && self.faults.iter().all(is_timed_cut)
     }
@@ -44,8 +51,10 @@ fn cuts(settings: &Settings, seed: u64) -> Vec<PlannedFault> {
     let mut cuts = Vec::new();
     for (index, node) in (0..).zip(nodes) {
         let start = whole_ms(gap * index);
-        let isolate =
-            FaultAction::Isolate { node: Target::Node(node), duration: settings.time_limit - start };
+        let isolate = FaultAction::Isolate {
+            node: Target::Node(node),
+            duration: settings.time_limit - start,
+        };
         cuts.push(PlannedFault::new(Trigger::At(start), isolate));
     }
     cuts
@@ -62,12 +71,20 @@ fn operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
         // Each node gets a value at once, so that every cut holds one back from its start.
         let is_broadcast = at < last_broadcast && (index < settings.node_count || rng.chance(0.5));
         let (function, value) = if is_broadcast {
-            (Function::Broadcast, OpValue::Element(Element::generated(values)))
+            (
+                Function::Broadcast,
+                OpValue::Element(Element::generated(values)),
+            )
         } else {
             (Function::Read, OpValue::Nil)
         };
         values += u32::from(is_broadcast);
-        operations.push(PlannedOperation { at, client: index % settings.client_count(), function, value });
+        operations.push(PlannedOperation {
+            at,
+            client: index % settings.client_count(),
+            function,
+            value,
+        });
     }
     operations
 }
@@ -83,8 +100,13 @@ mod tests {
 
     #[test]
     fn a_cut_covers_every_operation_and_no_value_comes_near_its_end() {
-        for (node_count, expected_starts) in [(2, &[0][..]), (5, &[0, 5000]), (25, &[0, 3333, 6666])] {
-            let settings = Settings { node_count, ..Settings::default() };
+        for (node_count, expected_starts) in
+            [(2, &[0][..]), (5, &[0, 5000]), (25, &[0, 3333, 6666])]
+        {
+            let settings = Settings {
+                node_count,
+                ..Settings::default()
+            };
             let plan = Plan::long_cut(&settings, 7);
             let mut starts = Vec::new();
             for fault in &plan.faults {
@@ -98,11 +120,17 @@ mod tests {
             }
             assert_eq!(starts, expected_starts);
             assert_eq!(plan.operations.len(), 2000);
-            let last =
-                plan.operations.iter().rfind(|operation| operation.function == Function::Broadcast).unwrap();
+            let last = plan
+                .operations
+                .iter()
+                .rfind(|operation| operation.function == Function::Broadcast)
+                .unwrap();
             assert!(last.at < Duration::from_millis(17_500) && plan.only_isolates());
             let names = node_names(node_count);
-            assert_eq!(Plan::from_text(&plan.to_text(&names), &names, &settings).unwrap(), plan);
+            assert_eq!(
+                Plan::from_text(&plan.to_text(&names), &names, &settings).unwrap(),
+                plan
+            );
         }
     }
 }

@@ -106,7 +106,9 @@ impl Plan {
     }
 
     pub fn kills_nodes(&self) -> bool {
-        self.faults.iter().any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
+        self.faults
+            .iter()
+            .any(|fault| matches!(fault.action, FaultAction::Kill { .. }))
     }
 }
 
@@ -146,7 +148,11 @@ impl PlannedFault {
 
     /// Returns a fault that acts as soon as it is triggered.
     pub fn new(trigger: Trigger, action: FaultAction) -> PlannedFault {
-        PlannedFault { trigger, lag: Duration::ZERO, action }
+        PlannedFault {
+            trigger,
+            lag: Duration::ZERO,
+            action,
+        }
     }
 }
 
@@ -218,13 +224,29 @@ pub enum FaultAction {
     /// Heals all cuts, and then isolates one node. A series of these moves a partition from node to node.
     IsolateOnly { node: Target, duration: Duration },
     /// Cuts the links between `side` and the other nodes.
-    Partition { side: Vec<NodeId>, duration: Duration },
+    Partition {
+        side: Vec<NodeId>,
+        duration: Duration,
+    },
     /// Cuts one link in one direction.
-    Cut { src: Target, dest: Target, duration: Duration },
+    Cut {
+        src: Target,
+        dest: Target,
+        duration: Duration,
+    },
     /// Adds `delay` to the latency of one link in one direction.
-    Slow { src: Target, dest: Target, delay: Duration, duration: Duration },
+    Slow {
+        src: Target,
+        dest: Target,
+        delay: Duration,
+        duration: Duration,
+    },
     /// Kills a node, and restarts it after `downtime`.
-    Kill { node: Target, downtime: Duration, loss: DataLoss },
+    Kill {
+        node: Target,
+        downtime: Duration,
+        loss: DataLoss,
+    },
     /// Suspends a node's process.
     Pause { node: Target, duration: Duration },
     /// Delays the triggering message, so that later messages can overtake it. Messages to or from clients
@@ -252,22 +274,39 @@ pub enum DataLoss {
 impl FaultAction {
     /// Returns a kill that leaves the node's files as they are.
     pub fn kill(node: Target, downtime: Duration) -> FaultAction {
-        FaultAction::Kill { node, downtime, loss: DataLoss::None }
+        FaultAction::Kill {
+            node,
+            downtime,
+            loss: DataLoss::None,
+        }
     }
 
     pub fn is_power_loss(&self) -> bool {
-        matches!(self, FaultAction::Kill { loss: DataLoss::Unsynced | DataLoss::TornWrite, .. })
+        matches!(
+            self,
+            FaultAction::Kill {
+                loss: DataLoss::Unsynced | DataLoss::TornWrite,
+                ..
+            }
+        )
     }
 
     /// Returns whether the action applies to the triggering message, and not to nodes.
     pub fn is_on_message(&self) -> bool {
-        matches!(self, FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate)
+        matches!(
+            self,
+            FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate
+        )
     }
 
     /// Returns whether the action refers to the triggering message, or to its sender or receiver. Such an
     /// action cannot be used with [`Trigger::At`], which involves no message.
     pub fn needs_message(&self) -> bool {
-        self.is_on_message() || self.targets().iter().any(|target| !matches!(target, Target::Node(_)))
+        self.is_on_message()
+            || self
+                .targets()
+                .iter()
+                .any(|target| !matches!(target, Target::Node(_)))
     }
 
     /// Returns the nodes that the action names, in order.
@@ -279,7 +318,9 @@ impl FaultAction {
             | FaultAction::Pause { node, .. }
             | FaultAction::Clock { node, .. } => vec![*node],
             FaultAction::Partition { side, .. } => side.iter().copied().map(Target::Node).collect(),
-            FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => vec![*src, *dest],
+            FaultAction::Cut { src, dest, .. } | FaultAction::Slow { src, dest, .. } => {
+                vec![*src, *dest]
+            }
             FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => Vec::new(),
         }
     }

@@ -17,8 +17,13 @@ impl Plan {
     /// Draws operations from the workload's generator, at `settings.rate` until `settings.time_limit`. Their
     /// times are whole milliseconds.
     pub fn generate_operations(settings: &Settings, seed: u64) -> Vec<PlannedOperation> {
-        let mut generator =
-            Generator::new(&Settings { nemesis: Nemesis::default(), ..settings.clone() }, seed);
+        let mut generator = Generator::new(
+            &Settings {
+                nemesis: Nemesis::default(),
+                ..settings.clone()
+            },
+            seed,
+        );
         let mut workload = settings.workload.clients(settings, &mut generator.rng);
         let (mut now, mut operations) = (Time::ZERO, Vec::new());
         loop {
@@ -30,11 +35,27 @@ impl Plan {
                     // its checker's work. A plan is generated before any crash is known, so estimate
                     // their number by assuming that half of the clients always time out.
                     let crashes = (at.as_millis() / (2 * workload.timeout()).as_millis()) as usize;
-                    let threads = FreeThreads { count: settings.client_count(), crashes };
-                    let turn = Turn { now, threads: &threads, next: operations.len() % threads.count };
-                    let (client, Invocation { function, value, .. }) =
-                        workload.next(&turn, &mut generator.rng);
-                    operations.push(PlannedOperation { at, client, function, value });
+                    let threads = FreeThreads {
+                        count: settings.client_count(),
+                        crashes,
+                    };
+                    let turn = Turn {
+                        now,
+                        threads: &threads,
+                        next: operations.len() % threads.count,
+                    };
+                    let (
+                        client,
+                        Invocation {
+                            function, value, ..
+                        },
+                    ) = workload.next(&turn, &mut generator.rng);
+                    operations.push(PlannedOperation {
+                        at,
+                        client,
+                        function,
+                        value,
+                    });
                 }
                 _ => return operations,
             }
@@ -93,9 +114,11 @@ fn examples(workload: WorkloadKind) -> &'static [(Function, &'static str)] {
             (Function::Assign, r#"["1" "2"]"#),
             (Function::Crash, ""),
         ],
-        WorkloadKind::LinKv => {
-            &[(Function::Read, "[0 nil]"), (Function::Write, "[0 3]"), (Function::Cas, "[0 [3 4]]")]
-        }
+        WorkloadKind::LinKv => &[
+            (Function::Read, "[0 nil]"),
+            (Function::Write, "[0 3]"),
+            (Function::Cas, "[0 [3 4]]"),
+        ],
     }
 }
 
@@ -111,7 +134,10 @@ pub(super) struct OperationReader {
 
 impl OperationReader {
     pub(super) fn new(workload: WorkloadKind) -> OperationReader {
-        OperationReader { workload, writes: FxHashMap::default() }
+        OperationReader {
+            workload,
+            writes: FxHashMap::default(),
+        }
     }
 
     /// Parses an operation from its function `name` and the EDN `text` of its value. Empty text stands for
@@ -123,25 +149,44 @@ impl OperationReader {
         text: &str,
     ) -> Result<(Function, OpValue), String> {
         let examples = examples(self.workload);
-        let known = examples.iter().find(|(function, _)| function.name().eq_ignore_ascii_case(name));
+        let known = examples
+            .iter()
+            .find(|(function, _)| function.name().eq_ignore_ascii_case(name));
         let Some(&(function, example)) = known else {
-            let names: Vec<&str> = examples.iter().map(|(function, _)| function.name()).collect();
-            return Err(format!("{} has no operation {name:?}; use {}", self.workload, names.join(", ")));
+            let names: Vec<&str> = examples
+                .iter()
+                .map(|(function, _)| function.name())
+                .collect();
+            return Err(format!(
+                "{} has no operation {name:?}; use {}",
+                self.workload,
+                names.join(", ")
+            ));
         };
         let invalid = || match example {
             "" => format!("{function} takes no value; remove {text:?}"),
-            _ => format!("invalid value {text:?} for {function}; write it like `{function} {example}`"),
+            _ => format!(
+                "invalid value {text:?} for {function}; write it like `{function} {example}`"
+            ),
         };
-        let value = if text.is_empty() { Value::Nil } else { edn::parse(text).map_err(|_| invalid())? };
+        let value = if text.is_empty() {
+            Value::Nil
+        } else {
+            edn::parse(text).map_err(|_| invalid())?
+        };
         for write in self.unique_writes(function, &value).ok_or_else(invalid)? {
             if let Some(first) = self.writes.insert(write.clone(), line) {
-                return Err(format!("line {first} already writes {write}; use another value"));
+                return Err(format!(
+                    "line {first} already writes {write}; use another value"
+                ));
             }
         }
         let is_set = matches!(self.workload, WorkloadKind::Broadcast | WorkloadKind::GSet);
         let value = match value {
             Value::Nil => OpValue::Nil,
-            Value::Int(number) if is_set => OpValue::Element(Element::from_int(number).ok_or_else(invalid)?),
+            Value::Int(number) if is_set => {
+                OpValue::Element(Element::from_int(number).ok_or_else(invalid)?)
+            }
             value => value.into(),
         };
         Ok((function, value))
@@ -171,11 +216,17 @@ impl OperationReader {
             (_, Function::Assign, _, Some(keys)) => keys.iter().all(|key| matches!(key, Str(_))),
             (_, Function::Poll, _, Some([poll])) => poll.items()? == [Value::keyword("poll")],
             (_, Function::Send, _, Some([send])) => {
-                let [Keyword(name), Str(key), Int(message)] = send.items()? else { return None };
+                let [Keyword(name), Str(key), Int(message)] = send.items()? else {
+                    return None;
+                };
                 return (name == "send").then(|| vec![format!("{message} to key {key:?}")]);
             }
             (workload, Function::Txn, _, Some(steps @ [_, ..])) => {
-                let write = if workload == TxnListAppend { "append" } else { "w" };
+                let write = if workload == TxnListAppend {
+                    "append"
+                } else {
+                    "w"
+                };
                 let mut writes = Vec::new();
                 for step in steps {
                     match step.items()? {

@@ -17,7 +17,9 @@ const RESERVED: [&str; 4] = ["it", "peer", "any", "for"];
 /// Formats a name as one word, in quotes if necessary.
 pub(super) fn word(name: &str) -> String {
     let is_plain = |c: char| c.is_ascii_graphic() && !matches!(c, '"' | '#');
-    let is_reserved = RESERVED.iter().any(|keyword| keyword.eq_ignore_ascii_case(name));
+    let is_reserved = RESERVED
+        .iter()
+        .any(|keyword| keyword.eq_ignore_ascii_case(name));
     if name.is_empty() || is_reserved || !name.chars().all(is_plain) {
         json::quoted(name)
     } else {
@@ -27,19 +29,30 @@ pub(super) fn word(name: &str) -> String {
 
 /// Formats a duration exactly, in seconds or milliseconds.
 pub(super) fn duration(duration: Duration) -> String {
-    let (unit, places) = if duration.as_secs() > 0 { ("s", 9) } else { ("ms", 6) };
+    let (unit, places) = if duration.as_secs() > 0 {
+        ("s", 9)
+    } else {
+        ("ms", 6)
+    };
     let (nanos, scale) = (duration.as_nanos(), 10_u128.pow(places as u32));
     let number = format!("{}.{:0places$}", nanos / scale, nanos % scale);
-    format!("{}{unit}", number.trim_end_matches('0').trim_end_matches('.'))
+    format!(
+        "{}{unit}",
+        number.trim_end_matches('0').trim_end_matches('.')
+    )
 }
 
 /// Parses a duration such as `1.5ms`, without the rounding of floating-point numbers.
 pub(super) fn parse_duration(text: &str) -> Option<Duration> {
     let text = text.to_ascii_lowercase();
-    let (number, places) =
-        UNITS.iter().find_map(|(unit, places)| Some((text.strip_suffix(unit)?, *places)))?;
+    let (number, places) = UNITS
+        .iter()
+        .find_map(|(unit, places)| Some((text.strip_suffix(unit)?, *places)))?;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() || fraction.len() > places || !whole.starts_with(|c: char| c.is_ascii_digit()) {
+    if whole.is_empty()
+        || fraction.len() > places
+        || !whole.starts_with(|c: char| c.is_ascii_digit())
+    {
         return None;
     }
     let nanos = format!("{whole}{fraction:0<places$}").parse().ok()?;
@@ -97,7 +110,11 @@ impl<'a> Words<'a> {
     }
 
     pub(super) fn require(&mut self, keyword: &str) -> Result<(), String> {
-        if self.accept(keyword) { Ok(()) } else { Err(self.expected(&format!("`{keyword}`"))) }
+        if self.accept(keyword) {
+            Ok(())
+        } else {
+            Err(self.expected(&format!("`{keyword}`")))
+        }
     }
 
     /// Builds the error message for an unexpected or missing word. `what` describes the expected word.
@@ -109,7 +126,11 @@ impl<'a> Words<'a> {
     }
 
     /// Consumes the next word if `parse` accepts it. `what` describes a valid word.
-    pub(super) fn parse<T>(&mut self, what: &str, parse: impl Fn(&str) -> Option<T>) -> Result<T, String> {
+    pub(super) fn parse<T>(
+        &mut self,
+        what: &str,
+        parse: impl Fn(&str) -> Option<T>,
+    ) -> Result<T, String> {
         let value = parse(self.peek()).ok_or_else(|| self.expected(what))?;
         self.take();
         Ok(value)
@@ -124,7 +145,10 @@ impl<'a> Words<'a> {
     }
 
     pub(super) fn duration(&mut self) -> Result<Duration, String> {
-        self.parse("a duration such as 800ms or 1.5s, up to a year", parse_duration)
+        self.parse(
+            "a duration such as 800ms or 1.5s, up to a year",
+            parse_duration,
+        )
     }
 }
 
@@ -132,8 +156,9 @@ impl<'a> Words<'a> {
 pub(super) fn unquote(word: &str) -> Option<String> {
     if word.starts_with('"') {
         serde_json::from_str(word).ok()
-    } else if let Some(inner) =
-        word.strip_prefix(['“', '„', '‘']).and_then(|rest| rest.strip_suffix(['”', '“', '’']))
+    } else if let Some(inner) = word
+        .strip_prefix(['“', '„', '‘'])
+        .and_then(|rest| rest.strip_suffix(['”', '“', '’']))
     {
         // A word processor has replaced the quotes.
         Some(inner.to_owned())

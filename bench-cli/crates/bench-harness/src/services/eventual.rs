@@ -29,12 +29,23 @@ struct Replica {
 impl Eventual {
     /// Returns the key-value pairs of both replicas.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
-        self.replicas.iter().flat_map(|replica| &replica.values).map(|(key, (_, value))| (key, value))
+        self.replicas
+            .iter()
+            .flat_map(|replica| &replica.values)
+            .map(|(key, (_, value))| (key, value))
     }
 
     /// Merges one random replica into another, and lets a random replica answer the request.
-    pub(super) fn handle(&mut self, key: String, request: &Object, rng: &mut RngStream) -> Option<Json> {
-        let (source, dest) = (rng.index(self.replicas.len()), rng.index(self.replicas.len()));
+    pub(super) fn handle(
+        &mut self,
+        key: String,
+        request: &Object,
+        rng: &mut RngStream,
+    ) -> Option<Json> {
+        let (source, dest) = (
+            rng.index(self.replicas.len()),
+            rng.index(self.replicas.len()),
+        );
         if source != dest {
             let source = self.replicas[source].clone();
             self.replicas[dest].merge(source);

@@ -12,7 +12,10 @@ mod sequential;
 /// Replaces the queue of a lost request with its service.
 fn to_service<P>(lost: Lost<P>) -> Lost<P> {
     match lost.dest {
-        Address::Node(queue) => Lost { dest: Address::Service(Service::ALL[queue.index()]), ..lost },
+        Address::Node(queue) => Lost {
+            dest: Address::Service(Service::ALL[queue.index()]),
+            ..lost
+        },
         _ => lost,
     }
 }
@@ -63,7 +66,12 @@ impl Stores {
 
     /// Applies a request from `client` and returns the reply, or `None` if the service does not support its
     /// type.
-    pub fn handle(&mut self, service: Service, client: Address, mut request: Object) -> Option<Json> {
+    pub fn handle(
+        &mut self,
+        service: Service,
+        client: Address,
+        mut request: Object,
+    ) -> Option<Json> {
         let key = field(&request, "key").to_string();
         let mut answer = match service {
             Service::LinKv => {
@@ -71,7 +79,9 @@ impl Stores {
                 self.linearizable.extend(change.map(|value| (key, value)));
                 answer
             }
-            Service::SeqKv => self.sequential.handle(client, key, &request, &mut self.rng)?,
+            Service::SeqKv => self
+                .sequential
+                .handle(client, key, &request, &mut self.rng)?,
             Service::LwwKv => {
                 // Maelstrom's `lww-kv` ignores this option.
                 request.remove("create_if_not_exists");
@@ -99,7 +109,10 @@ fn heap_bytes(value: &Json) -> usize {
         Json::Null | Json::Bool(_) => 0,
         Json::Number(number) => number.as_str().len().next_multiple_of(16),
         Json::String(text) => text.len(),
-        Json::Array(items) => items.iter().map(|item| size_of::<Json>() + heap_bytes(item)).sum(),
+        Json::Array(items) => items
+            .iter()
+            .map(|item| size_of::<Json>() + heap_bytes(item))
+            .sum(),
         Json::Object(fields) => fields.iter().map(entry_bytes).sum(),
     }
 }
@@ -131,7 +144,11 @@ impl<P: Payload> Services<P> {
     pub fn new(latency: Latency, timing: DeliveryTiming, seed: u64) -> Services<P> {
         let mut rng = RngStream::new(seed, Purpose::Services);
         let network = Network::new(Service::ALL.len(), latency, timing, rng.bits());
-        Services { stores: Stores::new(rng), network, streams: None }
+        Services {
+            stores: Stores::new(rng),
+            network,
+            streams: None,
+        }
     }
 
     /// Gives each request its own random stream, so that its latency and its result do not depend on how many
@@ -152,7 +169,8 @@ impl<P: Payload> Services<P> {
         payload: P,
         fate: Fate,
     ) {
-        self.network.send_with(now, (src, NodeId(service as u32)), P::kind, payload, fate);
+        self.network
+            .send_with(now, (src, NodeId(service as u32)), P::kind, payload, fate);
     }
 
     /// See [`Network::next_release`].
@@ -177,19 +195,33 @@ impl<P: Payload> Services<P> {
 
     /// Returns what [`Services::take_lost`] would, and leaves the requests in flight.
     pub(super) fn lost(&self, now: Time) -> impl Iterator<Item = Lost<P>> + use<P> {
-        self.network.clone().take_lost(now).into_iter().map(to_service)
+        self.network
+            .clone()
+            .take_lost(now)
+            .into_iter()
+            .map(to_service)
     }
 
     /// Returns the sender, receiver and payload of each request in flight.
     pub(super) fn undelivered(&self) -> impl Iterator<Item = (Address, Address, &P)> {
         let service = |queue: NodeId| Address::Service(Service::ALL[queue.index()]);
-        self.network.undelivered().map(move |(src, queue, payload)| (src, service(queue), payload))
+        self.network
+            .undelivered()
+            .map(move |(src, queue, payload)| (src, service(queue), payload))
     }
 
     /// Estimates the memory of all keys and values, in bytes.
     pub(super) fn stored_bytes(&self) -> usize {
-        let Stores { linearizable, sequential, eventual, .. } = &self.stores;
-        let entries = linearizable.iter().chain(sequential.entries()).chain(eventual.entries());
+        let Stores {
+            linearizable,
+            sequential,
+            eventual,
+            ..
+        } = &self.stores;
+        let entries = linearizable
+            .iter()
+            .chain(sequential.entries())
+            .chain(eventual.entries());
         entries.map(entry_bytes).sum()
     }
 
@@ -204,13 +236,32 @@ impl<P: Payload> Services<P> {
 
     /// Handles the next request that is due by `now`, and returns it with the service's reply.
     pub fn poll(&mut self, now: Time) -> Option<Served<P>> {
-        let Delivery { src, dest, payload, sent, .. } = self.network.poll_delivery(now)?;
+        let Delivery {
+            src,
+            dest,
+            payload,
+            sent,
+            ..
+        } = self.network.poll_delivery(now)?;
         let service = Service::ALL[dest.index()];
         if let Some(streams) = &mut self.streams {
-            self.stores.rng =
-                streams.next(Purpose::Services, now, (src, dest), &payload.kind().unwrap_or_default());
+            self.stores.rng = streams.next(
+                Purpose::Services,
+                now,
+                (src, dest),
+                &payload.kind().unwrap_or_default(),
+            );
         }
-        let answer = self.stores.handle(service, src, payload.body()).map(|answer| P::of_service(&answer));
-        Some(Served { service, src, payload, sent, answer })
+        let answer = self
+            .stores
+            .handle(service, src, payload.body())
+            .map(|answer| P::of_service(&answer));
+        Some(Served {
+            service,
+            src,
+            payload,
+            sent,
+            answer,
+        })
     }
 }

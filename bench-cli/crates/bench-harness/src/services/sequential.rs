@@ -56,7 +56,9 @@ impl Sequential {
 
     /// Returns all retained versions as key-value pairs.
     pub(super) fn entries(&self) -> impl Iterator<Item = (&String, &Json)> {
-        self.versions.iter().flat_map(|(key, versions)| versions.iter().map(move |(_, value)| (key, value)))
+        self.versions
+            .iter()
+            .flat_map(|(key, versions)| versions.iter().map(move |(_, value)| (key, value)))
     }
 
     /// Returns the number of the state to read in place of state `chosen`, which may no longer be retained.
@@ -71,7 +73,11 @@ impl Sequential {
 
     fn value(&self, key: &str, state: u64) -> Option<&Json> {
         let versions = self.versions.get(key)?;
-        versions.iter().rev().find(|&&(since, _)| since <= state).map(|(_, value)| value)
+        versions
+            .iter()
+            .rev()
+            .find(|&&(since, _)| since <= state)
+            .map(|(_, value)| value)
     }
 
     /// Sets a key in the newest state, and discards its versions that can no longer be read.

@@ -15,7 +15,9 @@ fn node(number: u32) -> Address {
 fn ask(stores: &mut Stores, service: Service, client: Address, body: &str) -> String {
     let mut body: Object = serde_json::from_str(body).expect("a body");
     body.insert("msg_id".to_owned(), 7.into());
-    stores.handle(service, client, body).map_or("nothing".to_owned(), |answer| answer.to_string())
+    stores
+        .handle(service, client, body)
+        .map_or("nothing".to_owned(), |answer| answer.to_string())
 }
 
 /// Sorts the keys of a JSON text, as services do.
@@ -25,7 +27,10 @@ fn sorted(text: &str) -> String {
 
 fn write(stores: &mut Stores, service: Service, client: Address, value: u64) {
     let body = format!(r#"{{"type":"write","key":"k","value":{value}}}"#);
-    assert_eq!(ask(stores, service, client, &body), sorted(r#"{"type":"write_ok","in_reply_to":7}"#));
+    assert_eq!(
+        ask(stores, service, client, &body),
+        sorted(r#"{"type":"write_ok","in_reply_to":7}"#)
+    );
 }
 
 /// Reads key `k`, and returns its value or the error code.
@@ -48,13 +53,31 @@ fn key_value_stores_answer_as_maelstroms_do() {
     for (body, answer) in [
         (r#"{"type":"read","key":"k"}"#, missing),
         (r#"{"type":"cas","key":"k","from":1,"to":2}"#, missing),
-        (r#"{"type":"cas","key":"k","from":1,"to":2,"create_if_not_exists":false}"#, missing),
-        (r#"{"type":"cas","key":"k","from":1,"to":5,"create_if_not_exists":true}"#, cas_ok),
-        (r#"{"type":"read","key":"k"}"#, r#"{"type":"read_ok","value":5,"in_reply_to":7}"#),
+        (
+            r#"{"type":"cas","key":"k","from":1,"to":2,"create_if_not_exists":false}"#,
+            missing,
+        ),
+        (
+            r#"{"type":"cas","key":"k","from":1,"to":5,"create_if_not_exists":true}"#,
+            cas_ok,
+        ),
+        (
+            r#"{"type":"read","key":"k"}"#,
+            r#"{"type":"read_ok","value":5,"in_reply_to":7}"#,
+        ),
         (r#"{"type":"cas","key":"k","from":6,"to":7}"#, differs),
-        (r#"{"type":"cas","key":"k","from":5,"to":{"b":[1.0],"a":null}}"#, cas_ok),
-        (r#"{"type":"cas","key":"k","from":{"a":null,"b":[1.00]},"to":5.5}"#, cas_ok),
-        (r#"{"type":"read","key":"k"}"#, r#"{"type":"read_ok","value":5.5,"in_reply_to":7}"#),
+        (
+            r#"{"type":"cas","key":"k","from":5,"to":{"b":[1.0],"a":null}}"#,
+            cas_ok,
+        ),
+        (
+            r#"{"type":"cas","key":"k","from":{"a":null,"b":[1.00]},"to":5.5}"#,
+            cas_ok,
+        ),
+        (
+            r#"{"type":"read","key":"k"}"#,
+            r#"{"type":"read_ok","value":5.5,"in_reply_to":7}"#,
+        ),
         // Keys and values are any JSON, and `null` if they are absent.
         (
             r#"{"type":"write","key":{"any":["key"]},"value":12345678901234567890}"#,
@@ -64,10 +87,19 @@ fn key_value_stores_answer_as_maelstroms_do() {
             r#"{"type":"read","key":{"any":["key"]}}"#,
             r#"{"type":"read_ok","value":12345678901234567890,"in_reply_to":7}"#,
         ),
-        (r#"{"type":"write"}"#, r#"{"type":"write_ok","in_reply_to":7}"#),
-        (r#"{"type":"read","key":null}"#, r#"{"type":"read_ok","value":null,"in_reply_to":7}"#),
+        (
+            r#"{"type":"write"}"#,
+            r#"{"type":"write_ok","in_reply_to":7}"#,
+        ),
+        (
+            r#"{"type":"read","key":null}"#,
+            r#"{"type":"read_ok","value":null,"in_reply_to":7}"#,
+        ),
         // 1 and 1.0 are different keys.
-        (r#"{"type":"write","key":1,"value":"one"}"#, r#"{"type":"write_ok","in_reply_to":7}"#),
+        (
+            r#"{"type":"write","key":1,"value":"one"}"#,
+            r#"{"type":"write_ok","in_reply_to":7}"#,
+        ),
         (r#"{"type":"read","key":1.0}"#, missing),
         // A request of an unknown type gets no answer.
         (r#"{"type":"ts"}"#, "nothing"),
@@ -77,8 +109,16 @@ fn key_value_stores_answer_as_maelstroms_do() {
     ] {
         for service in [Service::LinKv, Service::SeqKv] {
             // A single client sees its own writes in both stores.
-            let store = if service == Service::LinKv { &mut linearizable } else { &mut sequential };
-            assert_eq!(ask(store, service, node(0), body), sorted(answer), "{service:?}: {body}");
+            let store = if service == Service::LinKv {
+                &mut linearizable
+            } else {
+                &mut sequential
+            };
+            assert_eq!(
+                ask(store, service, node(0), body),
+                sorted(answer),
+                "{service:?}: {body}"
+            );
         }
     }
 }
@@ -87,17 +127,38 @@ fn key_value_stores_answer_as_maelstroms_do() {
 fn lww_kv_does_not_create_with_cas() {
     let body = r#"{"type":"cas","key":"k","from":1,"to":5,"create_if_not_exists":true}"#;
     let answer = ask(&mut stores(1), Service::LwwKv, node(0), body);
-    assert_eq!(answer, sorted(r#"{"type":"error","code":20,"text":"key does not exist","in_reply_to":7}"#));
+    assert_eq!(
+        answer,
+        sorted(r#"{"type":"error","code":20,"text":"key does not exist","in_reply_to":7}"#)
+    );
 }
 
 #[test]
 fn lin_tso_counts_from_zero() {
     let mut stores = stores(1);
     for expected in 0..3 {
-        let answer = ask(&mut stores, Service::LinTso, node(expected % 2), r#"{"type":"ts"}"#);
-        assert_eq!(answer, sorted(&format!(r#"{{"type":"ts_ok","ts":{expected},"in_reply_to":7}}"#)));
+        let answer = ask(
+            &mut stores,
+            Service::LinTso,
+            node(expected % 2),
+            r#"{"type":"ts"}"#,
+        );
+        assert_eq!(
+            answer,
+            sorted(&format!(
+                r#"{{"type":"ts_ok","ts":{expected},"in_reply_to":7}}"#
+            ))
+        );
     }
-    assert_eq!(ask(&mut stores, Service::LinTso, node(0), r#"{"type":"read","key":"k"}"#), "nothing");
+    assert_eq!(
+        ask(
+            &mut stores,
+            Service::LinTso,
+            node(0),
+            r#"{"type":"read","key":"k"}"#
+        ),
+        "nothing"
+    );
 }
 
 #[test]
@@ -115,11 +176,18 @@ fn seq_kv_shows_other_clients_stale_values_but_never_goes_back() {
     let (mut stale, mut last) = (0, 0);
     for value in 1..=1_000 {
         write(&mut stores, Service::SeqKv, node(0), value);
-        assert_eq!(read(&mut stores, Service::SeqKv, node(0)), Ok(value), "a client's own write");
+        assert_eq!(
+            read(&mut stores, Service::SeqKv, node(0)),
+            Ok(value),
+            "a client's own write"
+        );
         // Read often enough to stay within the states that are kept.
         for _ in 0..3 {
             let seen = read(&mut stores, Service::SeqKv, node(1)).unwrap_or(0);
-            assert!(seen >= last && value - seen < 32, "{seen} after {last}, newest {value}");
+            assert!(
+                seen >= last && value - seen < 32,
+                "{seen} after {last}, newest {value}"
+            );
             stale += usize::from(seen < value);
             last = seen;
         }
@@ -133,8 +201,9 @@ fn a_client_that_is_new_to_seq_kv_reads_one_of_the_last_states() {
     for value in 1..=100 {
         write(&mut stores, Service::SeqKv, node(0), value);
     }
-    let mut seen: Vec<u64> =
-        (1..2_000).map(|client| read(&mut stores, Service::SeqKv, node(client)).expect("a value")).collect();
+    let mut seen: Vec<u64> = (1..2_000)
+        .map(|client| read(&mut stores, Service::SeqKv, node(client)).expect("a value"))
+        .collect();
     seen.sort_unstable();
     seen.dedup();
     assert_eq!(seen, (69..=100).collect::<Vec<u64>>());
@@ -148,7 +217,10 @@ fn a_write_of_a_past_value_may_change_nothing_in_seq_kv() {
         write(&mut stores, Service::SeqKv, node(0), 2);
         write(&mut stores, Service::SeqKv, node(1), 1);
         // After 30 reads, the client has almost certainly reached the newest state.
-        (0..30).map(|_| read(&mut stores, Service::SeqKv, node(0))).last() == Some(Ok(2))
+        (0..30)
+            .map(|_| read(&mut stores, Service::SeqKv, node(0)))
+            .last()
+            == Some(Ok(2))
     });
     let lost = lost.count();
     assert!((10..60).contains(&lost), "{lost}");
@@ -166,10 +238,16 @@ fn lww_kv_loses_updates() {
             let _ = read(&mut stores, Service::LwwKv, node(0));
         }
         let agreed = read(&mut stores, Service::LwwKv, node(0));
-        assert!((0..20).all(|_| read(&mut stores, Service::LwwKv, node(1)) == agreed), "seed {seed}");
+        assert!(
+            (0..20).all(|_| read(&mut stores, Service::LwwKv, node(1)) == agreed),
+            "seed {seed}"
+        );
         lost += usize::from(agreed == Ok(1));
     }
-    assert!((10..150).contains(&lost), "{lost} of 200 second writes lost");
+    assert!(
+        (10..150).contains(&lost),
+        "{lost} of 200 second writes lost"
+    );
 }
 
 #[test]

@@ -65,20 +65,29 @@ impl FromStr for ConsistencyModels {
             PL_2_PLUS => vec![name],
             _ => name.split('+').collect(),
         });
-        names.map(|name| parse_model(name.trim())).collect::<Result<_, _>>().map(ConsistencyModels)
+        names
+            .map(|name| parse_model(name.trim()))
+            .collect::<Result<_, _>>()
+            .map(ConsistencyModels)
     }
 }
 
 fn parse_model(name: &str) -> Result<&'static str, InvalidSetting> {
-    let other = ALIASES.iter().find(|(other, _)| other.eq_ignore_ascii_case(name));
+    let other = ALIASES
+        .iter()
+        .find(|(other, _)| other.eq_ignore_ascii_case(name));
     let name = other.map_or(name, |(_, model)| model);
     let cases = [name, &name.to_lowercase(), &name.to_uppercase()];
     cases.into_iter().find_map(model::canonical).ok_or_else(|| {
         let all = model::all_models();
         let similarity = |model: &&str| strsim::jaro_winkler(model, name);
-        let nearest = all.into_iter().max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
+        let nearest = all
+            .into_iter()
+            .max_by(|a, b| similarity(a).total_cmp(&similarity(b)));
         let nearest = nearest.unwrap_or_default();
-        InvalidSetting(format!("no consistency model is called {name:?}; the most similar name is {nearest}"))
+        InvalidSetting(format!(
+            "no consistency model is called {name:?}; the most similar name is {nearest}"
+        ))
     })
 }
 
@@ -133,8 +142,14 @@ mod tests {
             ("snapshot", "snapshot-isolation"),
             ("read-comitted", "read-committed"),
         ] {
-            let error = format!("read-atomic,{wrong}").parse::<ConsistencyModels>().unwrap_err().to_string();
-            assert!(error.ends_with(&format!("{wrong:?}; the most similar name is {right}")), "{error}");
+            let error = format!("read-atomic,{wrong}")
+                .parse::<ConsistencyModels>()
+                .unwrap_err()
+                .to_string();
+            assert!(
+                error.ends_with(&format!("{wrong:?}; the most similar name is {right}")),
+                "{error}"
+            );
         }
     }
 }

@@ -40,8 +40,12 @@ named!(Fault, "fault", Partition => "partition", Kill => "kill", Pause => "pause
 
 impl FaultKind {
     /// The kinds that the random nemesis can inject.
-    pub const OF_NEMESIS: &[FaultKind] =
-        &[FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::Power];
+    pub const OF_NEMESIS: &[FaultKind] = &[
+        FaultKind::Partition,
+        FaultKind::Kill,
+        FaultKind::Pause,
+        FaultKind::Power,
+    ];
 
     const fn bit(self) -> u8 {
         1 << self as u8
@@ -81,13 +85,24 @@ impl Faults {
     pub fn parse_among(text: &str, allowed: &[FaultKind]) -> Result<Faults, InvalidSetting> {
         let mut names = text.split([',', '+']).map(str::trim);
         let is_none = |name: &str| name.eq_ignore_ascii_case(NO_FAULTS);
-        let faults = names.clone().filter(|name| !is_none(name)).try_fold(Faults::NONE, |set, name| {
-            let kind = name.parse().ok().filter(|kind| allowed.contains(kind)).ok_or_else(|| {
-                let names: Vec<&str> = allowed.iter().map(|kind| kind.name()).collect();
-                InvalidSetting(format!("no fault is called {name:?}; choose one of {}", names.join(", ")))
-            })?;
-            Ok(set.with(kind))
-        })?;
+        let faults =
+            names
+                .clone()
+                .filter(|name| !is_none(name))
+                .try_fold(Faults::NONE, |set, name| {
+                    let kind = name
+                        .parse()
+                        .ok()
+                        .filter(|kind| allowed.contains(kind))
+                        .ok_or_else(|| {
+                            let names: Vec<&str> = allowed.iter().map(|kind| kind.name()).collect();
+                            InvalidSetting(format!(
+                                "no fault is called {name:?}; choose one of {}",
+                                names.join(", ")
+                            ))
+                        })?;
+                    Ok(set.with(kind))
+                })?;
         // In a sweep, `none,kill` looks like a list of two values, so it must not quietly mean `kill`.
         if names.any(is_none) && faults.kinds().next().is_some() {
             return Err(InvalidSetting(format!(
@@ -148,7 +163,10 @@ impl Faults {
 
     /// Iterates over the faults that the set [contains](Faults::contains).
     pub fn kinds(self) -> impl Iterator<Item = Fault> {
-        Fault::ALL.iter().copied().filter(move |kind| self.contains(*kind))
+        Fault::ALL
+            .iter()
+            .copied()
+            .filter(move |kind| self.contains(*kind))
     }
 
     /// Formats the set for a CSV cell, where a comma would need quoting: `partition+kill`, or `none`.
@@ -157,9 +175,16 @@ impl Faults {
     }
 
     fn joined(self, separator: &str) -> String {
-        let names: Vec<&str> =
-            FaultKind::ALL.iter().filter(|kind| self.has(**kind)).map(|kind| kind.name()).collect();
-        if names.is_empty() { NO_FAULTS.to_owned() } else { names.join(separator) }
+        let names: Vec<&str> = FaultKind::ALL
+            .iter()
+            .filter(|kind| self.has(**kind))
+            .map(|kind| kind.name())
+            .collect();
+        if names.is_empty() {
+            NO_FAULTS.to_owned()
+        } else {
+            names.join(separator)
+        }
     }
 }
 
@@ -184,21 +209,33 @@ mod tests {
 
     #[test]
     fn faults_are_a_set() {
-        for (text, cell) in
-            [("none", "none"), ("kill", "kill"), ("partition,kill,pause", "partition+kill+pause")]
-        {
+        for (text, cell) in [
+            ("none", "none"),
+            ("kill", "kill"),
+            ("partition,kill,pause", "partition+kill+pause"),
+        ] {
             let faults: Faults = text.parse().unwrap();
-            assert_eq!((faults.to_string(), faults.cell()), (text.to_owned(), cell.to_owned()));
+            assert_eq!(
+                (faults.to_string(), faults.cell()),
+                (text.to_owned(), cell.to_owned())
+            );
             assert_eq!(cell.parse(), Ok(faults));
         }
-        assert_eq!("pause, kill".parse(), Ok(Faults::of([Fault::Kill, Fault::Pause])));
+        assert_eq!(
+            "pause, kill".parse(),
+            Ok(Faults::of([Fault::Kill, Fault::Pause]))
+        );
         assert_eq!(Faults::partition().without(Fault::Partition), Faults::NONE);
     }
 
     #[test]
     fn a_power_loss_is_performed_as_a_kill() {
         let power: Faults = "Power, pause".parse().unwrap();
-        assert!(power.contains(Fault::Kill) && !power.has(FaultKind::Kill) && power.cell() == "pause+power");
+        assert!(
+            power.contains(Fault::Kill)
+                && !power.has(FaultKind::Kill)
+                && power.cell() == "pause+power"
+        );
         assert_eq!(
             [power.only([Fault::Kill]), power.without(Fault::Kill)].map(Faults::cell),
             ["power", "pause"]
@@ -213,9 +250,22 @@ mod tests {
             )))
         };
         assert_eq!("kill,clock".parse::<Faults>(), error("clock", ""));
-        assert_eq!(Faults::parse_among("kill,flood", FaultKind::ALL), error("flood", ", clock"));
-        assert_eq!(Faults::parse_among("Clock+kill", FaultKind::ALL).unwrap().to_string(), "kill,clock");
-        assert_eq!(Faults::parse_among("none,clock", FaultKind::ALL).unwrap().to_string(), "clock");
+        assert_eq!(
+            Faults::parse_among("kill,flood", FaultKind::ALL),
+            error("flood", ", clock")
+        );
+        assert_eq!(
+            Faults::parse_among("Clock+kill", FaultKind::ALL)
+                .unwrap()
+                .to_string(),
+            "kill,clock"
+        );
+        assert_eq!(
+            Faults::parse_among("none,clock", FaultKind::ALL)
+                .unwrap()
+                .to_string(),
+            "clock"
+        );
         assert!("none,kill".parse::<Faults>().is_err());
     }
 }

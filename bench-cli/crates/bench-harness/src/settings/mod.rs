@@ -66,9 +66,17 @@ impl Hash for Settings {
     fn hash<H: Hasher>(&self, state: &mut H) {
         // -0.0 and 0.0 are equal but have different bits. Adding zero turns -0.0 into 0.0, so that both have
         // the same hash.
-        let fractions = [self.rate, self.message_faults.loss].map(|number| (number + 0.0).to_bits());
+        let fractions =
+            [self.rate, self.message_faults.loss].map(|number| (number + 0.0).to_bits());
         let durations = [self.time_limit, self.latency.mean, self.nemesis.interval];
-        (self.workload, self.node_count, self.topology.name(), self.nemesis.faults, fractions, durations)
+        (
+            self.workload,
+            self.node_count,
+            self.topology.name(),
+            self.nemesis.faults,
+            fractions,
+            durations,
+        )
             .hash(state);
     }
 }
@@ -181,7 +189,10 @@ pub struct Nemesis {
 impl Default for Nemesis {
     /// Returns a nemesis without faults, with Maelstrom's interval of 10 s.
     fn default() -> Nemesis {
-        Nemesis { faults: Faults::NONE, interval: Duration::from_secs(10) }
+        Nemesis {
+            faults: Faults::NONE,
+            interval: Duration::from_secs(10),
+        }
     }
 }
 
@@ -283,7 +294,9 @@ impl FromStr for Availability {
         }
         match text.parse::<f64>() {
             Ok(fraction) if (0.0..=1.0).contains(&fraction) => Ok(Availability::Fraction(fraction)),
-            _ => Err(InvalidSetting(format!("{text:?} must be either 'total' or a number between 0 and 1"))),
+            _ => Err(InvalidSetting(format!(
+                "{text:?} must be either 'total' or a number between 0 and 1"
+            ))),
         }
     }
 }
@@ -309,7 +322,11 @@ mod tests {
         assert!("0".parse::<Concurrency>().is_err());
         assert!("n".parse::<Concurrency>().is_err());
         assert_eq!(
-            Settings { concurrency: Concurrency::PerNode(2), ..Settings::default() }.client_count(),
+            Settings {
+                concurrency: Concurrency::PerNode(2),
+                ..Settings::default()
+            }
+            .client_count(),
             50
         );
     }

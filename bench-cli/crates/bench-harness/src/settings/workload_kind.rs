@@ -38,18 +38,27 @@ named!(WorkloadKind, "workload",
 impl WorkloadKind {
     /// Returns whether the workload consists of transactions.
     pub fn has_transactions(self) -> bool {
-        matches!(self, WorkloadKind::TxnListAppend | WorkloadKind::TxnRwRegister)
+        matches!(
+            self,
+            WorkloadKind::TxnListAppend | WorkloadKind::TxnRwRegister
+        )
     }
 
     /// Returns whether clients send only numbers, so that a string in a reply indicates a bug.
     pub fn has_only_numbers(self) -> bool {
-        !matches!(self, WorkloadKind::Echo | WorkloadKind::UniqueIds | WorkloadKind::Kafka)
+        !matches!(
+            self,
+            WorkloadKind::Echo | WorkloadKind::UniqueIds | WorkloadKind::Kafka
+        )
     }
 
     /// Returns whether the workload has a recovery period followed by final operations.
     pub fn has_last_operations(self) -> bool {
         self.is_set()
-            || matches!(self, WorkloadKind::GCounter | WorkloadKind::PnCounter | WorkloadKind::Kafka)
+            || matches!(
+                self,
+                WorkloadKind::GCounter | WorkloadKind::PnCounter | WorkloadKind::Kafka
+            )
     }
 
     /// Returns whether runs are measured by stable latency, the time until no read lacks a value,
@@ -60,7 +69,11 @@ impl WorkloadKind {
 
     /// Returns the name of the latency metric for this workload.
     pub fn latency_name(self) -> &'static str {
-        if self.has_stable_latencies() { "stable latency" } else { "operation latency" }
+        if self.has_stable_latencies() {
+            "stable latency"
+        } else {
+            "operation latency"
+        }
     }
 
     /// Returns whether clients add elements to a set and read the whole set.
@@ -86,7 +99,9 @@ impl WorkloadKind {
             (Function::Generate, _) => WorkloadKind::UniqueIds,
             (Function::Txn, value) => transaction_workload(value)?,
             (Function::Write | Function::Cas, _) => WorkloadKind::LinKv,
-            (Function::Assign | Function::Crash | Function::Poll | Function::Send, _) => WorkloadKind::Kafka,
+            (Function::Assign | Function::Crash | Function::Poll | Function::Send, _) => {
+                WorkloadKind::Kafka
+            }
             (Function::Read, Value::Vector(_)) => WorkloadKind::GSet,
             // The history may also be from `g-counter`, but both counter workloads use the same checker.
             (Function::Read, Value::Int(_)) => WorkloadKind::PnCounter,
@@ -97,9 +112,12 @@ impl WorkloadKind {
 
 /// Infers the workload from a transaction's writes. Returns `None` for a read-only transaction.
 fn transaction_workload(transaction: &Value) -> Option<WorkloadKind> {
-    transaction.items()?.iter().find_map(|item| match item.items()?.first()? {
-        Value::Keyword(name) if name == "append" => Some(WorkloadKind::TxnListAppend),
-        Value::Keyword(name) if name == "w" => Some(WorkloadKind::TxnRwRegister),
-        _ => None,
-    })
+    transaction
+        .items()?
+        .iter()
+        .find_map(|item| match item.items()?.first()? {
+            Value::Keyword(name) if name == "append" => Some(WorkloadKind::TxnListAppend),
+            Value::Keyword(name) if name == "w" => Some(WorkloadKind::TxnRwRegister),
+            _ => None,
+        })
 }

@@ -43,7 +43,10 @@ impl Workload for Counter {
     }
 
     fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
-        let read = Invocation { is_final: true, ..Invocation::new(Function::Read, OpValue::Nil) };
+        let read = Invocation {
+            is_final: true,
+            ..Invocation::new(Function::Read, OpValue::Nil)
+        };
         (turn.done == 0).then_some((Duration::ZERO, read))
     }
 
@@ -74,7 +77,9 @@ fn int(value: &OpValue) -> Option<i64> {
 
 /// Returns the successful final reads with their history indices.
 fn final_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
-    (0..).zip(history.events()).filter(|(_, event)| event.is_final && event.kind == OpType::Ok)
+    (0..)
+        .zip(history.events())
+        .filter(|(_, event)| event.is_final && event.kind == OpType::Ok)
 }
 
 /// Checks that each final read equals the sum of all acknowledged additions plus some subset of the
@@ -82,7 +87,8 @@ fn final_reads(history: &History) -> impl Iterator<Item = (u32, &Op)> {
 pub(super) fn check(history: &History) -> WorkloadResult {
     let additions = |kind| {
         let events = history.events().iter();
-        let events = events.filter(move |event| event.function == Function::Add && event.kind == kind);
+        let events =
+            events.filter(move |event| event.function == Function::Add && event.kind == kind);
         events.filter_map(|event| int(&event.value))
     };
     let mut possible = BTreeSet::from([additions(OpType::Ok).sum::<i64>()]);
@@ -93,12 +99,25 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     let is_wrong =
         |(_, event): &(u32, &Op)| !int(&event.value).is_some_and(|value| possible.contains(&value));
     let wrong: Vec<u32> = reads().filter(is_wrong).map(|(index, _)| index).collect();
-    let errors: Vec<Value> = wrong.iter().map(|&index| history::file::operation(history, index)).collect();
-    let values = reads().map(|(_, event)| history::file::value(history, &event.value, usize::MAX)).collect();
+    let errors: Vec<Value> = wrong
+        .iter()
+        .map(|&index| history::file::operation(history, index))
+        .collect();
+    let values = reads()
+        .map(|(_, event)| history::file::value(history, &event.value, usize::MAX))
+        .collect();
     let is_unchecked = reads().next().is_none() && !history.events().is_empty();
-    let unchecked = is_unchecked.then(|| "no last read succeeded, so the sum was not checked".to_owned());
+    let unchecked =
+        is_unchecked.then(|| "no last read succeeded, so the sum was not checked".to_owned());
     let details = [
-        ("errors", if errors.is_empty() { Value::Nil } else { Value::List(errors) }),
+        (
+            "errors",
+            if errors.is_empty() {
+                Value::Nil
+            } else {
+                Value::List(errors)
+            },
+        ),
         ("final-reads", Value::List(values)),
         ("acceptable", Value::List(ranges(&possible))),
     ];
@@ -114,9 +133,13 @@ pub(super) fn impossible_read(history: &History) -> Option<Counterexample> {
         let value = event.value.edn();
         match (event.function, event.kind, value.as_int()) {
             (Function::Add, OpType::Invoke, Some(delta)) => {
-                (least, most) = (least.saturating_add(delta.min(0)), most.saturating_add(delta.max(0)));
+                (least, most) = (
+                    least.saturating_add(delta.min(0)),
+                    most.saturating_add(delta.max(0)),
+                );
             }
-            (Function::Read, OpType::Ok, Some(sum)) if event.is_final || (least..=most).contains(&sum) => {}
+            (Function::Read, OpType::Ok, Some(sum))
+                if event.is_final || (least..=most).contains(&sum) => {}
             (Function::Read, OpType::Ok, _) => {
                 let details: [(&str, &dyn Display); 5] = [
                     ("node", &history.node_at(index)),
@@ -135,7 +158,11 @@ pub(super) fn impossible_read(history: &History) -> Option<Counterexample> {
 }
 
 /// Explains the first wrong final read, with the sum of the additions that each node acknowledged.
-fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) -> Option<Counterexample> {
+fn counterexample(
+    history: &History,
+    wrong: &[u32],
+    possible: &BTreeSet<i64>,
+) -> Option<Counterexample> {
     /// The maximum number of nodes to consider when looking for nodes whose additions are missing. With more
     /// nodes, too many subsets would match the sum by chance.
     const MAX_NODES: usize = 8;
@@ -147,15 +174,24 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
     let read = history.event(first);
     let (node, value) = (history.node_of(read.process), int(&read.value)?);
     let mut sums: BTreeMap<Cow<'_, str>, i64> = BTreeMap::new();
-    for event in
-        history.events().iter().filter(|event| event.function == Function::Add && event.kind == OpType::Ok)
+    for event in history
+        .events()
+        .iter()
+        .filter(|event| event.function == Function::Add && event.kind == OpType::Ok)
     {
-        *sums.entry(history.node_of(event.process)).or_default() += int(&event.value).unwrap_or_default();
+        *sums.entry(history.node_of(event.process)).or_default() +=
+            int(&event.value).unwrap_or_default();
     }
-    let sums: Vec<(String, i64)> = sums.into_iter().map(|(name, sum)| (name.into_owned(), sum)).collect();
+    let sums: Vec<(String, i64)> = sums
+        .into_iter()
+        .map(|(name, sum)| (name.into_owned(), sum))
+        .collect();
     let total: i64 = sums.iter().map(|(_, sum)| sum).sum();
     let without = |chosen: u32| {
-        let sums = sums.iter().enumerate().filter(move |(position, _)| chosen & 1 << position != 0);
+        let sums = sums
+            .iter()
+            .enumerate()
+            .filter(move |(position, _)| chosen & 1 << position != 0);
         sums.map(|(_, (name, sum))| (name, *sum))
     };
     // Finds the subsets of other nodes, as bit masks, whose missing additions would explain the value read.
@@ -176,12 +212,19 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
         [chosen] if all_fit => without(chosen).map(|(name, _)| name).collect(),
         _ => Vec::new(),
     };
-    let accepted =
-        if possible.len() == 1 { total.to_string() } else { list(possible.iter()).replace(" and ", " or ") };
-    let events = |function| {
-        history.events().iter().filter(move |event| event.function == function && event.kind == OpType::Ok)
+    let accepted = if possible.len() == 1 {
+        total.to_string()
+    } else {
+        list(possible.iter()).replace(" and ", " or ")
     };
-    let of_others = || final_reads(history).filter(|(_, event)| history.node_of(event.process) != node);
+    let events = |function| {
+        history
+            .events()
+            .iter()
+            .filter(move |event| event.function == function && event.kind == OpType::Ok)
+    };
+    let of_others =
+        || final_reads(history).filter(|(_, event)| history.node_of(event.process) != node);
     let name = match () {
         () if events(Function::Read).all(|event| int(&event.value) == Some(0)) => "sum-always-zero",
         () if !missing.is_empty() => "sum-without-some",
@@ -194,53 +237,89 @@ fn counterexample(history: &History, wrong: &[u32], possible: &BTreeSet<i64>) ->
         {
             let has_shrunk =
                 events(Function::Add).any(|event| int(&event.value).is_some_and(i64::is_negative));
-            if has_shrunk { "sum-of-all" } else { "sum-of-all-growing" }
+            if has_shrunk {
+                "sum-of-all"
+            } else {
+                "sum-of-all-growing"
+            }
         }
         () if of_others().any(|(index, _)| !wrong.contains(&index)) => "sum-of-others",
         () if sums.len() == 1 => "sum-of-one",
         () => "sum",
     };
     let added = |op: &Op| int(&op.value).unwrap_or_default();
-    let is_addition =
-        |(_, op): &(u32, &Op)| op.function == Function::Add && [OpType::Ok, OpType::Info].contains(&op.kind);
+    let is_addition = |(_, op): &(u32, &Op)| {
+        op.function == Function::Add && [OpType::Ok, OpType::Info].contains(&op.kind)
+    };
     let all: Vec<(u32, &Op)> = (0..).zip(history.events()).filter(is_addition).collect();
-    let is_missing = |op: &Op| missing.iter().any(|name| **name == *history.node_of(op.process));
+    let is_missing = |op: &Op| {
+        missing
+            .iter()
+            .any(|name| **name == *history.node_of(op.process))
+    };
     let is_repeated = |op: &Op| added(op) != 0 && possible.contains(&(value - added(op)));
     let is_forgotten = |op: &Op| added(op) != 0 && possible.contains(&(value + added(op)));
     // Find the additions that would explain the wrong sum if they were lost or applied twice. Prefer the one
     // that took the most seconds to complete, since it is the likeliest cause.
-    let explaining = all.iter().filter(|(_, op)| is_repeated(op) || is_forgotten(op));
-    let explaining =
-        explaining.max_by_key(|(index, op)| ((op.time - history.event(op.invocation).time) / SECOND, *index));
+    let explaining = all
+        .iter()
+        .filter(|(_, op)| is_repeated(op) || is_forgotten(op));
+    let explaining = explaining.max_by_key(|(index, op)| {
+        (
+            (op.time - history.event(op.invocation).time) / SECOND,
+            *index,
+        )
+    });
     let shown: Vec<&(u32, &Op)> = match explaining {
         _ if !missing.is_empty() => all.iter().filter(|(_, op)| is_missing(op)).collect(),
         Some(one) => vec![one],
         None => all.iter().collect(),
     };
-    let additions = shown[shown.len().saturating_sub(SHOWN)..].iter().map(|&&(index, op)| {
-        let remark = match () {
-            () if is_missing(op) => "not in the sum".to_owned(),
-            () if is_repeated(op) => format!("counted twice, it makes {value}"),
-            () if is_forgotten(op) => format!("without it, the sum is {value}"),
-            () => String::new(),
-        };
-        WitnessOp::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
-    });
+    let additions = shown[shown.len().saturating_sub(SHOWN)..]
+        .iter()
+        .map(|&&(index, op)| {
+            let remark = match () {
+                () if is_missing(op) => "not in the sum".to_owned(),
+                () if is_repeated(op) => format!("counted twice, it makes {value}"),
+                () if is_forgotten(op) => format!("without it, the sum is {value}"),
+                () => String::new(),
+            };
+            WitnessOp::new(history, index, format!("add {}", added(op)), "ok").remark(remark)
+        });
     let witnesses = wrong.iter().take(SHOWN).map(|&index| {
         let value = int(&history.event(index).value).unwrap_or_default();
-        let off = possible.iter().map(|sum| value - sum).min_by_key(|off| off.abs()).unwrap_or_default();
+        let off = possible
+            .iter()
+            .map(|sum| value - sum)
+            .min_by_key(|off| off.abs())
+            .unwrap_or_default();
         let side = if off > 0 { "above" } else { "below" };
         WitnessOp::new(history, index, "read, at the end", value.to_string())
             .remark(format!("{} {side} the sum", off.abs()))
     });
-    let mut values: Vec<(String, bool)> =
-        sums.iter().map(|(name, sum)| (format!("{name}: {sum}"), missing.contains(&name))).collect();
+    let mut values: Vec<(String, bool)> = sums
+        .iter()
+        .map(|(name, sum)| (format!("{name}: {sum}"), missing.contains(&name)))
+        .collect();
     values.push((format!("all: {total}"), false));
-    let own = ValueRow { name: format!("{node} read"), values: vec![(value.to_string(), true)] };
-    let picture = Diagram::Rows(vec![ValueRow { name: "added at".to_owned(), values }, own]);
+    let own = ValueRow {
+        name: format!("{node} read"),
+        values: vec![(value.to_string(), true)],
+    };
+    let picture = Diagram::Rows(vec![
+        ValueRow {
+            name: "added at".to_owned(),
+            values,
+        },
+        own,
+    ]);
     let missing = list(missing.iter());
-    let details: [(&str, &dyn Display); 4] =
-        [("node", &node), ("value", &value), ("accepted", &accepted), ("missing", &missing)];
+    let details: [(&str, &dyn Display); 4] = [
+        ("node", &node),
+        ("value", &value),
+        ("accepted", &accepted),
+        ("missing", &missing),
+    ];
     let others = wrong.len().saturating_sub(SHOWN);
     Some(Counterexample {
         others,
@@ -258,5 +337,8 @@ fn ranges(sums: &BTreeSet<i64>) -> Vec<Value> {
             _ => ranges.push([sum, sum]),
         }
     }
-    ranges.into_iter().map(|range| Value::Vector(range.map(Value::Int).into())).collect()
+    ranges
+        .into_iter()
+        .map(|range| Value::Vector(range.map(Value::Int).into()))
+        .collect()
 }

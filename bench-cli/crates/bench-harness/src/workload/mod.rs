@@ -147,7 +147,9 @@ impl WorkloadKind {
             WorkloadKind::GSet => Box::new(set::Set::new(None, rng)),
             WorkloadKind::GCounter => Box::new(counter::Counter { shrinks: false }),
             WorkloadKind::PnCounter => Box::new(counter::Counter { shrinks: true }),
-            WorkloadKind::TxnListAppend => Box::new(txn::Transactions::new(txn::KeyType::Lists, settings)),
+            WorkloadKind::TxnListAppend => {
+                Box::new(txn::Transactions::new(txn::KeyType::Lists, settings))
+            }
             WorkloadKind::TxnRwRegister => {
                 Box::new(txn::Transactions::new(txn::KeyType::Registers, settings))
             }
@@ -164,7 +166,9 @@ impl WorkloadKind {
             ("read", WorkloadKind::Broadcast) => r#", "messages": [1, 8]"#,
             ("read", WorkloadKind::GSet) => r#", "value": [1, 8]"#,
             ("read", _) => r#", "value": 8"#,
-            ("txn", WorkloadKind::TxnListAppend) => r#", "txn": [["r", 3, [1, 2]], ["append", 3, 4]]"#,
+            ("txn", WorkloadKind::TxnListAppend) => {
+                r#", "txn": [["r", 3, [1, 2]], ["append", 3, 4]]"#
+            }
             ("txn", _) => r#", "txn": [["r", 3, 2], ["w", 3, 4]]"#,
             ("send", _) => r#", "offset": 12"#,
             ("poll", _) => r#", "msgs": {"1": [[4, 7], [5, 8]]}"#,
@@ -179,7 +183,11 @@ impl WorkloadKind {
     /// # Errors
     /// If `lin-kv` gets a number of clients that is not a multiple of twice the node count.
     pub fn validate(self, settings: &Settings) -> Result<(), InvalidSetting> {
-        if self == WorkloadKind::LinKv { lin_kv::LinKv::validate(settings) } else { Ok(()) }
+        if self == WorkloadKind::LinKv {
+            lin_kv::LinKv::validate(settings)
+        } else {
+            Ok(())
+        }
     }
 
     /// Runs the workload's checker on a history.
@@ -203,7 +211,9 @@ impl WorkloadKind {
         match self {
             WorkloadKind::Broadcast | WorkloadKind::GSet => set::unsent_value(history),
             WorkloadKind::GCounter | WorkloadKind::PnCounter => counter::impossible_read(history),
-            WorkloadKind::TxnListAppend | WorkloadKind::TxnRwRegister => txn::overlooked::find(history),
+            WorkloadKind::TxnListAppend | WorkloadKind::TxnRwRegister => {
+                txn::overlooked::find(history)
+            }
             WorkloadKind::LinKv => lin_kv::overlooked::find(history),
             // These checkers examine every reply in the history.
             WorkloadKind::Echo | WorkloadKind::UniqueIds | WorkloadKind::Kafka => None,

@@ -1,7 +1,9 @@
 //! The imports that all workloads share: `use super::prelude::*`.
 
 pub(super) use super::{Caller, ErrorPolicy, FinalTurn, Step, Turn, Workload};
-pub(super) use crate::checker::counterexample::{Counterexample, Diagram, ValueRow, WitnessOp, list, merged};
+pub(super) use crate::checker::counterexample::{
+    Counterexample, Diagram, ValueRow, WitnessOp, list, merged,
+};
 pub(super) use crate::checker::{Validity, WorkloadResult};
 pub(super) use crate::edn::Value;
 pub(super) use crate::function::Function;

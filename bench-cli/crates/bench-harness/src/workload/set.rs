@@ -25,7 +25,11 @@ pub(super) struct Set {
 
 impl Set {
     pub(super) fn new(topology: Option<Topology>, rng: &mut RngStream) -> Set {
-        Set { topology, next_value: 0, next_is_read: rng.below(2) == 1 }
+        Set {
+            topology,
+            next_value: 0,
+            next_is_read: rng.below(2) == 1,
+        }
     }
 }
 
@@ -41,7 +45,10 @@ impl Workload for Set {
             (name.clone(), json!(others))
         };
         let topology: Object = names.iter().zip(&neighbours).map(of).collect();
-        Some(Call::new("topology", [("topology", Json::Object(topology))]))
+        Some(Call::new(
+            "topology",
+            [("topology", Json::Object(topology))],
+        ))
     }
 
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
@@ -50,8 +57,15 @@ impl Workload for Set {
             Invocation::new(Function::Read, OpValue::Nil)
         } else {
             self.next_value += 1;
-            let function = if self.topology.is_some() { Function::Broadcast } else { Function::Add };
-            Invocation::new(function, OpValue::Element(Element::generated(self.next_value - 1)))
+            let function = if self.topology.is_some() {
+                Function::Broadcast
+            } else {
+                Function::Add
+            };
+            Invocation::new(
+                function,
+                OpValue::Element(Element::generated(self.next_value - 1)),
+            )
         };
         (turn.first(), operation)
     }
@@ -64,15 +78,25 @@ impl Workload for Set {
     fn last(&mut self, turn: FinalTurn, _rng: &mut RngStream) -> Option<(Duration, Invocation)> {
         // As in Maelstrom, only `broadcast` marks these reads as final.
         let is_final = self.topology.is_some();
-        let read = Invocation { is_final, ..Invocation::new(Function::Read, OpValue::Nil) };
+        let read = Invocation {
+            is_final,
+            ..Invocation::new(Function::Read, OpValue::Nil)
+        };
         (turn.done == 0).then_some((Duration::ZERO, read))
     }
 
     fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
         Step::Ask(match operation.value {
             OpValue::Element(element) => {
-                let field = if self.topology.is_some() { "message" } else { "element" };
-                Call::new(operation.function.name(), [(field, element.number().into())])
+                let field = if self.topology.is_some() {
+                    "message"
+                } else {
+                    "element"
+                };
+                Call::new(
+                    operation.function.name(),
+                    [(field, element.number().into())],
+                )
             }
             _ => Call::plain("read"),
         })
@@ -83,14 +107,22 @@ impl Workload for Set {
             fields(body, caller.request, [])?;
             return Ok(Step::Done(None));
         }
-        let list = if self.topology.is_some() { "messages" } else { "value" };
+        let list = if self.topology.is_some() {
+            "messages"
+        } else {
+            "value"
+        };
         let [list] = fields(body, caller.request, [(list, Shape::List)])?;
-        Ok(Step::Done(Some(caller.history.set_read(caller.process, list))))
+        Ok(Step::Done(Some(
+            caller.history.set_read(caller.process, list),
+        )))
     }
 
     fn errors(&self) -> ErrorPolicy {
         match self.topology {
-            Some(_) => ErrorPolicy::Recorded { idempotent: Some(Function::Read) },
+            Some(_) => ErrorPolicy::Recorded {
+                idempotent: Some(Function::Read),
+            },
             None => ErrorPolicy::Thrown,
         }
     }
@@ -105,8 +137,13 @@ pub(super) fn unsent_value(history: &History) -> Option<Counterexample> {
         match (event.kind, &event.value) {
             (OpType::Invoke, OpValue::Element(value)) => drop(sent.insert(*value)),
             (OpType::Ok, OpValue::Read(read)) => {
-                let (values, checked) = (history.values(*read), checked.entry(read.log).or_default());
-                if let Some(&value) = values.iter().skip(*checked).find(|value| !sent.contains(value)) {
+                let (values, checked) =
+                    (history.values(*read), checked.entry(read.log).or_default());
+                if let Some(&value) = values
+                    .iter()
+                    .skip(*checked)
+                    .find(|value| !sent.contains(value))
+                {
                     let value = history.edn(value);
                     let answer = format!("{}, with {value}", count(values.len(), "value"));
                     let details: [(&str, &dyn Display); 3] = [

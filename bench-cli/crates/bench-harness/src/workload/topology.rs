@@ -10,7 +10,9 @@ pub fn neighbours(topology: Topology, nodes: usize) -> Vec<Vec<usize>> {
         Topology::Tree | Topology::Tree2 => tree(nodes, 2),
         Topology::Tree3 => tree(nodes, 3),
         Topology::Tree4 => tree(nodes, 4),
-        Topology::Total => (0..nodes).map(|me| (0..nodes).filter(|&other| other != me).collect()).collect(),
+        Topology::Total => (0..nodes)
+            .map(|me| (0..nodes).filter(|&other| other != me).collect())
+            .collect(),
     }
 }
 
@@ -52,7 +54,8 @@ mod tests {
 
     #[test]
     fn a_grid_of_five_has_a_short_last_row() {
-        let expected: Vec<Vec<usize>> = vec![vec![3, 1], vec![4, 2, 0], vec![1], vec![0, 4], vec![1, 3]];
+        let expected: Vec<Vec<usize>> =
+            vec![vec![3, 1], vec![4, 2, 0], vec![1], vec![0, 4], vec![1, 3]];
         assert_eq!(neighbours(Topology::Grid, 5), expected);
     }
 
@@ -70,7 +73,11 @@ mod tests {
                 let all = neighbours(topology, nodes);
                 assert_eq!(all.len(), nodes);
                 for (me, mine) in all.iter().enumerate() {
-                    assert!(mine.iter().all(|&other| other != me && all[other].contains(&me)), "{topology}");
+                    assert!(
+                        mine.iter()
+                            .all(|&other| other != me && all[other].contains(&me)),
+                        "{topology}"
+                    );
                 }
             }
         }
@@ -78,7 +85,10 @@ mod tests {
 
     #[test]
     fn a_line_has_two_ends() {
-        assert_eq!(neighbours(Topology::Line, 3), [vec![1], vec![0, 2], vec![1]]);
+        assert_eq!(
+            neighbours(Topology::Line, 3),
+            [vec![1], vec![0, 2], vec![1]]
+        );
         assert_eq!(neighbours(Topology::Line, 1), [Vec::<usize>::new()]);
     }
 }

@@ -25,7 +25,8 @@ pub struct Turn<'a> {
 impl Turn<'_> {
     /// Returns the next free thread in round-robin order.
     pub fn first(&self) -> usize {
-        self.first_among(|_| true).expect("an operation is due only when a thread is free")
+        self.first_among(|_| true)
+            .expect("an operation is due only when a thread is free")
     }
 
     /// Returns the thread's current process number, which changes after each crash.

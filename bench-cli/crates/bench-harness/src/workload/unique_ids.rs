@@ -18,7 +18,10 @@ pub(super) struct UniqueIds;
 
 impl Workload for UniqueIds {
     fn next(&mut self, turn: &Turn<'_>, _rng: &mut RngStream) -> (usize, Invocation) {
-        (turn.first(), Invocation::new(Function::Generate, OpValue::Nil))
+        (
+            turn.first(),
+            Invocation::new(Function::Generate, OpValue::Nil),
+        )
     }
 
     fn begin(&mut self, _process: u32, _operation: &Invocation) -> Step {
@@ -46,21 +49,41 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     for id in &ids {
         times.entry(id.to_string()).or_insert((id, 0)).1 += 1;
     }
-    let mut repeated: Vec<(&Value, i64)> = times.into_values().filter(|(_, times)| *times > 1).collect();
+    let mut repeated: Vec<(&Value, i64)> = times
+        .into_values()
+        .filter(|(_, times)| *times > 1)
+        .collect();
     repeated.sort_by_key(|&(id, times)| (Reverse(times), id.to_string()));
     let count = |count: usize| Value::Int(count as i64);
     let duplicated_count = repeated.len();
-    let counterexample = duplicated_count.checked_sub(1).and_then(|others| counterexample(history, others));
+    let counterexample = duplicated_count
+        .checked_sub(1)
+        .and_then(|others| counterexample(history, others));
     if ids.windows(2).any(|pair| !are_comparable(pair[0], pair[1])) {
         let unknown = WorkloadResult::unknown("ids of different types cannot be compared");
-        return WorkloadResult { stories: Vec::from_iter(counterexample), ..unknown };
+        return WorkloadResult {
+            stories: Vec::from_iter(counterexample),
+            ..unknown
+        };
     }
     // Keep the most frequent duplicates, and list them in ID order.
     repeated.truncate(SHOWN);
     repeated.sort_by(|(one, _), (other, _)| compare(one, other));
-    let shown = repeated.iter().map(|&(id, times)| (id.clone(), Value::Int(times)));
-    let least = ids.iter().copied().min_by(|a, b| compare(a, b)).cloned().unwrap_or(Value::Nil);
-    let greatest = ids.iter().copied().max_by(|a, b| compare(a, b)).cloned().unwrap_or(Value::Nil);
+    let shown = repeated
+        .iter()
+        .map(|&(id, times)| (id.clone(), Value::Int(times)));
+    let least = ids
+        .iter()
+        .copied()
+        .min_by(|a, b| compare(a, b))
+        .cloned()
+        .unwrap_or(Value::Nil);
+    let greatest = ids
+        .iter()
+        .copied()
+        .max_by(|a, b| compare(a, b))
+        .cloned()
+        .unwrap_or(Value::Nil);
     let details = [
         ("attempted-count", count(of_kind(OpType::Invoke).count())),
         ("acknowledged-count", count(ids.len())),
@@ -74,9 +97,12 @@ pub(super) fn check(history: &History) -> WorkloadResult {
 /// Explains the first duplicate ID. `others` is the number of further IDs with duplicates.
 fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
     let mut given: FxHashMap<String, u32> = FxHashMap::default();
-    let mut answers = (0..).zip(history.events()).filter(|(_, event)| event.kind == OpType::Ok);
-    let (first, second) = answers
-        .find_map(|(index, event)| Some((given.insert(event.value.edn().to_string(), index)?, index)))?;
+    let mut answers = (0..)
+        .zip(history.events())
+        .filter(|(_, event)| event.kind == OpType::Ok);
+    let (first, second) = answers.find_map(|(index, event)| {
+        Some((given.insert(event.value.edn().to_string(), index)?, index))
+    })?;
     let id = history.event(first).value.edn();
     let [node, other] = [first, second].map(|index| history.node_at(index));
     let (answered, asked) = (history.event(first).time, history.began(second));
@@ -92,16 +118,29 @@ fn counterexample(history: &History, others: usize) -> Option<Counterexample> {
         () if asked <= answered => "same-id-concurrently",
         () => "same-id",
     };
-    let (who, again) =
-        if node == other { (node.to_string(), " again") } else { (format!("{node} and {other} both"), "") };
+    let (who, again) = if node == other {
+        (node.to_string(), " again")
+    } else {
+        (format!("{node} and {other} both"), "")
+    };
     let witness = |index| WitnessOp::new(history, index, "generate", format!("id {id}"));
     let witnesses = vec![witness(first), witness(second).remark("the same id")];
     let counterexample = Counterexample::new(
         name,
-        &[("node", &node), ("other", &other), ("who", &who), ("again", &again), ("id", id)],
+        &[
+            ("node", &node),
+            ("other", &other),
+            ("who", &who),
+            ("again", &again),
+            ("id", id),
+        ],
         witnesses,
     );
-    Some(Counterexample { others, subjects: vec![json::from_edn(id)], ..counterexample })
+    Some(Counterexample {
+        others,
+        subjects: vec![json::from_edn(id)],
+        ..counterexample
+    })
 }
 
 /// Returns whether `id` is a number that a float64 cannot tell from its neighbours, and is one that a float64
@@ -119,7 +158,8 @@ fn may_be_rounded(id: &Value) -> bool {
 /// Returns whether Clojure's `compare` accepts the two values. It does if they have the same type, if both
 /// are numbers, or if either is nil.
 fn are_comparable(one: &Value, other: &Value) -> bool {
-    let is_number = |value: &Value| matches!(value, Value::Int(_) | Value::Float(_) | Value::Number(_));
+    let is_number =
+        |value: &Value| matches!(value, Value::Int(_) | Value::Float(_) | Value::Number(_));
     let is_nil = |value: &Value| *value == Value::Nil;
     discriminant(one) == discriminant(other)
         || is_number(one) && is_number(other)
@@ -147,5 +187,8 @@ fn compare(one: &Value, other: &Value) -> std::cmp::Ordering {
 }
 
 fn number(value: &Value) -> f64 {
-    value.as_float().or_else(|| value.to_string().parse().ok()).unwrap_or(f64::NAN)
+    value
+        .as_float()
+        .or_else(|| value.to_string().parse().ok())
+        .unwrap_or(f64::NAN)
 }

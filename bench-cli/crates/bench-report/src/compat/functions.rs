@@ -20,17 +20,24 @@ fn of_series<'a>(series: &[Series<'a>], limits: &[Limits]) -> Conclusions<'a> {
 }
 
 fn of_rows(sweep: Sweep<'_>, render: impl FnOnce(&Conclusions<'_>) -> String) -> String {
-    render(&conclude(&SweepRuns::from_rows(sweep.records), sweep.view(FitRange::ALL)))
+    render(&conclude(
+        &SweepRuns::from_rows(sweep.records),
+        sweep.view(FitRange::ALL),
+    ))
 }
 
 /// Formats the short summary for a terminal of `width` columns.
 pub fn brief_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
-    of_rows(sweep, |conclusions| terminal::short::render(conclusions, directory, width))
+    of_rows(sweep, |conclusions| {
+        terminal::short::render(conclusions, directory, width)
+    })
 }
 
 /// Formats the tables of a sweep for a terminal of `width` columns.
 pub fn summary_text(sweep: Sweep<'_>, directory: &Path, width: usize) -> String {
-    of_rows(sweep, |conclusions| terminal::full::render(conclusions, directory, width))
+    of_rows(sweep, |conclusions| {
+        terminal::full::render(conclusions, directory, width)
+    })
 }
 
 /// Builds the tables of a sweep.
@@ -68,7 +75,11 @@ pub fn summary_csv(records: &[RunRecord]) -> anyhow::Result<String> {
 }
 
 /// Returns an answer for each of `limits` and each combination of settings.
-pub fn answers(series: &[Series<'_>], limits: &[Limits], sweep: Option<Described<'_>>) -> Vec<Answer> {
+pub fn answers(
+    series: &[Series<'_>],
+    limits: &[Limits],
+    sweep: Option<Described<'_>>,
+) -> Vec<Answer> {
     findings::all(&of_series(series, limits), sweep)
 }
 
@@ -79,7 +90,9 @@ pub fn summary(sweep: Sweep<'_>) -> String {
 
 /// Renders `summary.md`, with `first` before the other recommendations.
 pub fn summary_with(sweep: Sweep<'_>, first: Option<&Answer>) -> String {
-    of_rows(sweep, |conclusions| markdown::summary::render(conclusions, first))
+    of_rows(sweep, |conclusions| {
+        markdown::summary::render(conclusions, first)
+    })
 }
 
 /// Renders `report.html`.
@@ -89,7 +102,9 @@ pub fn page(report: &SweepReport<'_>) -> String {
 
 /// Renders `report.html`, with `answer` before the other recommendations.
 pub fn page_with(report: &SweepReport<'_>, answer: Option<&Answer>) -> String {
-    of_rows(report.sweep, |conclusions| html::report::render(report, conclusions, answer))
+    of_rows(report.sweep, |conclusions| {
+        html::report::render(report, conclusions, answer)
+    })
 }
 
 impl Recommended {

@@ -78,12 +78,18 @@ impl Axis {
     pub(super) fn spanning(values: impl IntoIterator<Item = f64>) -> Axis {
         let (low, high) = values
             .into_iter()
-            .fold((0.0_f64, 0.0_f64), |(low, high), value| (low.min(value), high.max(value)));
+            .fold((0.0_f64, 0.0_f64), |(low, high), value| {
+                (low.min(value), high.max(value))
+            });
         if low == 0.0 {
             return Axis::linear(high);
         }
         let padding = 0.05 * (high - low);
-        Axis::new(Scale::Linear, (low - padding, high + padding), even_ticks(low - padding, high + padding))
+        Axis::new(
+            Scale::Linear,
+            (low - padding, high + padding),
+            even_ticks(low - padding, high + padding),
+        )
     }
 
     /// Creates the axis of a parameter. It is logarithmic if the values multiply, so that half of them would crowd at
@@ -96,14 +102,23 @@ impl Axis {
         values.sort_by(f64::total_cmp);
         values.dedup();
         let positive = values.strip_prefix(&[0.0]).unwrap_or(&values);
-        let &[min, _, .., max] = positive else { return Axis::spanning(values) };
-        if min < 0.0 || max < MIN_RATIO * min || positive[(positive.len() - 1) / 2] > CROWDED * max {
+        let &[min, _, .., max] = positive else {
+            return Axis::spanning(values);
+        };
+        if min < 0.0 || max < MIN_RATIO * min || positive[(positive.len() - 1) / 2] > CROWDED * max
+        {
             return Axis::spanning(values);
         }
         let mut axis = Axis::logarithmic([min, max]);
         if positive.len() < values.len() {
             axis.start /= 2.5;
-            axis.ticks.insert(0, Tick { value: axis.start, label: "0".to_owned() });
+            axis.ticks.insert(
+                0,
+                Tick {
+                    value: axis.start,
+                    label: "0".to_owned(),
+                },
+            );
         }
         axis
     }
@@ -116,32 +131,65 @@ impl Axis {
     /// lowest tick is at or below the smallest value, so that every value can be read off.
     pub fn logarithmic(values: impl IntoIterator<Item = f64>) -> Axis {
         const PADDING: f64 = 1.25;
-        let values = values.into_iter().filter(|value| *value > 0.0 && value.is_finite());
+        let values = values
+            .into_iter()
+            .filter(|value| *value > 0.0 && value.is_finite());
         let (min, max) = Spread::of(values).map_or((1.0, 10.0), |values| (values.min, values.max));
         let (start, end) = (min / PADDING, max * PADDING);
         let mut ticks = round_values(start, end);
-        let start = ticks.iter().rfind(|tick| **tick <= min).map_or(start, |lowest| lowest.min(start));
+        let start = ticks
+            .iter()
+            .rfind(|tick| **tick <= min)
+            .map_or(start, |lowest| lowest.min(start));
         ticks.retain(|tick| (start..=end).contains(tick));
         Axis::new(Scale::Logarithmic, (start, end), ticks)
     }
 
     /// Creates a categorical axis whose labels are `words`, placed at positions 0, 1, 2 and so on.
     pub fn words(words: impl IntoIterator<Item = String>) -> Axis {
-        let tick = |(index, label)| Tick { value: f64::from(index), label };
+        let tick = |(index, label)| Tick {
+            value: f64::from(index),
+            label,
+        };
         let ticks: Vec<Tick> = (0..).zip(words).map(tick).collect();
         let end = ticks.len() as f64 - 0.5;
-        Axis { scale: Scale::Categorical, start: -0.5, end, ticks, title: String::new() }
+        Axis {
+            scale: Scale::Categorical,
+            start: -0.5,
+            end,
+            ticks,
+            title: String::new(),
+        }
     }
 
     fn new(scale: Scale, (start, end): (f64, f64), ticks: Vec<f64>) -> Axis {
-        let ticks = ticks.into_iter().map(|value| Tick { value, label: format_tick(value) }).collect();
-        Axis { scale, start, end, ticks, title: String::new() }
+        let ticks = ticks
+            .into_iter()
+            .map(|value| Tick {
+                value,
+                label: format_tick(value),
+            })
+            .collect();
+        Axis {
+            scale,
+            start,
+            end,
+            ticks,
+            title: String::new(),
+        }
     }
 
     /// Sets the title, appending `, log scale` if the axis is logarithmic.
     pub fn titled(self, title: impl Into<String>) -> Axis {
-        let scale = if self.scale == Scale::Logarithmic { ", log scale" } else { "" };
-        Axis { title: title.into() + scale, ..self }
+        let scale = if self.scale == Scale::Logarithmic {
+            ", log scale"
+        } else {
+            ""
+        };
+        Axis {
+            title: title.into() + scale,
+            ..self
+        }
     }
 
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
@@ -176,17 +224,26 @@ impl Ranged for AxisCoord<'_> {
     type ValueType = f64;
 
     fn map(&self, value: &f64, limit: (i32, i32)) -> i32 {
-        let Axis { scale, start, end, .. } = *self.0;
+        let Axis {
+            scale, start, end, ..
+        } = *self.0;
         // Clamp the value first, because plotters overflows far outside the range, and 0 has no logarithm.
         let value = value.max(start.min(end)).min(start.max(end));
         match scale {
-            Scale::Linear | Scale::Categorical => RangedCoordf64::from(start..end).map(&value, limit),
+            Scale::Linear | Scale::Categorical => {
+                RangedCoordf64::from(start..end).map(&value, limit)
+            }
             Scale::Logarithmic => LogCoord::from((start..end).log_scale()).map(&value, limit),
         }
     }
 
     fn key_points<Hint: KeyPointHint>(&self, hint: Hint) -> Vec<f64> {
-        self.0.ticks.iter().map(|tick| tick.value).take(hint.max_num_points()).collect()
+        self.0
+            .ticks
+            .iter()
+            .map(|tick| tick.value)
+            .take(hint.max_num_points())
+            .collect()
     }
 
     fn range(&self) -> Range<f64> {
@@ -201,7 +258,10 @@ fn even_ticks(start: f64, end: f64) -> Vec<f64> {
     // plotters rounds its ticks for ranges of ordinary size, so a tiny one is scaled up.
     let scale = 10_f64.powi((-(end - start).log10().floor()).max(0.0) as i32);
     let ticks = RangedCoordf64::from(start * scale..end * scale).key_points(8);
-    ticks.into_iter().map(|tick| (tick * 1e9).round() / 1e9 / scale).collect()
+    ticks
+        .into_iter()
+        .map(|tick| (tick * 1e9).round() / 1e9 / scale)
+        .collect()
 }
 
 /// Returns the candidates for the ticks of a logarithmic axis in ascending order, beginning at or below
@@ -222,8 +282,11 @@ fn round_values(start: f64, end: f64) -> Vec<f64> {
         ..30_000.0 => &[1.0, 2.0, 5.0],
         _ => &[1.0],
     };
-    let powers = (start.log10().floor() as i32..=end.log10().ceil() as i32).map(|power| 10_f64.powi(power));
-    powers.flat_map(|power| digits.iter().map(move |digit| digit * power)).collect()
+    let powers =
+        (start.log10().floor() as i32..=end.log10().ceil() as i32).map(|power| 10_f64.powi(power));
+    powers
+        .flat_map(|power| digits.iter().map(move |digit| digit * power))
+        .collect()
 }
 
 fn format_tick(value: f64) -> String {
@@ -285,10 +348,18 @@ impl Axes {
         let (x, y) = (&self.x, &self.y);
         let (x_labels, shifted) = self.x_labels();
         let label = |ticks: &[Tick], value: f64| {
-            ticks.iter().find(|tick| tick.value == value).map(|tick| tick.label.clone()).unwrap_or_default()
+            ticks
+                .iter()
+                .find(|tick| tick.value == value)
+                .map(|tick| tick.label.clone())
+                .unwrap_or_default()
         };
         let is_too_long = text_width(&y.title, TITLE_FONT) > f64::from(self.height);
-        let y_title = if is_too_long { y.title.replace(MESSAGES, "msgs/op") } else { y.title.clone() };
+        let y_title = if is_too_long {
+            y.title.replace(MESSAGES, "msgs/op")
+        } else {
+            y.title.clone()
+        };
         canvas.with_root(|root| {
             let mut context = self.context(root)?;
             context
@@ -309,26 +380,45 @@ impl Axes {
                 .y_desc(&y_title)
                 .draw()?;
             let axis_lines = [(x.start, y.end), (x.start, y.start), (x.end, y.start)];
-            context.draw_series(shapes::line(&axis_lines, Look::solid(MUTED), 1.0)).map(|_| ())
+            context
+                .draw_series(shapes::line(&axis_lines, Look::solid(MUTED), 1.0))
+                .map(|_| ())
         });
         if let Some((centre, label)) = shifted {
             let at = (centre, f64::from(self.top + self.height) + LABEL_DISTANCE);
-            canvas.text(at, Pos::new(HPos::Center, VPos::Top), &label, LABEL_FONT, INK);
+            canvas.text(
+                at,
+                Pos::new(HPos::Center, VPos::Top),
+                &label,
+                LABEL_FONT,
+                INK,
+            );
         }
     }
 
     /// Writes the title of an `axis` that these axes have without one, `shift` pixels below its usual place.
     pub(super) fn write_x_title(&self, canvas: &mut Canvas, axis: &Axis, shift: i32) {
-        let at =
-            (f64::from(self.left + self.width / 2), f64::from(self.top + self.height + shift) + X_LABEL_AREA);
-        canvas.text(at, Pos::new(HPos::Center, VPos::Bottom), &axis.title, TITLE_FONT, INK);
+        let at = (
+            f64::from(self.left + self.width / 2),
+            f64::from(self.top + self.height + shift) + X_LABEL_AREA,
+        );
+        canvas.text(
+            at,
+            Pos::new(HPos::Center, VPos::Bottom),
+            &axis.title,
+            TITLE_FONT,
+            INK,
+        );
     }
 
     /// Builds the plotters chart whose plotting area is this rectangle.
     pub(super) fn context(&self, root: Root) -> Result<Context<'_>, DrawError> {
         let (left, below) = (to_units(Y_LABEL_AREA), to_units(X_LABEL_AREA));
         // plotters maps the end of an axis to the last unit inside the area, hence the extra unit.
-        let size = (left + to_units(self.width) + 1, to_units(self.height) + 1 + below);
+        let size = (
+            left + to_units(self.width) + 1,
+            to_units(self.height) + 1 + below,
+        );
         ChartBuilder::on(&root.shrink((to_units(self.left) - left, to_units(self.top)), size))
             .y_label_area_size(left)
             .x_label_area_size(below)
@@ -343,9 +433,10 @@ impl Axes {
         let mut occupied = f64::MIN;
         for Tick { value, label } in &self.x.ticks {
             let label = match self.x.scale {
-                Scale::Categorical => {
-                    truncate(label, f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP)
-                }
+                Scale::Categorical => truncate(
+                    label,
+                    f64::from(self.width / self.x.ticks.len() as i32) - LABEL_GAP,
+                ),
                 Scale::Linear | Scale::Logarithmic => label.clone(),
             };
             let half = text_width(&label, LABEL_FONT) / 2.0;
@@ -357,7 +448,10 @@ impl Axes {
             if centre < tick {
                 return (centred, Some((centre, label)));
             }
-            centred.push(Tick { value: *value, label });
+            centred.push(Tick {
+                value: *value,
+                label,
+            });
             occupied = centre + half + LABEL_GAP;
         }
         (centred, None)
@@ -377,7 +471,11 @@ pub(super) fn truncate(label: &str, width: f64) -> String {
 
 /// Returns the title of an axis of messages or of bytes.
 pub(super) fn cost_title(metric: &MetricDef) -> &'static str {
-    if metric == MetricDef::BYTES_PER_OP { "bytes/op (between nodes)" } else { MESSAGES }
+    if metric == MetricDef::BYTES_PER_OP {
+        "bytes/op (between nodes)"
+    } else {
+        MESSAGES
+    }
 }
 
 #[cfg(test)]
@@ -391,25 +489,46 @@ mod tests {
 
     #[test]
     fn ticks_are_round() {
-        assert_eq!(labels(&Axis::linear(800.0)), ["0", "200", "400", "600", "800"]);
-        assert_eq!(labels(&Axis::logarithmic([0.3, 24.0, 7.0])), ["0.2", "0.5", "1", "2", "5", "10", "20"]);
-        assert_eq!(labels(&Axis::logarithmic([300.0, 700.0])), ["300", "400", "500", "600", "700", "800"]);
-        assert_eq!(labels(&Axis::logarithmic([0.6, 0.9])), ["0.5", "0.6", "0.7", "0.8", "0.9", "1", "1.1"]);
+        assert_eq!(
+            labels(&Axis::linear(800.0)),
+            ["0", "200", "400", "600", "800"]
+        );
+        assert_eq!(
+            labels(&Axis::logarithmic([0.3, 24.0, 7.0])),
+            ["0.2", "0.5", "1", "2", "5", "10", "20"]
+        );
+        assert_eq!(
+            labels(&Axis::logarithmic([300.0, 700.0])),
+            ["300", "400", "500", "600", "700", "800"]
+        );
+        assert_eq!(
+            labels(&Axis::logarithmic([0.6, 0.9])),
+            ["0.5", "0.6", "0.7", "0.8", "0.9", "1", "1.1"]
+        );
     }
 
     #[test]
     fn an_axis_of_many_powers_of_ten_has_no_other_ticks() {
         let axis = Axis::logarithmic([0.4, 20_000.0]);
-        assert_eq!(labels(&axis), ["0.1", "1", "10", "100", "1000", "10\u{2009}000"]);
+        assert_eq!(
+            labels(&axis),
+            ["0.1", "1", "10", "100", "1000", "10\u{2009}000"]
+        );
     }
 
     #[test]
     fn the_smallest_value_has_a_tick_at_or_below_it() {
-        assert_eq!(labels(&Axis::logarithmic([1.6, 14.0])), ["1.5", "2", "3", "5", "7", "10", "15"]);
+        assert_eq!(
+            labels(&Axis::logarithmic([1.6, 14.0])),
+            ["1.5", "2", "3", "5", "7", "10", "15"]
+        );
         for (low, span) in (0..60).flat_map(|low| (0..60).map(move |span| (low, span))) {
             let min = 0.01 * 1.23_f64.powi(low);
             let Axis { start, ticks, .. } = Axis::logarithmic([min, min * 1.2_f64.powi(span)]);
-            assert!(0.0 < start && start <= ticks[0].value && ticks[0].value <= min, "{min}: {ticks:?}");
+            assert!(
+                0.0 < start && start <= ticks[0].value && ticks[0].value <= min,
+                "{min}: {ticks:?}"
+            );
             assert!((3..=16).contains(&ticks.len()), "{min}: {ticks:?}");
         }
     }
@@ -423,7 +542,14 @@ mod tests {
     #[test]
     fn points_lie_where_the_axes_say() {
         let (x, y) = (Axis::linear(100.0), Axis::logarithmic([1.25, 80.0]));
-        let axes = Axes { left: 10, top: 20, width: 105, height: 200, x, y };
+        let axes = Axes {
+            left: 10,
+            top: 20,
+            width: 105,
+            height: 200,
+            x,
+            y,
+        };
         assert_eq!(axes.at(0.0, 1.0), (10.0, 220.0));
         assert_eq!(axes.at(105.0, 100.0), (115.0, 20.0));
         assert_eq!(axes.at(0.0, 10.0), (10.0, 120.0));
@@ -435,7 +561,14 @@ mod tests {
     fn labels_of_a_narrow_chart_neither_touch_nor_leave_it() {
         let labels = |width| {
             let (x, y) = (Axis::logarithmic([80.0, 10_000.0]), Axis::linear(1.0));
-            let axes = Axes { left: LEFT, top: 10, width, height: 100, x, y };
+            let axes = Axes {
+                left: LEFT,
+                top: 10,
+                width,
+                height: 100,
+                x,
+                y,
+            };
             let size = (LEFT + width + 28, 160);
             let svg = Canvas::draw(Page::SCREEN, size, |canvas| axes.draw(canvas));
             ["5000", "10\u{2009}000"].map(|label| svg.contains(&format!(">{label}<")))
@@ -448,36 +581,67 @@ mod tests {
         let words = ["constant", "uniform", "exponential"];
         let shown = |width| {
             let (x, y) = (Axis::words(words.map(str::to_owned)), Axis::linear(1.0));
-            let axes = Axes { left: LEFT, top: 10, width, height: 100, x, y };
+            let axes = Axes {
+                left: LEFT,
+                top: 10,
+                width,
+                height: 100,
+                x,
+                y,
+            };
             let size = (LEFT + width + 28, 160);
             Canvas::draw(Page::SCREEN, size, |canvas| axes.draw(canvas))
         };
         let wide = shown(300);
-        assert!(words.iter().all(|word| wide.contains(&format!(">{word}<"))), "{wide}");
+        assert!(
+            words.iter().all(|word| wide.contains(&format!(">{word}<"))),
+            "{wide}"
+        );
         let narrow = shown(120);
-        let starts: Vec<&str> =
-            narrow.split('…').filter_map(|text| Some(text.rsplit_once('>')?.1)).take(3).collect();
+        let starts: Vec<&str> = narrow
+            .split('…')
+            .filter_map(|text| Some(text.rsplit_once('>')?.1))
+            .take(3)
+            .collect();
         assert_eq!(starts.len(), 3, "{narrow}");
-        assert!(starts.iter().zip(words).all(|(start, word)| word.starts_with(start)), "{starts:?}");
+        assert!(
+            starts
+                .iter()
+                .zip(words)
+                .all(|(start, word)| word.starts_with(start)),
+            "{starts:?}"
+        );
     }
 
     #[test]
     fn thousands_are_grouped_from_five_digits_on() {
-        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0].into_iter().map(group_thousands).collect();
+        let shown: Vec<String> = [0.0, 999.0, 4000.0, 12_000.0]
+            .into_iter()
+            .map(group_thousands)
+            .collect();
         assert_eq!(shown, ["0", "999", "4000", "12\u{2009}000"]);
     }
 
     #[test]
     fn a_logarithmic_axis_says_so() {
-        assert_eq!(Axis::logarithmic([1.0]).titled("latency (ms)").title, "latency (ms), log scale");
-        assert_eq!(Axis::linear(1.0).titled("latency (ms)").title, "latency (ms)");
+        assert_eq!(
+            Axis::logarithmic([1.0]).titled("latency (ms)").title,
+            "latency (ms), log scale"
+        );
+        assert_eq!(
+            Axis::linear(1.0).titled("latency (ms)").title,
+            "latency (ms)"
+        );
     }
 
     #[test]
     fn only_values_that_multiply_get_a_logarithmic_axis() {
         let axis = |values: &[f64]| Axis::of_parameter(values.iter().copied());
         assert!(axis(&[1.0, 2.0, 4.0, 8.0, 16.0, 32.0]).is_logarithmic());
-        assert_eq!(labels(&axis(&[0.0, 1.0, 10.0, 100.0]))[..3], ["0", "1", "2"]);
+        assert_eq!(
+            labels(&axis(&[0.0, 1.0, 10.0, 100.0]))[..3],
+            ["0", "1", "2"]
+        );
         for linear in [
             &[50.0, 100.0, 150.0, 300.0, 500.0, 800.0][..],
             &[1.0, 200.0, 400.0],
@@ -490,8 +654,14 @@ mod tests {
 
     #[test]
     fn negative_and_tiny_values_are_covered_and_have_distinct_ticks() {
-        assert_eq!(labels(&Axis::spanning([-4.0, 4.0])), ["−4", "−2", "0", "2", "4"]);
-        assert_eq!(labels(&Axis::spanning([1e-7, 4e-7])), ["0", "1e-7", "2e-7", "3e-7", "4e-7"]);
+        assert_eq!(
+            labels(&Axis::spanning([-4.0, 4.0])),
+            ["−4", "−2", "0", "2", "4"]
+        );
+        assert_eq!(
+            labels(&Axis::spanning([1e-7, 4e-7])),
+            ["0", "1e-7", "2e-7", "3e-7", "4e-7"]
+        );
         assert!(Axis::spanning([-30.0, -10.0]).contains(-30.0));
     }
 }

@@ -10,8 +10,8 @@ use std::fmt::{self, Display, Write as _};
 use bench_runner::output::markup::escape;
 use plotters_backend::text_anchor::{HPos, VPos};
 use plotters_backend::{
-    BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind, FontStyle,
-    FontTransform,
+    BackendColor, BackendCoord, BackendStyle, BackendTextStyle, DrawingBackend, DrawingErrorKind,
+    FontStyle, FontTransform,
 };
 
 use super::canvas::measure;
@@ -65,9 +65,17 @@ impl SvgBackend {
     }
 
     /// Appends an element, such as `rect width="2"`, either filled or outlined.
-    fn push_shape(&mut self, shape: fmt::Arguments<'_>, style: &impl BackendStyle, fill: bool) -> DrawResult {
+    fn push_shape(
+        &mut self,
+        shape: fmt::Arguments<'_>,
+        style: &impl BackendStyle,
+        fill: bool,
+    ) -> DrawResult {
         if fill {
-            self.push(format_args!("<{shape} {}/>", Paint::new("fill", style.color())))
+            self.push(format_args!(
+                "<{shape} {}/>",
+                Paint::new("fill", style.color())
+            ))
         } else {
             self.push(format_args!("<{shape} {}/>", Stroke::new(style)))
         }
@@ -93,7 +101,12 @@ impl DrawingBackend for SvgBackend {
         self.draw_rect((x, y), (x + to_units(1), y + to_units(1)), &colour, true)
     }
 
-    fn draw_line<S: BackendStyle>(&mut self, from: BackendCoord, to: BackendCoord, style: &S) -> DrawResult {
+    fn draw_line<S: BackendStyle>(
+        &mut self,
+        from: BackendCoord,
+        to: BackendCoord,
+        style: &S,
+    ) -> DrawResult {
         self.draw_path([from, to], style)
     }
 
@@ -125,7 +138,8 @@ impl DrawingBackend for SvgBackend {
     ) -> DrawResult {
         let [x, y, right, bottom] = [left, top, right, bottom].map(coordinate);
         let (width, height) = (right - x, bottom - y);
-        let shape = format_args!("rect x=\"{x}\" y=\"{y}\" width=\"{width:.1}\" height=\"{height:.1}\"");
+        let shape =
+            format_args!("rect x=\"{x}\" y=\"{y}\" width=\"{width:.1}\" height=\"{height:.1}\"");
         self.push_shape(shape, style, fill)
     }
 
@@ -137,7 +151,11 @@ impl DrawingBackend for SvgBackend {
         fill: bool,
     ) -> DrawResult {
         let (x, y, radius) = (coordinate(x), coordinate(y), to_pixels(radius));
-        self.push_shape(format_args!("circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\""), style, fill)
+        self.push_shape(
+            format_args!("circle cx=\"{x}\" cy=\"{y}\" r=\"{radius}\""),
+            style,
+            fill,
+        )
     }
 
     fn fill_polygon<S: BackendStyle, I: IntoIterator<Item = BackendCoord>>(
@@ -145,15 +163,27 @@ impl DrawingBackend for SvgBackend {
         vertices: I,
         style: &S,
     ) -> DrawResult {
-        self.push_shape(format_args!("polygon points=\"{}\"", point_list(vertices)), style, true)
+        self.push_shape(
+            format_args!("polygon points=\"{}\"", point_list(vertices)),
+            style,
+            true,
+        )
     }
 
-    fn draw_text<S: BackendTextStyle>(&mut self, text: &str, style: &S, (x, y): BackendCoord) -> DrawResult {
+    fn draw_text<S: BackendTextStyle>(
+        &mut self,
+        text: &str,
+        style: &S,
+        (x, y): BackendCoord,
+    ) -> DrawResult {
         if text.is_empty() {
             return Ok(());
         }
         let (x, y) = (coordinate(x), coordinate(y));
-        self.texts.push(Mark { text: Some(text.to_owned()), place: text_box(text, style, (x, y)) });
+        self.texts.push(Mark {
+            text: Some(text.to_owned()),
+            place: text_box(text, style, (x, y)),
+        });
         let rotated = |degrees: u32| format!("transform=\"translate({x} {y}) rotate({degrees})\"");
         let position = match style.transform() {
             FontTransform::None => format!("x=\"{x}\" y=\"{y}\""),
@@ -171,8 +201,16 @@ impl DrawingBackend for SvgBackend {
             HPos::Center => " text-anchor=\"middle\"",
             HPos::Right => " text-anchor=\"end\"",
         };
-        let weight = if matches!(style.style(), FontStyle::Bold) { " font-weight=\"bold\"" } else { "" };
-        let (size, fill, text) = (to_pixels(style.size()), Paint::new("fill", style.color()), escape(text));
+        let weight = if matches!(style.style(), FontStyle::Bold) {
+            " font-weight=\"bold\""
+        } else {
+            ""
+        };
+        let (size, fill, text) = (
+            to_pixels(style.size()),
+            Paint::new("fill", style.color()),
+            escape(text),
+        );
         self.push(format_args!(
             "<text {position} dy=\"{dy}\"{anchor} font-size=\"{size:.2}\"{weight} {fill}>{text}</text>"
         ))
@@ -200,14 +238,30 @@ fn text_box(text: &str, style: &impl BackendTextStyle, (x, y): (f64, f64)) -> Re
     };
     let top = (baseline - ASCENT) * size;
     match style.transform() {
-        FontTransform::None => Rect { left: x + start, top: y + top, width, height },
-        FontTransform::Rotate90 => {
-            Rect { left: x - top - height, top: y + start, width: height, height: width }
-        }
-        FontTransform::Rotate180 => Rect { left: x - start - width, top: y - top - height, width, height },
-        FontTransform::Rotate270 => {
-            Rect { left: x + top, top: y - start - width, width: height, height: width }
-        }
+        FontTransform::None => Rect {
+            left: x + start,
+            top: y + top,
+            width,
+            height,
+        },
+        FontTransform::Rotate90 => Rect {
+            left: x - top - height,
+            top: y + start,
+            width: height,
+            height: width,
+        },
+        FontTransform::Rotate180 => Rect {
+            left: x - start - width,
+            top: y - top - height,
+            width,
+            height,
+        },
+        FontTransform::Rotate270 => Rect {
+            left: x + top,
+            top: y - start - width,
+            width: height,
+            height: width,
+        },
     }
 }
 
@@ -218,7 +272,9 @@ fn coordinate(units: i32) -> f64 {
 
 /// Formats points as `x,y x,y …`.
 fn point_list(points: impl IntoIterator<Item = BackendCoord>) -> String {
-    let points = points.into_iter().map(|(x, y)| format!("{},{}", coordinate(x), coordinate(y)));
+    let points = points
+        .into_iter()
+        .map(|(x, y)| format!("{},{}", coordinate(x), coordinate(y)));
     points.collect::<Vec<_>>().join(" ")
 }
 
@@ -231,16 +287,34 @@ struct Paint {
 }
 
 impl Paint {
-    fn new(attribute: &'static str, BackendColor { alpha, rgb: (red, green, blue) }: BackendColor) -> Paint {
-        Paint { attribute, colour: Colour(red, green, blue), opacity: alpha }
+    fn new(
+        attribute: &'static str,
+        BackendColor {
+            alpha,
+            rgb: (red, green, blue),
+        }: BackendColor,
+    ) -> Paint {
+        Paint {
+            attribute,
+            colour: Colour(red, green, blue),
+            opacity: alpha,
+        }
     }
 }
 
 impl Display for Paint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Paint { attribute, colour, opacity } = self;
+        let Paint {
+            attribute,
+            colour,
+            opacity,
+        } = self;
         write!(f, "{attribute}=\"{colour}\"")?;
-        if *opacity < 1.0 { write!(f, " {attribute}-opacity=\"{opacity}\"") } else { Ok(()) }
+        if *opacity < 1.0 {
+            write!(f, " {attribute}-opacity=\"{opacity}\"")
+        } else {
+            Ok(())
+        }
     }
 }
 
@@ -254,13 +328,21 @@ struct Stroke {
 
 impl Stroke {
     fn new(style: &impl BackendStyle) -> Stroke {
-        Stroke { paint: Paint::new("stroke", style.color()), width: style.stroke_width() }
+        Stroke {
+            paint: Paint::new("stroke", style.color()),
+            width: style.stroke_width(),
+        }
     }
 }
 
 impl Display for Stroke {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "fill=\"none\" {} stroke-width=\"{}\"", self.paint, to_pixels(self.width))
+        write!(
+            f,
+            "fill=\"none\" {} stroke-width=\"{}\"",
+            self.paint,
+            to_pixels(self.width)
+        )
     }
 }
 
@@ -273,16 +355,25 @@ mod tests {
     #[test]
     fn coordinates_keep_fractions_of_pixels_and_are_not_clipped() {
         let line = [(-2.0, 0.5), (30.3, 7.0)];
-        let svg = Canvas::draw(Page::SCREEN, (10, 10), |canvas| canvas.line(&line, INK, 1.3));
-        let path = r##"<path d="M-2,0.5 30.3,7" fill="none" stroke="#222222" stroke-width="1.3"/>"##;
+        let svg = Canvas::draw(Page::SCREEN, (10, 10), |canvas| {
+            canvas.line(&line, INK, 1.3)
+        });
+        let path =
+            r##"<path d="M-2,0.5 30.3,7" fill="none" stroke="#222222" stroke-width="1.3"/>"##;
         assert!(svg.contains(path), "{svg}");
     }
 
     #[test]
     fn the_dashes_of_a_line_are_one_element() {
-        let look = Look { colour: INK, marker: Marker::Circle, dash: Some((3, 1)) };
+        let look = Look {
+            colour: INK,
+            marker: Marker::Circle,
+            dash: Some((3, 1)),
+        };
         let line = [(0.0, 0.0), (5.0, 0.0), (5.0, 5.0)];
-        let svg = Canvas::draw(Page::SCREEN, (10, 10), |canvas| canvas.path(&line, look, 1.0));
+        let svg = Canvas::draw(Page::SCREEN, (10, 10), |canvas| {
+            canvas.path(&line, look, 1.0)
+        });
         assert!(svg.contains("d=\"M0,0 3,0M4,0 5,0 5,2M5,3 5,5\""), "{svg}");
     }
 }

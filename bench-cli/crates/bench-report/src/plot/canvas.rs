@@ -73,8 +73,16 @@ impl Canvas {
     /// Draws a plot of `width` × `height` pixels for a page and returns its SVG.
     pub fn draw(page: Page, (width, height): (i32, i32), draw: impl FnOnce(&mut Canvas)) -> String {
         let shown = width - 2 * page.crop();
-        let visible = Rect { left: page.crop().into(), top: 0.0, width: shown.into(), height: height.into() };
-        let mut canvas = Canvas { right_edge: Some(visible.left + visible.width), ..Canvas::default() };
+        let visible = Rect {
+            left: page.crop().into(),
+            top: 0.0,
+            width: shown.into(),
+            height: height.into(),
+        };
+        let mut canvas = Canvas {
+            right_edge: Some(visible.left + visible.width),
+            ..Canvas::default()
+        };
         draw(&mut canvas);
         overlaps::assert_legible(&canvas.marks, visible);
         let svg = format!(
@@ -87,7 +95,10 @@ impl Canvas {
             canvas.notes
         );
         // Series names may contain control characters, which XML forbids.
-        svg.replace(|c: char| c.is_control() && c != '\n' && c != '\t', "\u{fffd}")
+        svg.replace(
+            |c: char| c.is_control() && c != '\n' && c != '\t',
+            "\u{fffd}",
+        )
     }
 
     /// Calls `draw` with a plotters drawing area, and adds what it draws on top of the existing elements.
@@ -104,19 +115,34 @@ impl Canvas {
         self.with_root(|root| {
             // plotters clamps points to the area, which would bend a line that starts at a negative position.
             let (corner, size) = (-MAX_COORDINATE, 2 * MAX_COORDINATE);
-            let area = root.shrink((corner, corner), (size, size)).apply_coord_spec(PixelCoord);
-            elements.into_iter().try_for_each(|element| area.draw(&element))
+            let area = root
+                .shrink((corner, corner), (size, size))
+                .apply_coord_spec(PixelCoord);
+            elements
+                .into_iter()
+                .try_for_each(|element| area.draw(&element))
         });
     }
 
     /// Writes text so that its `anchor` is at the position.
-    pub(super) fn text(&mut self, at: Position, anchor: Pos, text: &str, font: Font, colour: Colour) {
+    pub(super) fn text(
+        &mut self,
+        at: Position,
+        anchor: Pos,
+        text: &str,
+        font: Font,
+        colour: Colour,
+    ) {
         self.add([Text::new(text.to_owned(), at, font.style(colour).pos(anchor)).into_dyn()]);
     }
 
     /// Adds a tooltip at a position. PNG and PDF output omits it.
     pub fn note(&mut self, (x, y): Position, note: &Note) {
-        let run = note.run.as_ref().map(|run| format!(" data-run=\"{}\"", escape(run))).unwrap_or_default();
+        let run = note
+            .run
+            .as_ref()
+            .map(|run| format!(" data-run=\"{}\"", escape(run)))
+            .unwrap_or_default();
         let text = escape(&note.text);
         let _ = write!(
             self.notes,
@@ -126,9 +152,17 @@ impl Canvas {
 
     /// Writes left-aligned text, vertically centred on `y`. Shortens a text that would leave the page.
     pub fn write(&mut self, (x, y): (i32, i32), text: &str, font: Font, colour: Colour) {
-        let room = self.right_edge.map_or(f64::INFINITY, |edge| edge - f64::from(x));
+        let room = self
+            .right_edge
+            .map_or(f64::INFINITY, |edge| edge - f64::from(x));
         let text = shortened(text, font, room);
-        self.text((f64::from(x), f64::from(y)), Pos::new(HPos::Left, VPos::Center), &text, font, colour);
+        self.text(
+            (f64::from(x), f64::from(y)),
+            Pos::new(HPos::Left, VPos::Center),
+            &text,
+            font,
+            colour,
+        );
     }
 
     /// Draws a marker with a white rim, which keeps overlapping points apart.
@@ -138,7 +172,10 @@ impl Canvas {
 
     /// Draws the outline of a marker.
     pub(super) fn hollow_marker(&mut self, at: Position, look: Look, radius: f64) {
-        self.add([shapes::marker(at, look, radius), shapes::hole(at, look, radius)]);
+        self.add([
+            shapes::marker(at, look, radius),
+            shapes::hole(at, look, radius),
+        ]);
     }
 
     /// Draws the ring that marks a point as being on the Pareto front.
@@ -149,7 +186,10 @@ impl Canvas {
     /// Draws the star that marks a recommended configuration.
     pub fn star(&mut self, at: Position) {
         self.add([shapes::star(at)]);
-        self.marks.push(Mark { text: None, place: Rect::around(at, STAR_RADIUS) });
+        self.marks.push(Mark {
+            text: None,
+            place: Rect::around(at, STAR_RADIUS),
+        });
     }
 
     /// Draws a polyline in the colour and dash pattern of `look`.
@@ -196,12 +236,18 @@ pub struct Font {
 
 /// Returns the regular font with a line height of `size` pixels.
 pub const fn regular(size: i32) -> Font {
-    Font { size, is_bold: false }
+    Font {
+        size,
+        is_bold: false,
+    }
 }
 
 /// Returns the bold font with a line height of `size` pixels.
 pub const fn bold(size: i32) -> Font {
-    Font { size, is_bold: true }
+    Font {
+        size,
+        is_bold: true,
+    }
 }
 
 impl Font {
@@ -210,9 +256,17 @@ impl Font {
     }
 
     pub(super) fn style(self, colour: Colour) -> TextStyle<'static> {
-        let weight = if self.is_bold { FontStyle::Bold } else { FontStyle::Normal };
-        FontDesc::new(FontFamily::Name(FAMILY), f64::from(to_units(self.em())), weight)
-            .color(&shapes::rgb(colour))
+        let weight = if self.is_bold {
+            FontStyle::Bold
+        } else {
+            FontStyle::Normal
+        };
+        FontDesc::new(
+            FontFamily::Name(FAMILY),
+            f64::from(to_units(self.em())),
+            weight,
+        )
+        .color(&shapes::rgb(colour))
     }
 }
 
@@ -222,7 +276,9 @@ static FONTS: LazyLock<[FontRef<'static>; 2]> = LazyLock::new(|| {
 
 /// Returns whether the bundled font can draw `letter`.
 pub(super) fn has_glyph(letter: char) -> bool {
-    letter.is_ascii() || letter.is_whitespace() || FONTS.iter().all(|font| font.glyph_id(letter).0 != 0)
+    letter.is_ascii()
+        || letter.is_whitespace()
+        || FONTS.iter().all(|font| font.glyph_id(letter).0 != 0)
 }
 
 /// Measures text in pixels, ignoring kerning.
@@ -261,11 +317,20 @@ mod tests {
     #[test]
     fn notes_come_last_and_are_escaped() {
         let svg = Canvas::draw(Page::SCREEN, (10, 10), |canvas| {
-            canvas
-                .note((1.0, 2.0), &Note { run: Some("a\"b".to_owned()), text: "a < b & c\u{1b}".to_owned() });
+            canvas.note(
+                (1.0, 2.0),
+                &Note {
+                    run: Some("a\"b".to_owned()),
+                    text: "a < b & c\u{1b}".to_owned(),
+                },
+            );
         });
         assert!(svg.contains("data-run=\"a&quot;b\""), "{svg}");
-        assert!(svg.trim_end().ends_with("<title>a &lt; b &amp; c\u{fffd}</title></circle></svg>"), "{svg}");
+        assert!(
+            svg.trim_end()
+                .ends_with("<title>a &lt; b &amp; c\u{fffd}</title></circle></svg>"),
+            "{svg}"
+        );
         let bare = Canvas::draw(Page::SCREEN, (10, 10), |_| {});
         assert_eq!(without_notes(&svg), bare);
         assert_eq!(without_notes(&bare), bare);

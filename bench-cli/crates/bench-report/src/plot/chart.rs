@@ -20,12 +20,17 @@ impl<'a> Chart<'a> {
     /// Starts a chart by drawing its grid, axes, tick labels and axis titles.
     pub(super) fn new(canvas: &'a mut Canvas, axes: Axes) -> Chart<'a> {
         axes.draw(canvas);
-        Chart { canvas, labels: Labels::from_axes(&axes), axes }
+        Chart {
+            canvas,
+            labels: Labels::from_axes(&axes),
+            axes,
+        }
     }
 
     /// Draws a series of plotters elements, such as those of [`shapes`].
     pub(super) fn draw(&mut self, series: impl IntoIterator<Item = Element>) {
-        self.canvas.with_root(|root| self.axes.context(root)?.draw_series(series).map(|_| ()));
+        self.canvas
+            .with_root(|root| self.axes.context(root)?.draw_series(series).map(|_| ()));
     }
 
     pub(super) fn line(&mut self, points: &[Point], look: Look, width: f64) {
@@ -38,8 +43,17 @@ impl<'a> Chart<'a> {
         self.draw([shapes::polygon(outline, colour, opacity)]);
     }
 
-    pub(super) fn markers(&mut self, points: impl IntoIterator<Item = Point>, look: Look, radius: f64) {
-        self.draw(points.into_iter().map(|at| shapes::marker(at, look, radius)));
+    pub(super) fn markers(
+        &mut self,
+        points: impl IntoIterator<Item = Point>,
+        look: Look,
+        radius: f64,
+    ) {
+        self.draw(
+            points
+                .into_iter()
+                .map(|at| shapes::marker(at, look, radius)),
+        );
     }
 
     pub(super) fn tooltip(&mut self, at: Point, note: &Note) {
@@ -66,12 +80,16 @@ impl<'a> Chart<'a> {
         colour: Colour,
     ) -> bool {
         let at = self.position(at);
-        self.labels.write(self.canvas, (at, reach), text, font_size, colour)
+        self.labels
+            .write(self.canvas, (at, reach), text, font_size, colour)
     }
 
     /// Selects up to `max` of the points, preserving outliers and the overall shape; see [`thin`].
     pub(super) fn thin(&self, points: &[Point], max: usize) -> Vec<Point> {
-        self.thin_indices(points, max).into_iter().map(|index| points[index]).collect()
+        self.thin_indices(points, max)
+            .into_iter()
+            .map(|index| points[index])
+            .collect()
     }
 
     pub(super) fn thin_indices(&self, points: &[Point], max: usize) -> Vec<usize> {
@@ -111,8 +129,9 @@ mod tests {
 
     #[test]
     fn thinning_keeps_outliers() {
-        let mut points: Vec<Position> =
-            (0..10_000).map(|index| (f64::from(index % 100), f64::from(index / 100))).collect();
+        let mut points: Vec<Position> = (0..10_000)
+            .map(|index| (f64::from(index % 100), f64::from(index / 100)))
+            .collect();
         points.push((40_000.0, 90_000.0));
         let kept = thin(&points, 50);
         assert!(kept.len() <= 50 && kept.contains(&10_000), "{kept:?}");
@@ -122,13 +141,26 @@ mod tests {
     #[test]
     fn markers_lie_under_their_tooltips_even_outside_the_axes() {
         let (x, y) = (Axis::linear(100.0), Axis::logarithmic([1.25, 80.0]));
-        let axes = Axes { left: 70, top: 20, width: 105, height: 200, x, y };
-        for (at, position) in [((50.5, 10.0), (120.5, 120.0)), ((1e300, 0.0), (175.0, 220.0))] {
+        let axes = Axes {
+            left: 70,
+            top: 20,
+            width: 105,
+            height: 200,
+            x,
+            y,
+        };
+        for (at, position) in [
+            ((50.5, 10.0), (120.5, 120.0)),
+            ((1e300, 0.0), (175.0, 220.0)),
+        ] {
             assert_eq!(axes.at(at.0, at.1), position);
             let svg = Canvas::draw(Page::SCREEN, (200, 300), |canvas| {
                 Chart::new(canvas, axes.clone()).markers([at], Look::solid(INK), 2.0);
             });
-            assert!(svg.contains(&format!("cx=\"{}\" cy=\"{}\"", position.0, position.1)), "{svg}");
+            assert!(
+                svg.contains(&format!("cx=\"{}\" cy=\"{}\"", position.0, position.1)),
+                "{svg}"
+            );
         }
     }
 }

@@ -29,22 +29,43 @@ const MAX_CURVES: usize = 7;
 ///
 /// # Errors
 /// If no run has a latency distribution.
-pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::Result<String> {
+pub fn draw(
+    Content {
+        series,
+        recommended,
+        page,
+        ..
+    }: Content<'_>,
+) -> anyhow::Result<String> {
     let panel = |series| DistributionPanel::new(series, recommended);
-    let panels: Vec<DistributionPanel<'_>> =
-        series.iter().map(panel).filter(|panel| !panel.curves.is_empty()).collect();
-    ensure!(!panels.is_empty(), "latencies.csv is missing, or lacks the latencies of these runs");
+    let panels: Vec<DistributionPanel<'_>> = series
+        .iter()
+        .map(panel)
+        .filter(|panel| !panel.curves.is_empty())
+        .collect();
+    ensure!(
+        !panels.is_empty(),
+        "latencies.csv is missing, or lacks the latencies of these runs"
+    );
     let layout = Layout {
         page,
         title: "Distribution of stable latencies",
         subtitle: &[
             "Share of values that no read lacked after a given time (median over runs).",
             "A plateau between two steep parts means that the latencies form two groups.",
-            if panels.len() > 1 { "Each panel has its own scale." } else { "" },
+            if panels.len() > 1 {
+                "Each panel has its own scale."
+            } else {
+                ""
+            },
         ],
         footer: layout::settings(series),
     };
-    let per_row = if page.width().is_some() { 1 } else { panels.len().min(MAX_COLUMNS) };
+    let per_row = if page.width().is_some() {
+        1
+    } else {
+        panels.len().min(MAX_COLUMNS)
+    };
     let columns = per_row as i32;
     let screen = columns * (axes::LEFT + CHART.0 + MARGIN) - MARGIN;
     let width = layout::width(page, screen.max(layout::COLUMN));
@@ -54,13 +75,20 @@ pub fn draw(Content { series, recommended, page, .. }: Content<'_>) -> anyhow::R
     let entries = |panel: &DistributionPanel<'_>| {
         let curves = panel.curves.iter().map(entry);
         let own = series.iter().filter(|series| series.name == panel.name);
-        Legend::row(curves.chain(Recommended::entry(recommended, own)), axes::LEFT + chart.0)
+        Legend::row(
+            curves.chain(Recommended::entry(recommended, own)),
+            axes::LEFT + chart.0,
+        )
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
     let legend = legends.iter().map(Legend::height).max().unwrap_or_default();
     let rows = panels.len().div_ceil(per_row) as i32;
     let panel_height = CHART_TITLE + legend + chart.1 + axes::BELOW;
-    ensure!(rows * panel_height < 20_000, "{} series are too many for one plot", panels.len());
+    ensure!(
+        rows * panel_height < 20_000,
+        "{} series are too many for one plot",
+        panels.len()
+    );
     Ok(layout.draw((width, rows * panel_height), |canvas, top| {
         for (index, (panel, panel_legend)) in panels.iter().zip(&legends).enumerate() {
             let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
@@ -119,17 +147,26 @@ impl<'a> DistributionPanel<'a> {
                 })
             })
             .collect();
-        let mut shown: BTreeSet<usize> = evenly_spaced(known.len(), MAX_CURVES).into_iter().collect();
+        let mut shown: BTreeSet<usize> =
+            evenly_spaced(known.len(), MAX_CURVES).into_iter().collect();
         shown.extend((0..known.len()).filter(|&index| known[index].recommended.is_some()));
         let curves = shown.iter().enumerate();
-        let curves =
-            curves.map(|(n, &index)| CumulativeCurve { look: look(n, shown.len()), ..known[index].clone() });
-        DistributionPanel { name: series.name.clone(), curves: curves.collect() }
+        let curves = curves.map(|(n, &index)| CumulativeCurve {
+            look: look(n, shown.len()),
+            ..known[index].clone()
+        });
+        DistributionPanel {
+            name: series.name.clone(),
+            curves: curves.collect(),
+        }
     }
 
     /// Returns the longest latency in milliseconds.
     fn longest(&self) -> f64 {
-        self.curves.iter().filter_map(|curve| curve.percentiles.last().copied()).fold(0.0, f64::max)
+        self.curves
+            .iter()
+            .filter_map(|curve| curve.percentiles.last().copied())
+            .fold(0.0, f64::max)
     }
 
     fn draw(&self, chart: &mut Chart<'_>) {
@@ -139,8 +176,10 @@ impl<'a> DistributionPanel<'a> {
             chart.line(&line, curve.look, 1.8);
             chart.avoid_line(&line);
         }
-        let stars =
-            self.curves.iter().filter_map(|curve| Some((curve.recommended?, (curve.percentiles[50], 50.0))));
+        let stars = self
+            .curves
+            .iter()
+            .filter_map(|curve| Some((curve.recommended?, (curve.percentiles[50], 50.0))));
         recommended::draw_stars(chart, &stars.collect::<Vec<_>>(), &[]);
     }
 }
@@ -149,14 +188,19 @@ impl<'a> DistributionPanel<'a> {
 fn medians(runs: &[&Distribution]) -> Option<Vec<f64>> {
     let percentiles = runs.first()?.percentiles().len();
     let median = |percent: usize| {
-        Spread::of(runs.iter().map(|run| run.percentiles()[percent] as f64)).map(|spread| spread.median)
+        Spread::of(runs.iter().map(|run| run.percentiles()[percent] as f64))
+            .map(|spread| spread.median)
     };
     (0..percentiles).map(median).collect()
 }
 
 /// Shades curves from light to dark by index, so that their order is clear without the legend.
 fn look(index: usize, count: usize) -> Look {
-    let share = if count > 1 { index as f64 / (count - 1) as f64 } else { 1.0 };
+    let share = if count > 1 {
+        index as f64 / (count - 1) as f64
+    } else {
+        1.0
+    };
     Look::solid(style::between(style::LIGHT, style::DARK, share))
 }
 
@@ -176,13 +220,22 @@ mod tests {
     fn each_timeout_is_a_curve() {
         let records: Vec<RunRecord> = [50, 100, 200]
             .iter()
-            .flat_map(|&timeout| [1, 2].map(|run| with_latencies(timeout, run, &[timeout, 2 * timeout])))
+            .flat_map(|&timeout| {
+                [1, 2].map(|run| with_latencies(timeout, run, &[timeout, 2 * timeout]))
+            })
             .collect();
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        for word in [">50 ms</text>", ">200 ms</text>", "values (%)", "stable latency (ms)"] {
+        for word in [
+            ">50 ms</text>",
+            ">200 ms</text>",
+            "values (%)",
+            "stable latency (ms)",
+        ] {
             assert!(svg.replace('\n', "").contains(word), "{word}");
         }
-        let none = draw(Content::of(&Series::group(&[example(50, 1)]))).unwrap_err().to_string();
+        let none = draw(Content::of(&Series::group(&[example(50, 1)])))
+            .unwrap_err()
+            .to_string();
         assert!(none.contains("latencies.csv"), "{none}");
     }
 

@@ -34,7 +34,10 @@ const MEDIAN_RADIUS: f64 = 2.0;
 pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String> {
     let rows = Effects::all(series);
     let Some(first) = rows.first() else {
-        if series.iter().all(|series| series.values(Metric::P50).is_empty()) {
+        if series
+            .iter()
+            .all(|series| series.values(Metric::P50).is_empty())
+        {
             bail!(nothing_to_draw(series));
         }
         bail!("fewer than two parameters vary");
@@ -53,7 +56,10 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     let layout = Layout {
         page,
         title: "Effects of the parameters",
-        subtitle: &[&first_line, "Small points: the median of each configuration."],
+        subtitle: &[
+            &first_line,
+            "Small points: the median of each configuration.",
+        ],
         footer: layout::settings(series),
     };
     let columns = shown.len() as i32;
@@ -61,7 +67,10 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     let all = layout::width(page, screen.max(layout::FOOTER_WIDTH));
     let width = (all + MARGIN) / columns - MARGIN;
     let chart = (width - axes::LEFT, CHART.1);
-    ensure!(chart.0 >= MIN_CHART_WIDTH, "a panel for each of {columns} parameters needs a larger --width");
+    ensure!(
+        chart.0 >= MIN_CHART_WIDTH,
+        "a panel for each of {columns} parameters needs a larger --width"
+    );
     let height = HEADER_HEIGHT + chart.1 + axes::BELOW;
     let size = (all, rows.len() as i32 * height);
     Ok(layout.draw(size, |canvas, top| {
@@ -69,9 +78,16 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
             let y = y_axis(effects);
             for (column, &index) in (0..).zip(&shown) {
                 let corner = (MARGIN + column * (width + MARGIN), top + row * height);
-                let y = if column == 0 { y.clone().titled(title(effects.figure)) } else { y.clone() };
-                let panel =
-                    EffectPanel { main: &effects.parameters[index], term: &effects.terms[index], chart };
+                let y = if column == 0 {
+                    y.clone().titled(title(effects.figure))
+                } else {
+                    y.clone()
+                };
+                let panel = EffectPanel {
+                    main: &effects.parameters[index],
+                    term: &effects.terms[index],
+                    chart,
+                };
                 panel.draw(canvas, corner, y);
             }
         }
@@ -81,21 +97,30 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
 /// Returns whether some combination of the parameters' values has no correct run, as after a search.
 fn has_gaps(series: &[Series<'_>]) -> bool {
     let records = series.iter().flat_map(|series| &series.records);
-    let runs: Vec<&RunSpec> = records.filter(|record| record.is_ok()).map(|record| &record.run).collect();
+    let runs: Vec<&RunSpec> = records
+        .filter(|record| record.is_ok())
+        .map(|record| &record.run)
+        .collect();
     let varying = Parameter::varying(runs.iter().copied());
     let mut combinations = 1_usize;
     for parameter in &varying {
         let values: BTreeSet<_> = runs.iter().map(|run| parameter.of(run)).collect();
         combinations = combinations.saturating_mul(values.len());
     }
-    let measured: BTreeSet<Vec<_>> =
-        runs.iter().map(|run| varying.iter().map(|parameter| parameter.of(run)).collect()).collect();
+    let measured: BTreeSet<Vec<_>> = runs
+        .iter()
+        .map(|run| varying.iter().map(|parameter| parameter.of(run)).collect())
+        .collect();
     measured.len() < combinations
 }
 
 /// Returns the sorted indices of the parameters that explain the largest share of any metric's variance.
 fn strongest(rows: &[Effects], count: usize) -> Vec<usize> {
-    let strength = |index: &usize| rows.iter().map(|effects| effects.terms[*index].share).fold(0.0, f64::max);
+    let strength = |index: &usize| {
+        rows.iter()
+            .map(|effects| effects.terms[*index].share)
+            .fold(0.0, f64::max)
+    };
     let mut indices: Vec<usize> = (0..count).collect();
     indices.sort_by(|a, b| strength(b).total_cmp(&strength(a)));
     indices.truncate(MAX_PANELS);
@@ -135,20 +160,42 @@ struct EffectPanel<'a> {
 impl EffectPanel<'_> {
     fn draw(&self, canvas: &mut Canvas, (left, top): (i32, i32), y: Axis) {
         let left = left + axes::LEFT;
-        canvas.write((left, top + 14), &self.main.parameter.words(), bold(15), INK);
+        canvas.write(
+            (left, top + 14),
+            &self.main.parameter.words(),
+            bold(15),
+            INK,
+        );
         let (width, height) = self.chart;
         let [long, short] = self.effect();
-        let effect = if text_width(&long, regular(13)) > f64::from(width) { short } else { long };
+        let effect = if text_width(&long, regular(13)) > f64::from(width) {
+            short
+        } else {
+            long
+        };
         canvas.write((left, top + 32), &effect, regular(13), MUTED);
         let x = self.x_axis().titled(self.main.title.clone());
-        let mut chart = Chart::new(canvas, Axes { left, top: top + HEADER_HEIGHT, width, height, x, y });
+        let mut chart = Chart::new(
+            canvas,
+            Axes {
+                left,
+                top: top + HEADER_HEIGHT,
+                width,
+                height,
+                x,
+                y,
+            },
+        );
         let levels = self.main.levels.iter().enumerate();
         let medians = levels.flat_map(|(index, level)| {
             let x = self.x(index, level);
             level.medians.iter().map(move |median| (x, *median))
         });
         let medians: Vec<Point> = medians.collect();
-        let medians = chart.thin(&medians, runs::points_per_group(Metric::LIMITED.len() * MAX_PANELS));
+        let medians = chart.thin(
+            &medians,
+            runs::points_per_group(Metric::LIMITED.len() * MAX_PANELS),
+        );
         chart.markers(medians, Look::solid(PALE), MEDIAN_RADIUS);
         let average = |(index, level)| (self.x(index, level), level.mean);
         let averages: Vec<Point> = self.main.levels.iter().enumerate().map(average).collect();
@@ -174,8 +221,11 @@ impl EffectPanel<'_> {
             factor @ ..2.0 => format!("{:.0} % higher", 100.0 * (factor - 1.0)),
             factor => format!("{factor:.1}× higher"),
         };
-        [format!("{size} for {} than for {}", high.label, low.label), format!("up to {size}")]
-            .map(|text| self.term.explained(&text))
+        [
+            format!("{size} for {} than for {}", high.label, low.label),
+            format!("up to {size}"),
+        ]
+        .map(|text| self.term.explained(&text))
     }
 
     fn is_numeric(&self) -> bool {
@@ -183,7 +233,10 @@ impl EffectPanel<'_> {
     }
 
     fn x(&self, index: usize, level: &Level) -> f64 {
-        level.x.filter(|_| self.is_numeric()).unwrap_or(index as f64)
+        level
+            .x
+            .filter(|_| self.is_numeric())
+            .unwrap_or(index as f64)
     }
 
     fn x_axis(&self) -> Axis {
@@ -213,8 +266,10 @@ mod tests {
                 record.metrics_mut().msgs_per_op = Some(nodes as f64);
             })
         };
-        let records: Vec<RunRecord> =
-            [5, 10, 25].into_iter().flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode))).collect();
+        let records: Vec<RunRecord> = [5, 10, 25]
+            .into_iter()
+            .flat_map(|nodes| ["push", "pull"].map(|mode| run(nodes, mode)))
+            .collect();
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
         for word in [
             "5.0× higher for 25 than for 5",
@@ -228,7 +283,11 @@ mod tests {
         ] {
             assert!(svg.contains(word), "{word}\n{svg}");
         }
-        let alone = draw(Content::of(&Series::group(&[example(50, 1), example(100, 1)]))).unwrap_err();
+        let alone = draw(Content::of(&Series::group(&[
+            example(50, 1),
+            example(100, 1),
+        ])))
+        .unwrap_err();
         assert_eq!(alone.to_string(), "fewer than two parameters vary");
     }
 }

@@ -15,8 +15,8 @@ use super::levels::Levels;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
-    BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES, PLOTS,
-    Recommended, heat_map, latency, messages, overlay,
+    BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
+    PLOTS, Recommended, heat_map, latency, messages, overlay,
 };
 use crate::Picture;
 
@@ -59,7 +59,9 @@ impl<'c, 'a> Figures<'c, 'a> {
         let as_written = series.split_off(conclusions.series().len());
         if let Some(series) = on_words.as_mut() {
             // A rename of one of the words has no effect here, and is valid all the same.
-            renames.chunks(1).for_each(|rename| drop(rename::apply(rename, series)));
+            renames
+                .chunks(1)
+                .for_each(|rename| drop(rename::apply(rename, series)));
         }
         mark_forecasts(&mut series);
         let curves = conclusions.curves().to_vec();
@@ -89,20 +91,37 @@ impl<'c, 'a> Figures<'c, 'a> {
         let named = |sweeps: &[(String, Vec<Series<'a>>)], renames: &[Rename]| {
             let names = rename::as_designs(renames, sweeps)?;
             let all = sweeps.iter().flat_map(|(_, series)| series).zip(names);
-            Ok::<Vec<_>, UsageError>(all.map(|(one, name)| Series { name, ..one.clone() }).collect())
+            Ok::<Vec<_>, UsageError>(
+                all.map(|(one, name)| Series {
+                    name,
+                    ..one.clone()
+                })
+                .collect(),
+            )
         };
         let mut series = named(combined.sweeps(), renames)?;
         mark_forecasts(&mut series);
         let on_words = combined.on_words().map(|sweeps| {
             // A rename of one of the words has no effect here, and is valid all the same.
             let applies = |one: &&Rename| named(sweeps, std::slice::from_ref(*one)).is_ok();
-            named(sweeps, &renames.iter().filter(applies).cloned().collect::<Vec<_>>())
+            named(
+                sweeps,
+                &renames.iter().filter(applies).cloned().collect::<Vec<_>>(),
+            )
         });
-        let sweeps = combined.conclusions().iter().map(|(_, conclusions)| conclusions);
-        let curves: Vec<Curve<'a>> = sweeps.clone().flat_map(Conclusions::curves).cloned().collect();
+        let sweeps = combined
+            .conclusions()
+            .iter()
+            .map(|(_, conclusions)| conclusions);
+        let curves: Vec<Curve<'a>> = sweeps
+            .clone()
+            .flat_map(Conclusions::curves)
+            .cloned()
+            .collect();
         let extended = extend(&series, &curves);
-        let mut recommended: Vec<Recommended> =
-            sweeps.flat_map(|conclusions| Recommended::from_conclusions(conclusions, &extended)).collect();
+        let mut recommended: Vec<Recommended> = sweeps
+            .flat_map(|conclusions| Recommended::from_conclusions(conclusions, &extended))
+            .collect();
         // The stars are the rows of the table of designs.
         recommended.retain(|star| !star.is_unclear);
         Ok(Figures {
@@ -122,15 +141,23 @@ impl<'c, 'a> Figures<'c, 'a> {
     pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
         let (_, on_axis) = Levels::split(&self.series);
         match Series::share_axis(&on_axis) && !on_axis.iter().all(Series::is_unbatched) {
-            true => overlay::render(Content { series: &self.extended, ..self.content() }, combined.sweeps()),
+            true => overlay::render(
+                Content {
+                    series: &self.extended,
+                    ..self.content()
+                },
+                combined.sweeps(),
+            ),
             false => self.draw(FRONTIER),
         }
     }
 
     /// Draws the plot with this name as SVG.
     pub fn draw(&self, name: &str) -> anyhow::Result<String> {
-        let (_, _, draw) =
-            PLOTS.iter().find(|plot| plot.0 == name).with_context(|| format!("there is no plot {name}"))?;
+        let (_, _, draw) = PLOTS
+            .iter()
+            .find(|plot| plot.0 == name)
+            .with_context(|| format!("there is no plot {name}"))?;
         let with_written = [&self.extended[..], &self.as_written].concat();
         let content = match &self.on_words {
             // Alternatives are side by side anyway, with their stars.
@@ -138,21 +165,37 @@ impl<'c, 'a> Figures<'c, 'a> {
                 if [LATENCY_FIT, MESSAGES, BYTES].contains(&name)
                     && !Series::are_alternatives(&self.series) =>
             {
-                Content { series, recommended: &[], ..self.content() }
+                Content {
+                    series,
+                    recommended: &[],
+                    ..self.content()
+                }
             }
-            _ if [MESSAGES, FRONTIER].contains(&name) => Content { series: &with_written, ..self.content() },
-            _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => {
-                Content { series: &self.extended, ..self.content() }
-            }
+            _ if [MESSAGES, FRONTIER].contains(&name) => Content {
+                series: &with_written,
+                ..self.content()
+            },
+            _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => Content {
+                series: &self.extended,
+                ..self.content()
+            },
             _ => self.content(),
         };
         match name {
             LATENCY_FIT if self.on_words.is_none() => {
                 let (levels, _) = Levels::split(&[&self.series[..], &self.as_written].concat());
                 let with_curves = self.series.iter().cloned().zip(self.curves.iter().cloned());
-                let (series, curves): (Vec<_>, Vec<_>) =
-                    with_curves.filter(|(series, _)| !levels.contains(series)).unzip();
-                latency::render(Content { series: &series, ..content }, &curves, &levels)
+                let (series, curves): (Vec<_>, Vec<_>) = with_curves
+                    .filter(|(series, _)| !levels.contains(series))
+                    .unzip();
+                latency::render(
+                    Content {
+                        series: &series,
+                        ..content
+                    },
+                    &curves,
+                    &levels,
+                )
             }
             LATENCY_FIT => latency::render(content, &self.curves, &Levels::default()),
             HEAT_MAP => heat_map::render(content, &self.curves),
@@ -162,7 +205,11 @@ impl<'c, 'a> Figures<'c, 'a> {
 
     /// Returns the name of the main plot: that of the latencies, unless a table has none.
     pub fn main_plot(&self) -> &'static str {
-        if self.applies(LATENCY_FIT) { LATENCY_FIT } else { MESSAGES }
+        if self.applies(LATENCY_FIT) {
+            LATENCY_FIT
+        } else {
+            MESSAGES
+        }
     }
 
     /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
@@ -174,9 +221,11 @@ impl<'c, 'a> Figures<'c, 'a> {
             |&(name, caption, _)| (name, caption, self.draw(name)),
             |(name, caption, svg)| {
                 match svg {
-                    Ok(svg) => {
-                        pictures.push(Picture { name: name.to_owned(), caption: caption.to_owned(), svg })
-                    }
+                    Ok(svg) => pictures.push(Picture {
+                        name: name.to_owned(),
+                        caption: caption.to_owned(),
+                        svg,
+                    }),
                     Err(error) => on_error(name, error),
                 }
                 true
@@ -203,28 +252,52 @@ impl<'c, 'a> Figures<'c, 'a> {
                 continue;
             }
             // Shorten each part separately: truncating the whole name could make two names equal.
-            let parts: Vec<String> =
-                series[0].name.split(", ").map(|part| plain_name(&part.replace(' ', ""))).collect();
+            let parts: Vec<String> = series[0]
+                .name
+                .split(", ")
+                .map(|part| plain_name(&part.replace(' ', "")))
+                .collect();
             let mut name = format!("{LATENCY_FIT}-{}", parts.join("-"));
             if pictures.iter().any(|other| other.name == name) {
                 name += &format!("-{}", pictures.len());
             }
-            let caption = format!("Latency against {}: {} alone", series[0].axis.words(), series[0].name);
+            let caption = format!(
+                "Latency against {}: {} alone",
+                series[0].axis.words(),
+                series[0].name
+            );
             pictures.push(Picture {
                 name,
                 caption,
-                svg: latency::render(Content { series, ..self.content() }, curve, &Levels::default())?,
+                svg: latency::render(
+                    Content {
+                        series,
+                        ..self.content()
+                    },
+                    curve,
+                    &Levels::default(),
+                )?,
             });
         }
         Ok(pictures)
     }
 
     fn content(&self) -> Content<'_> {
-        Content { series: &self.series, limits: self.limits, recommended: &self.recommended, page: self.page }
+        Content {
+            series: &self.series,
+            limits: self.limits,
+            recommended: &self.recommended,
+            page: self.page,
+        }
     }
 
     fn applies(&self, name: &str) -> bool {
-        let runs = || self.series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+        let runs = || {
+            self.series
+                .iter()
+                .flat_map(|one| &one.records)
+                .map(|record| &record.run)
+        };
         let records = || self.series.iter().flat_map(|one| &one.records);
         let is_imported = runs().all(|run| !run.has_settings());
         let lacks = |quantile| self.series.iter().all(|one| one.lacks(quantile));
@@ -234,11 +307,18 @@ impl<'c, 'a> Figures<'c, 'a> {
             MESSAGES => !lacks_messages,
             BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
-            DISTRIBUTION if is_imported => records().any(|record| record.stable_distribution().is_some()),
+            DISTRIBUTION if is_imported => {
+                records().any(|record| record.stable_distribution().is_some())
+            }
             EFFECTS => Parameter::varying(runs()).len() > 1,
             DISTRIBUTION => runs().any(|run| run.settings.workload.has_stable_latencies()),
-            BREAKDOWN => self.series.iter().any(|one| !Breakdown::all(one).is_empty()),
-            HEAT_MAP => heat_map::has_heat_map(&self.series) && heat_map::has_heat_map(&self.extended),
+            BREAKDOWN => self
+                .series
+                .iter()
+                .any(|one| !Breakdown::all(one).is_empty()),
+            HEAT_MAP => {
+                heat_map::has_heat_map(&self.series) && heat_map::has_heat_map(&self.extended)
+            }
             _ => true,
         }
     }
@@ -246,10 +326,17 @@ impl<'c, 'a> Figures<'c, 'a> {
 
 /// In a post, the picture of a forecast must not say that the node itself batches.
 fn mark_forecasts(series: &mut [Series<'_>]) {
-    series.iter_mut().filter(|one| one.is_forecast()).for_each(|one| one.name.push_str(" (forecast)"));
+    series
+        .iter_mut()
+        .filter(|one| one.is_forecast())
+        .for_each(|one| one.name.push_str(" (forecast)"));
 }
 
 /// Adds to each of `series` the runs that followed the grid of its curve.
 fn extend<'a>(series: &[Series<'a>], curves: &[Curve<'a>]) -> Vec<Series<'a>> {
-    series.iter().zip(curves).map(|(series, curve)| series.with_runs(curve.further())).collect()
+    series
+        .iter()
+        .zip(curves)
+        .map(|(series, curve)| series.with_runs(curve.further()))
+        .collect()
 }

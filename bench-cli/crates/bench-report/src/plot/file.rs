@@ -48,7 +48,10 @@ pub fn font_warning<'a>(svgs: impl IntoIterator<Item = &'a str>) -> Option<Strin
 fn missing_glyphs(svg: &str) -> Vec<char> {
     let svg = without_notes(svg);
     let lines = svg.lines().filter(|line| !line.is_ascii());
-    lines.flat_map(str::chars).filter(|&letter| !has_glyph(letter)).collect()
+    lines
+        .flat_map(str::chars)
+        .filter(|&letter| !has_glyph(letter))
+        .collect()
 }
 
 /// Checks that a plot may be written to the user's `path`. An existing file may be overwritten only if it is
@@ -58,7 +61,11 @@ fn missing_glyphs(svg: &str) -> Vec<char> {
 /// [`UsageError`] for an unknown extension; another error if `path` is a folder or must not be overwritten.
 pub fn check_output(path: &Path) -> anyhow::Result<()> {
     Format::from_path(path)?;
-    ensure!(!path.is_dir(), "{} is a folder; give the name of a file in it", path.display());
+    ensure!(
+        !path.is_dir(),
+        "{} is a folder; give the name of a file in it",
+        path.display()
+    );
     let mut start = Vec::new();
     match File::open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -67,7 +74,10 @@ pub fn check_output(path: &Path) -> anyhow::Result<()> {
     .with_context(|| format!("cannot read {}, which would be replaced", path.display()))?;
     let is_svg = || String::from_utf8_lossy(&start).contains("<svg");
     ensure!(
-        start.is_empty() || start.starts_with(PNG_SIGNATURE) || start.starts_with(PDF_SIGNATURE) || is_svg(),
+        start.is_empty()
+            || start.starts_with(PNG_SIGNATURE)
+            || start.starts_with(PDF_SIGNATURE)
+            || is_svg(),
         "{} is not a plot, and a plot does not replace it; give another name, or remove it",
         path.display()
     );
@@ -89,12 +99,17 @@ enum Format {
 
 impl Format {
     fn from_path(path: &Path) -> Result<Format, UsageError> {
-        let extension = path.extension().map(|extension| extension.to_ascii_lowercase());
+        let extension = path
+            .extension()
+            .map(|extension| extension.to_ascii_lowercase());
         match extension.as_ref().and_then(|extension| extension.to_str()) {
             Some("svg") => Ok(Format::Svg),
             Some("png") => Ok(Format::Png),
             Some("pdf") => Ok(Format::Pdf),
-            _ => Err(UsageError::new(format!("{} should end in .svg, .png or .pdf", path.display()))),
+            _ => Err(UsageError::new(format!(
+                "{} should end in .svg, .png or .pdf",
+                path.display()
+            ))),
         }
     }
 }
@@ -107,7 +122,11 @@ const PRINT_SCALE: f32 = 600.0 / 96.0;
 /// Rasterises the plot, at print resolution if its size is in millimetres.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
     let tree = parse(svg)?;
-    let scale = if svg.split('>').next().is_some_and(|root| root.contains("mm\"")) {
+    let scale = if svg
+        .split('>')
+        .next()
+        .is_some_and(|root| root.contains("mm\""))
+    {
         PRINT_SCALE
     } else {
         SCREEN_SCALE
@@ -115,7 +134,11 @@ fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
     let scaled = |length: f32| (length * scale).ceil() as u32;
     let mut pixels = white_pixels(scaled(tree.size().width()), scaled(tree.size().height()))
         .context("the plot is too large")?;
-    resvg::render(&tree, Transform::from_scale(scale, scale), &mut pixels.as_mut());
+    resvg::render(
+        &tree,
+        Transform::from_scale(scale, scale),
+        &mut pixels.as_mut(),
+    );
     encode_opaque(&pixels).context("the plot cannot be written as PNG")
 }
 
@@ -142,7 +165,11 @@ fn encode_opaque(pixels: &Pixmap) -> Result<Vec<u8>, png::EncodingError> {
 /// Parses an SVG without its tooltips.
 fn parse(svg: &str) -> anyhow::Result<Tree> {
     let fontdb = Arc::clone(&FONTS);
-    let options = Options { font_family: FAMILY.to_owned(), fontdb, ..Options::default() };
+    let options = Options {
+        font_family: FAMILY.to_owned(),
+        fontdb,
+        ..Options::default()
+    };
     Tree::from_str(&without_notes(svg), &options).context("the plot cannot be rendered")
 }
 
@@ -162,15 +189,22 @@ const POINTS_PER_PIXEL: f32 = 72.0 / 96.0;
 /// Converts the plot to a one-page PDF of the same size, with searchable text.
 fn pdf(svg: &str) -> anyhow::Result<Vec<u8>> {
     let tree = parse(svg)?;
-    let size = Size::from_wh(tree.size().width() * POINTS_PER_PIXEL, tree.size().height() * POINTS_PER_PIXEL);
+    let size = Size::from_wh(
+        tree.size().width() * POINTS_PER_PIXEL,
+        tree.size().height() * POINTS_PER_PIXEL,
+    );
     let size = size.context("the plot has no size")?;
     let mut document = Document::new();
     let mut page = document.start_page_with(PageSettings::new(size));
     let mut surface = page.surface();
-    surface.draw_svg(&tree, size, SvgSettings::default()).context("the plot cannot be drawn as PDF")?;
+    surface
+        .draw_svg(&tree, size, SvgSettings::default())
+        .context("the plot cannot be drawn as PDF")?;
     surface.finish();
     page.finish();
-    document.finish().map_err(|error| anyhow!("the plot cannot be written as PDF: {error:?}"))
+    document
+        .finish()
+        .map_err(|error| anyhow!("the plot cannot be written as PDF: {error:?}"))
 }
 
 #[cfg(test)]
@@ -179,8 +213,15 @@ mod tests {
 
     #[test]
     fn only_missing_characters_cause_a_warning() {
-        assert_eq!(font_warning(["<text>Größe, Привет, λ ± 10\u{2009}000 − R²</text>"]), None);
-        assert!(font_warning(["<text>批量</text>", "<text>量</text>"]).unwrap().contains("lacks 批量, so"));
+        assert_eq!(
+            font_warning(["<text>Größe, Привет, λ ± 10\u{2009}000 − R²</text>"]),
+            None
+        );
+        assert!(
+            font_warning(["<text>批量</text>", "<text>量</text>"])
+                .unwrap()
+                .contains("lacks 批量, so")
+        );
     }
 
     #[test]
@@ -188,7 +229,13 @@ mod tests {
         let svg = "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"2\" height=\"1\">\
                    <rect width=\"1\" height=\"1\" fill=\"red\" opacity=\"0.2\"/></svg>";
         let pixels = Pixmap::decode_png(&png(svg).unwrap()).unwrap();
-        let row = [[255, 204, 204, 255], [255, 204, 204, 255], [255; 4], [255; 4]].concat();
+        let row = [
+            [255, 204, 204, 255],
+            [255, 204, 204, 255],
+            [255; 4],
+            [255; 4],
+        ]
+        .concat();
         assert_eq!(pixels.data(), row.repeat(2));
     }
 
@@ -198,8 +245,14 @@ mod tests {
                    <text x=\"1\" y=\"8\">hub</text></svg>";
         let document = pdf(svg).unwrap();
         let text = String::from_utf8_lossy(&document);
-        let size = text.split("/MediaBox").nth(1).and_then(|rest| rest.split(']').next());
-        assert!(text.starts_with("%PDF-") && size.is_some_and(|size| size.contains(" 238.")), "{size:?}");
+        let size = text
+            .split("/MediaBox")
+            .nth(1)
+            .and_then(|rest| rest.split(']').next());
+        assert!(
+            text.starts_with("%PDF-") && size.is_some_and(|size| size.contains(" 238.")),
+            "{size:?}"
+        );
         assert!(pdf("no svg").is_err());
     }
 

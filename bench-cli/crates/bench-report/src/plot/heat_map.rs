@@ -30,8 +30,14 @@ const LOWEST: Colour = Colour(0xf3, 0xf8, 0xfd);
 const HIGHEST: Colour = Colour(0x5b, 0x9b, 0xd5);
 const OUTLINES: [Look; 3] = [
     Look::solid(INK),
-    Look { dash: Some((6, 3)), ..Look::solid(VERMILION) },
-    Look { dash: Some((2, 3)), ..Look::solid(INK) },
+    Look {
+        dash: Some((6, 3)),
+        ..Look::solid(VERMILION)
+    },
+    Look {
+        dash: Some((2, 3)),
+        ..Look::solid(INK)
+    },
 ];
 
 /// The `(column, row)` of a cell. The indices are signed so that looking up a neighbour cannot underflow.
@@ -40,7 +46,9 @@ type Cell = (i32, i32);
 /// Returns whether the series form a grid of a size that a heat map can show.
 pub fn has_heat_map(series: &[Series<'_>]) -> bool {
     Series::share_axis(series)
-        && [series.len(), columns(series).len()].iter().all(|side| (2..=MAX_SIDE).contains(side))
+        && [series.len(), columns(series).len()]
+            .iter()
+            .all(|side| (2..=MAX_SIDE).contains(side))
 }
 
 pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
@@ -52,7 +60,12 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If no run is ok, or [`has_heat_map`] is false.
 pub(crate) fn render(
-    Content { series, limits, page, .. }: Content<'_>,
+    Content {
+        series,
+        limits,
+        page,
+        ..
+    }: Content<'_>,
     curves: &[Curve<'_>],
 ) -> anyhow::Result<String> {
     ensure!(
@@ -64,14 +77,22 @@ pub(crate) fn render(
         "a heat map needs 2 to {MAX_SIDE} values on the horizontal axis, and as many series; sweep a second \
          parameter with --param, or choose another axis with --x"
     );
-    let has_values = |metric: &Metric| series.iter().any(|series| !series.values(*metric).is_empty());
+    let has_values = |metric: &Metric| {
+        series
+            .iter()
+            .any(|series| !series.values(*metric).is_empty())
+    };
     let metrics: Vec<Metric> = Metric::LIMITED.into_iter().filter(has_values).collect();
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
     let width = layout::width(page, layout::FOOTER_WIDTH);
     let map = HeatMap::new(series, width);
     let looks = OUTLINES.into_iter().cycle();
-    let regions: Vec<Region> =
-        limits.iter().enumerate().zip(looks).map(|(limits, look)| map.region(curves, limits, look)).collect();
+    let regions: Vec<Region> = limits
+        .iter()
+        .enumerate()
+        .zip(looks)
+        .map(|(limits, look)| map.region(curves, limits, look))
+        .collect();
     let mut entries: Vec<Entry> = regions.iter().map(|region| region.entry.clone()).collect();
     entries.extend([
         Entry::new(Symbol::Area(LOWEST), "lowest"),
@@ -83,30 +104,39 @@ pub(crate) fn render(
         title: "Heat map of the configurations",
         subtitle: &[
             "Each cell is the median of the correct runs. Lighter is better; ×: no value.",
-            if limits.is_empty() { "" } else { "Outlined cells meet the limits reliably." },
+            if limits.is_empty() {
+                ""
+            } else {
+                "Outlined cells meet the limits reliably."
+            },
         ],
         footer: layout::settings(series),
     };
     let panel = CHART_TITLE + map.height() + BELOW;
-    Ok(layout.draw((width, legend.height() + metrics.len() as i32 * panel), |canvas, top| {
-        legend.draw(canvas, (MARGIN, top));
-        for (index, &metric) in (0..).zip(&metrics) {
-            let top = top + legend.height() + index * panel + CHART_TITLE;
-            layout::chart_title(canvas, (MARGIN, top), effects::title(metric));
-            map.draw_cells(canvas, top, metric);
-            map.draw_labels(canvas, top);
-            for (depth, region) in (0..).zip(&regions) {
-                // Each outline lies inside the previous one, so that shared edges show both.
-                map.draw_outline(canvas, top, region, 1.5 + 3.0 * f64::from(depth));
+    Ok(layout.draw(
+        (width, legend.height() + metrics.len() as i32 * panel),
+        |canvas, top| {
+            legend.draw(canvas, (MARGIN, top));
+            for (index, &metric) in (0..).zip(&metrics) {
+                let top = top + legend.height() + index * panel + CHART_TITLE;
+                layout::chart_title(canvas, (MARGIN, top), effects::title(metric));
+                map.draw_cells(canvas, top, metric);
+                map.draw_labels(canvas, top);
+                for (depth, region) in (0..).zip(&regions) {
+                    // Each outline lies inside the previous one, so that shared edges show both.
+                    map.draw_outline(canvas, top, region, 1.5 + 3.0 * f64::from(depth));
+                }
             }
-        }
-    }))
+        },
+    ))
 }
 
 /// Returns the x values of all series in ascending order.
 fn columns(series: &[Series<'_>]) -> Vec<f64> {
-    let mut xs: Vec<f64> =
-        series.iter().flat_map(|one| one.records.iter().filter_map(|run| one.x(run))).collect();
+    let mut xs: Vec<f64> = series
+        .iter()
+        .flat_map(|one| one.records.iter().filter_map(|run| one.x(run)))
+        .collect();
     xs.sort_by(f64::total_cmp);
     xs.dedup();
     xs
@@ -114,10 +144,22 @@ fn columns(series: &[Series<'_>]) -> Vec<f64> {
 
 /// Returns the names of the series without the parts that all of them share.
 pub(super) fn row_labels(series: &[Series<'_>]) -> Vec<String> {
-    let is_shared = |part: &str| series.iter().all(|one| one.name.split(", ").any(|own| own == part));
+    let is_shared = |part: &str| {
+        series
+            .iter()
+            .all(|one| one.name.split(", ").any(|own| own == part))
+    };
     let label = |one: &Series<'_>| {
-        let own: Vec<&str> = one.name.split(", ").filter(|part| !is_shared(part)).collect();
-        if own.is_empty() { one.name.clone() } else { own.join(", ") }
+        let own: Vec<&str> = one
+            .name
+            .split(", ")
+            .filter(|part| !is_shared(part))
+            .collect();
+        if own.is_empty() {
+            one.name.clone()
+        } else {
+            own.join(", ")
+        }
     };
     series.iter().map(label).collect()
 }
@@ -142,11 +184,23 @@ struct HeatMap<'a> {
 impl<'a> HeatMap<'a> {
     fn new(series: &'a [Series<'a>], width: i32) -> HeatMap<'a> {
         let (xs, width) = (columns(series), f64::from(width));
-        let labels: Vec<String> =
-            row_labels(series).iter().map(|label| truncate(label, 0.4 * width)).collect();
-        let indent = labels.iter().map(|label| text_width(label, regular(14))).fold(0.0, f64::max) + 10.0;
+        let labels: Vec<String> = row_labels(series)
+            .iter()
+            .map(|label| truncate(label, 0.4 * width))
+            .collect();
+        let indent = labels
+            .iter()
+            .map(|label| text_width(label, regular(14)))
+            .fold(0.0, f64::max)
+            + 10.0;
         let cell_width = (width - indent) / xs.len() as f64;
-        HeatMap { series, xs, labels, left: f64::from(MARGIN) + indent, cell_width }
+        HeatMap {
+            series,
+            xs,
+            labels,
+            left: f64::from(MARGIN) + indent,
+            cell_width,
+        }
     }
 
     fn height(&self) -> i32 {
@@ -155,23 +209,54 @@ impl<'a> HeatMap<'a> {
 
     /// Converts columns and rows, which may be fractions, to pixels.
     fn position(&self, top: i32, column: f64, row: f64) -> Position {
-        (self.left + column * self.cell_width, f64::from(top) + row * f64::from(ROW))
+        (
+            self.left + column * self.cell_width,
+            f64::from(top) + row * f64::from(ROW),
+        )
     }
 
-    fn region(&self, curves: &[Curve<'_>], (index, limits): (usize, &Limits), look: Look) -> Region {
+    fn region(
+        &self,
+        curves: &[Curve<'_>],
+        (index, limits): (usize, &Limits),
+        look: Look,
+    ) -> Region {
         let (mut cells, mut unclear) = (BTreeSet::new(), 0);
         for (row, curve) in (0..).zip(curves) {
-            for Row { point, verdicts, .. } in curve.rows() {
+            for Row {
+                point, verdicts, ..
+            } in curve.rows()
+            {
                 unclear += usize::from(verdicts[index].verdict() == Verdict::Unclear);
                 if verdicts[index].verdict() == Verdict::Pass {
                     cells.insert((self.xs.partition_point(|&x| x < point.x) as i32, row));
                 }
             }
         }
-        let name = if limits.challenge().is_empty() { "the limits" } else { &limits.short() };
-        let name = if cells.is_empty() { format!("nothing passes {name}") } else { format!("passes {name}") };
-        let remark = if unclear > 0 { format!("{unclear} undecided") } else { String::new() };
-        Region { cells, look, entry: Entry { symbol: Symbol::Line(look), name, remark } }
+        let name = if limits.challenge().is_empty() {
+            "the limits"
+        } else {
+            &limits.short()
+        };
+        let name = if cells.is_empty() {
+            format!("nothing passes {name}")
+        } else {
+            format!("passes {name}")
+        };
+        let remark = if unclear > 0 {
+            format!("{unclear} undecided")
+        } else {
+            String::new()
+        };
+        Region {
+            cells,
+            look,
+            entry: Entry {
+                symbol: Symbol::Line(look),
+                name,
+                remark,
+            },
+        }
     }
 
     /// Draws a cell for each configuration that was measured, with its median if there is room.
@@ -181,51 +266,92 @@ impl<'a> HeatMap<'a> {
             for (column, &x) in self.xs.iter().enumerate() {
                 let runs: Vec<&RunRecord> = series.at(x).collect();
                 let Some(first) = runs.first() else { continue };
-                let median =
-                    Spread::of(runs.iter().filter_map(|run| metric.of(run))).map(|spread| spread.median);
+                let median = Spread::of(runs.iter().filter_map(|run| metric.of(run)))
+                    .map(|spread| spread.median);
                 let name = format!("{} at {}", series.name, series.axis.label(&first.run));
                 cells.push((column as f64, row as f64, median, name));
             }
         }
         let logarithm = |value| metric.above_zero(value).ln();
-        let Some(scale) = Spread::of(cells.iter().filter_map(|cell| cell.2).map(logarithm)) else { return };
-        let share = |value| (logarithm(value) - scale.min) / (scale.max - scale.min).max(f64::EPSILON);
+        let Some(scale) = Spread::of(cells.iter().filter_map(|cell| cell.2).map(logarithm)) else {
+            return;
+        };
+        let share =
+            |value| (logarithm(value) - scale.min) / (scale.max - scale.min).max(f64::EPSILON);
         for (column, row, median, name) in cells {
             let colour = median.map_or(GRID, |value| style::between(LOWEST, HIGHEST, share(value)));
-            let corners = [self.position(top, column, row), self.position(top, column + 1.0, row + 1.0)];
+            let corners = [
+                self.position(top, column, row),
+                self.position(top, column + 1.0, row + 1.0),
+            ];
             canvas.shade(corners, colour, 1.0);
             let centre = self.position(top, column + 0.5, row + 0.5);
-            let text =
-                median.map_or_else(|| "×".to_owned(), |value| format!("{value:.*}", metric.decimals()));
+            let text = median.map_or_else(
+                || "×".to_owned(),
+                |value| format!("{value:.*}", metric.decimals()),
+            );
             if text_width(&text, regular(13)) + 4.0 < self.cell_width {
-                canvas.text(centre, Pos::new(HPos::Center, VPos::Center), &text, regular(13), INK);
+                canvas.text(
+                    centre,
+                    Pos::new(HPos::Center, VPos::Center),
+                    &text,
+                    regular(13),
+                    INK,
+                );
             }
-            canvas.note(centre, &Note { run: None, text: format!("{name}\n{} {text}", metric.label()) });
+            canvas.note(
+                centre,
+                &Note {
+                    run: None,
+                    text: format!("{name}\n{} {text}", metric.label()),
+                },
+            );
         }
     }
 
     fn draw_labels(&self, canvas: &mut Canvas, top: i32) {
         for (row, label) in (0..).zip(&self.labels) {
             let (x, y) = self.position(top, 0.0, f64::from(row) + 0.5);
-            canvas.text((x - 8.0, y), Pos::new(HPos::Right, VPos::Center), label, regular(14), INK);
+            canvas.text(
+                (x - 8.0, y),
+                Pos::new(HPos::Right, VPos::Center),
+                label,
+                regular(14),
+                INK,
+            );
         }
         let labels: Vec<String> = self.xs.iter().map(f64::to_string).collect();
-        let widest = labels.iter().map(|label| text_width(label, regular(14))).fold(0.0, f64::max);
+        let widest = labels
+            .iter()
+            .map(|label| text_width(label, regular(14)))
+            .fold(0.0, f64::max);
         let step = ((widest + 4.0) / self.cell_width).ceil() as usize;
-        let (bottom, anchor) = (f64::from(top + self.height()), Pos::new(HPos::Center, VPos::Top));
+        let (bottom, anchor) = (
+            f64::from(top + self.height()),
+            Pos::new(HPos::Center, VPos::Top),
+        );
         for (column, label) in (0..).zip(&labels).step_by(step.max(1)) {
             let (x, _) = self.position(top, f64::from(column) + 0.5, 0.0);
             canvas.text((x, bottom + 8.0), anchor, label, regular(14), INK);
         }
         let (middle, _) = self.position(top, self.xs.len() as f64 / 2.0, 0.0);
-        canvas.text((middle, bottom + 30.0), anchor, &self.series[0].axis_title(), regular(15), MUTED);
+        canvas.text(
+            (middle, bottom + 30.0),
+            anchor,
+            &self.series[0].axis_title(),
+            regular(15),
+            MUTED,
+        );
     }
 
     /// Draws the edges between the region and other cells, `inset` pixels inside the region.
     fn draw_outline(&self, canvas: &mut Canvas, top: i32, region: &Region, inset: f64) {
         for &(column, row) in &region.cells {
             let has = |(dx, dy): Cell| region.cells.contains(&(column + dx, row + dy));
-            for (dx, dy) in [(0, -1), (1, 0), (0, 1), (-1, 0)].into_iter().filter(|&side| !has(side)) {
+            for (dx, dy) in [(0, -1), (1, 0), (0, 1), (-1, 0)]
+                .into_iter()
+                .filter(|&side| !has(side))
+            {
                 let end = |(ax, ay): Cell| {
                     // Because the outline is inset, shorten an edge at a convex corner and lengthen it at a
                     // concave one.
@@ -234,9 +360,11 @@ impl<'a> HeatMap<'a> {
                         (true, true) => inset,
                         (true, false) => 0.0,
                     };
-                    let corner = |cell: i32, offset: i32| f64::from(cell) + f64::from(1 + offset) / 2.0;
+                    let corner =
+                        |cell: i32, offset: i32| f64::from(cell) + f64::from(1 + offset) / 2.0;
                     let (x, y) = self.position(top, corner(column, dx + ax), corner(row, dy + ay));
-                    let shift = |out: i32, ahead: i32| f64::from(ahead) * along - f64::from(out) * inset;
+                    let shift =
+                        |out: i32, ahead: i32| f64::from(ahead) * along - f64::from(out) * inset;
                     (x + shift(dx, ax), y + shift(dy, ay))
                 };
                 canvas.path(&[end((dy, dx)), end((-dy, -dx))], region.look, 2.0);
@@ -261,14 +389,21 @@ mod tests {
             })
         };
         let grid = [(1, 100), (1, 300), (2, 100), (2, 300)];
-        let records: Vec<RunRecord> =
-            grid.into_iter().flat_map(|(f, t)| [1, 2].map(|n| run(f, t, n))).collect();
+        let records: Vec<RunRecord> = grid
+            .into_iter()
+            .flat_map(|(f, t)| [1, 2].map(|n| run(f, t, n)))
+            .collect();
         let series = Series::group(&records);
         let limits = &Limits::CHALLENGES[..1];
         let conclusions = Conclusions::from_series(series.clone(), FitRange::ALL, limits);
-        let region = HeatMap::new(&series, 800).region(conclusions.curves(), (0, &limits[0]), OUTLINES[0]);
+        let region =
+            HeatMap::new(&series, 800).region(conclusions.curves(), (0, &limits[0]), OUTLINES[0]);
         assert_eq!(region.cells, BTreeSet::from([(0, 0), (1, 0), (0, 1)]));
-        let svg = draw(Content { limits, ..Content::of(&series) }).unwrap();
+        let svg = draw(Content {
+            limits,
+            ..Content::of(&series)
+        })
+        .unwrap();
         for text in [">fanout 2<", ">800<", ">passes 3d<", ">batch timeout (ms)<"] {
             assert!(svg.contains(text), "{text}");
         }
@@ -276,7 +411,14 @@ mod tests {
 
     #[test]
     fn one_parameter_has_no_heat_map() {
-        let error = draw(Content::of(&Series::group(&[example(50, 1), example(100, 1)]))).unwrap_err();
-        assert!(error.to_string().contains("sweep a second parameter"), "{error}");
+        let error = draw(Content::of(&Series::group(&[
+            example(50, 1),
+            example(100, 1),
+        ])))
+        .unwrap_err();
+        assert!(
+            error.to_string().contains("sweep a second parameter"),
+            "{error}"
+        );
     }
 }

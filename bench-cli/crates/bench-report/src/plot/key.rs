@@ -38,7 +38,12 @@ impl KeyRow {
     const GAP: i32 = 8;
 
     /// Lays out an entry within `width` pixels, on one row if it fits.
-    pub(super) fn wrapped(symbol: Option<KeySymbol>, text: &str, remark: &str, width: i32) -> Vec<KeyRow> {
+    pub(super) fn wrapped(
+        symbol: Option<KeySymbol>,
+        text: &str,
+        remark: &str,
+        width: i32,
+    ) -> Vec<KeyRow> {
         KeyRow::table(&[regular(15)], &[(symbol, text, remark)], width)
     }
 
@@ -48,7 +53,8 @@ impl KeyRow {
         width: i32,
     ) -> Vec<KeyRow> {
         let (mut rows, mut offset) = (Vec::<KeyRow>::new(), 0);
-        for row in entries.flat_map(|(symbol, text)| KeyRow::wrapped(Some(symbol), text, "", width)) {
+        for row in entries.flat_map(|(symbol, text)| KeyRow::wrapped(Some(symbol), text, "", width))
+        {
             let own = text_width(&row.text, row.font).ceil() as i32;
             match rows.last_mut().filter(|_| offset + own <= width) {
                 Some(last) => last.others.push((offset, row)),
@@ -65,27 +71,53 @@ impl KeyRow {
 
     /// Lays out the equation of each curve, and its remark. On a screen they are large, since they are what the plot
     /// is for.
-    pub(super) fn equations(curves: &[(Look, String, String)], (width, page): (i32, Page)) -> Vec<KeyRow> {
-        let fonts: &[Font] =
-            if page.width().is_none() { &[regular(19), regular(17)] } else { &[regular(14)] };
-        let entries =
-            curves.iter().map(|(look, text, remark)| (Some(KeySymbol::Curve(*look)), &**text, &**remark));
+    pub(super) fn equations(
+        curves: &[(Look, String, String)],
+        (width, page): (i32, Page),
+    ) -> Vec<KeyRow> {
+        let fonts: &[Font] = if page.width().is_none() {
+            &[regular(19), regular(17)]
+        } else {
+            &[regular(14)]
+        };
+        let entries = curves
+            .iter()
+            .map(|(look, text, remark)| (Some(KeySymbol::Curve(*look)), &**text, &**remark));
         KeyRow::table(fonts, &entries.collect::<Vec<_>>(), width)
     }
 
     /// Lays out the remarks in one column beside the texts, in the first of `fonts` in which they fit. If there is
     /// none, each remark is below its text.
-    fn table(fonts: &[Font], entries: &[(Option<KeySymbol>, &str, &str)], width: i32) -> Vec<KeyRow> {
+    fn table(
+        fonts: &[Font],
+        entries: &[(Option<KeySymbol>, &str, &str)],
+        width: i32,
+    ) -> Vec<KeyRow> {
         /// A browser that lacks the bundled font may use a wider one.
         const WIDEST_FONT: f64 = 1.22;
-        let texts = |font| entries.iter().map(|entry| text_width(entry.1, font)).fold(0.0, f64::max);
-        let remarks = entries.iter().map(|entry| text_width(entry.2, regular(13))).fold(0.0, f64::max);
-        let offset = |font| {
-            if texts(font) > 0.0 { (WIDEST_FONT * texts(font)).ceil() as i32 + KeyRow::GAP } else { 0 }
+        let texts = |font| {
+            entries
+                .iter()
+                .map(|entry| text_width(entry.1, font))
+                .fold(0.0, f64::max)
         };
-        let beside =
-            fonts.iter().copied().find(|&font| f64::from(offset(font)) + remarks <= f64::from(width));
-        let (font, remark_offset) = beside.map_or((fonts[fonts.len() - 1], 0), |font| (font, offset(font)));
+        let remarks = entries
+            .iter()
+            .map(|entry| text_width(entry.2, regular(13)))
+            .fold(0.0, f64::max);
+        let offset = |font| {
+            if texts(font) > 0.0 {
+                (WIDEST_FONT * texts(font)).ceil() as i32 + KeyRow::GAP
+            } else {
+                0
+            }
+        };
+        let beside = fonts
+            .iter()
+            .copied()
+            .find(|&font| f64::from(offset(font)) + remarks <= f64::from(width));
+        let (font, remark_offset) =
+            beside.map_or((fonts[fonts.len() - 1], 0), |font| (font, offset(font)));
         let row = |text: String, remark: String| KeyRow {
             symbol: None,
             text,
@@ -98,10 +130,13 @@ impl KeyRow {
             let mut rows = if beside.is_some() {
                 vec![row(text.to_owned(), remark.to_owned())]
             } else {
-                let texts =
-                    layout::wrap_lines(&[text], font, width).into_iter().map(|text| row(text, String::new()));
+                let texts = layout::wrap_lines(&[text], font, width)
+                    .into_iter()
+                    .map(|text| row(text, String::new()));
                 let remarks = layout::wrap_lines(&[remark], regular(13), width).into_iter();
-                texts.chain(remarks.map(|remark| row(String::new(), remark))).collect()
+                texts
+                    .chain(remarks.map(|remark| row(String::new(), remark)))
+                    .collect()
             };
             if let Some(first) = rows.first_mut() {
                 first.symbol = symbol;
@@ -115,7 +150,11 @@ impl KeyRow {
         match self.symbol {
             Some(KeySymbol::Curve(look)) => sample(canvas, (x, y), look),
             Some(KeySymbol::Hollow) => {
-                canvas.hollow_marker((f64::from(x + 22), f64::from(y)), Look::solid(MUTED), RADIUS);
+                canvas.hollow_marker(
+                    (f64::from(x + 22), f64::from(y)),
+                    Look::solid(MUTED),
+                    RADIUS,
+                );
             }
             Some(KeySymbol::Star) => canvas.star((f64::from(x + 22), f64::from(y))),
             Some(KeySymbol::Verdict(verdict)) => {
@@ -123,8 +162,15 @@ impl KeyRow {
             }
             None => {}
         }
-        self.others.iter().for_each(|(offset, row)| row.draw(canvas, (x + offset, y)));
+        self.others
+            .iter()
+            .for_each(|(offset, row)| row.draw(canvas, (x + offset, y)));
         canvas.write((x + INDENT, y), &self.text, self.font, INK);
-        canvas.write((x + INDENT + self.remark_offset, y), &self.remark, regular(13), MUTED);
+        canvas.write(
+            (x + INDENT + self.remark_offset, y),
+            &self.remark,
+            regular(13),
+            MUTED,
+        );
     }
 }

@@ -55,7 +55,12 @@ pub(crate) fn render(
     curves: &[Curve<'_>],
     levels: &Levels<'_>,
 ) -> anyhow::Result<String> {
-    let Content { series, limits, recommended, page } = content;
+    let Content {
+        series,
+        limits,
+        recommended,
+        page,
+    } = content;
     if side_by_side::applies(series) {
         return side_by_side::draw(
             content,
@@ -63,9 +68,15 @@ pub(crate) fn render(
             &[Metric::P50, Metric::P95, Metric::Max].map(Metric::def),
         );
     }
-    let panels: Vec<LatencyPanel<'_>> =
-        series.iter().zip(curves).map(|(series, curve)| LatencyPanel::new(series, curve, content)).collect();
-    if panels.iter().all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty())) {
+    let panels: Vec<LatencyPanel<'_>> = series
+        .iter()
+        .zip(curves)
+        .map(|(series, curve)| LatencyPanel::new(series, curve, content))
+        .collect();
+    if panels
+        .iter()
+        .all(|panel| panel.curves.iter().all(|curve| curve.runs.is_empty()))
+    {
         bail!(nothing_to_draw(series));
     }
     // The check above found a run, so `series` is not empty.
@@ -79,41 +90,81 @@ pub(crate) fn render(
         title: &title,
         subtitle: &[
             "Points are runs. Lines are least squares; bands and ± are 95 % confidence.",
-            if x.is_logarithmic() { "The logarithmic axis makes straight lines look curved." } else { "" },
+            if x.is_logarithmic() {
+                "The logarithmic axis makes straight lines look curved."
+            } else {
+                ""
+            },
             runs::thinning_notice(
-                panels.iter().flat_map(|panel| &panel.curves).map(|curve| curve.runs.len()),
+                panels
+                    .iter()
+                    .flat_map(|panel| &panel.curves)
+                    .map(|curve| curve.runs.len()),
                 max_points,
             ),
         ],
         footer: layout::settings(series),
     };
-    let per_row = if page.width().is_some() { 1 } else { MAX_COLUMNS };
+    let per_row = if page.width().is_some() {
+        1
+    } else {
+        MAX_COLUMNS
+    };
     let columns = panels.len().min(per_row) as i32;
     let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, layout::COLUMN);
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    let equations: Vec<Vec<KeyRow>> =
-        panels.iter().map(|panel| panel.equations(width - INDENT, page)).collect();
-    let symbols: Vec<Vec<KeyRow>> =
-        panels.iter().map(|panel| panel.symbols(recommended, &above, width - INDENT)).collect();
+    let equations: Vec<Vec<KeyRow>> = panels
+        .iter()
+        .map(|panel| panel.equations(width - INDENT, page))
+        .collect();
+    let symbols: Vec<Vec<KeyRow>> = panels
+        .iter()
+        .map(|panel| panel.symbols(recommended, &above, width - INDENT))
+        .collect();
     let legend = height_of(&equations) + 3 * LEGEND_ROW / 2;
     let strip = panels[0].strip.height();
     let above_symbols = legend + chart_height + strip + axes::BELOW;
     let height = above_symbols + height_of(&symbols);
-    let size = (columns * (width + MARGIN) - MARGIN, rows * (height + ROW_GAP) - ROW_GAP);
-    ensure!(size.1 < 20_000, "{} series are too many for one plot", panels.len());
+    let size = (
+        columns * (width + MARGIN) - MARGIN,
+        rows * (height + ROW_GAP) - ROW_GAP,
+    );
+    ensure!(
+        size.1 < 20_000,
+        "{} series are too many for one plot",
+        panels.len()
+    );
     Ok(layout.draw(size, |canvas, top| {
         for (index, panel) in panels.iter().enumerate() {
             let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
-            let (left, top) = (MARGIN + column * (width + MARGIN), top + row * (height + ROW_GAP));
+            let (left, top) = (
+                MARGIN + column * (width + MARGIN),
+                top + row * (height + ROW_GAP),
+            );
             // The panels of a row share a vertical axis, so one title is enough.
-            let y = if column == 0 { y.clone().titled(format!("{latency} (ms)")) } else { y.clone() };
-            canvas.write((left, top + 12), &shortened(&panel.title, bold(16), width.into()), bold(16), INK);
+            let y = if column == 0 {
+                y.clone().titled(format!("{latency} (ms)"))
+            } else {
+                y.clone()
+            };
+            canvas.write(
+                (left, top + 12),
+                &shortened(&panel.title, bold(16), width.into()),
+                bold(16),
+                INK,
+            );
             for (line, row) in (1..).zip(&equations[index]) {
                 row.draw(canvas, (left, top + 14 + line * LEGEND_ROW));
             }
             for (line, row) in (0..).zip(&symbols[index]) {
-                row.draw(canvas, (left, top + above_symbols + LEGEND_ROW / 2 + line * LEGEND_ROW));
+                row.draw(
+                    canvas,
+                    (
+                        left,
+                        top + above_symbols + LEGEND_ROW / 2 + line * LEGEND_ROW,
+                    ),
+                );
             }
             let axes = Axes {
                 left: left + axes::LEFT,
@@ -130,7 +181,10 @@ pub(crate) fn render(
             panel.draw_chart(&mut chart, max_points);
             let curves = || panel.curves.iter().map(|curve| &*curve.runs);
             curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
-            let all = panel.curves.iter().flat_map(|curve| curve.runs.iter().chain(&curve.further));
+            let all = panel
+                .curves
+                .iter()
+                .flat_map(|curve| curve.runs.iter().chain(&curve.further));
             recommended::avoid_runs(&mut chart, all);
             panel.strip.draw(&mut chart);
             LimitLine::label_all(&limits, &mut chart);
@@ -164,10 +218,16 @@ fn axes_around(
         lines.extend(LimitLine::all(limits, metric, colour));
         lines.extend(levels.lines(metric.def(), &format!("{} ", quantile.label()), colour));
     }
-    let (near, above): (Vec<_>, Vec<_>) =
-        lines.into_iter().partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
+    let (near, above): (Vec<_>, Vec<_>) = lines
+        .into_iter()
+        .partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
     let y = near.iter().map(|line| line.value).fold(y, f64::max);
-    (Axis::of_parameter(runs().map(|run| run.at.0)), Axis::linear(y), near, above)
+    (
+        Axis::of_parameter(runs().map(|run| run.at.0)),
+        Axis::linear(y),
+        near,
+        above,
+    )
 }
 
 /// The curves of one series.
@@ -191,22 +251,40 @@ struct FittedCurve<'a> {
 
 impl<'a> LatencyPanel<'a> {
     fn new(series: &'a Series<'_>, curve: &Curve<'a>, content: Content<'a>) -> LatencyPanel<'a> {
-        let ok = series.records.iter().filter(|record| record.is_ok()).count();
+        let ok = series
+            .records
+            .iter()
+            .filter(|record| record.is_ok())
+            .count();
         let runs = match series.records.len() {
             all if all == ok => count(all, "run"),
             all => format!("{ok} of {} correct", count(all, "run")),
         };
-        let mut quantiles: Vec<Quantile> =
-            QUANTILES.into_iter().filter(|quantile| !series.lacks(*quantile)).collect();
+        let mut quantiles: Vec<Quantile> = QUANTILES
+            .into_iter()
+            .filter(|quantile| !series.lacks(*quantile))
+            .collect();
         if series.lacks(Quantile::Max) && !series.lacks(Quantile::P99) {
             quantiles.insert(0, Quantile::P99);
         }
-        let curves =
-            quantiles.into_iter().map(|quantile| FittedCurve::new(series, quantile, curve)).collect();
+        let curves = quantiles
+            .into_iter()
+            .map(|quantile| FittedCurve::new(series, quantile, curve))
+            .collect();
         let strip = Strip::new(series, curve, content.limits, content.recommended);
         let name = &series.name;
-        let title = if name.ends_with(')') { format!("{name}, {runs}") } else { format!("{name} ({runs})") };
-        LatencyPanel { title, series, curves, strip, range: range_of_lines(curve) }
+        let title = if name.ends_with(')') {
+            format!("{name}, {runs}")
+        } else {
+            format!("{name} ({runs})")
+        };
+        LatencyPanel {
+            title,
+            series,
+            curves,
+            strip,
+            range: range_of_lines(curve),
+        }
     }
 
     fn draw_chart(&self, chart: &mut Chart<'_>, max_points: usize) {
@@ -219,10 +297,20 @@ impl<'a> LatencyPanel<'a> {
         // Draw the maximum last, so that the nearby 95th percentile does not cover it.
         for curve in self.curves.iter().rev() {
             let note = |record: &RunRecord| note(self.series, record);
-            let mut points = runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
+            let mut points =
+                runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.runs, note);
             points.retain(|(x, _)| curve.fit.as_ref().is_ok_and(|fit| !fit.range().contains(x)));
-            points.extend(runs::draw(chart, (curve.look(), RADIUS, max_points), &curve.further, note));
-            chart.draw(points.into_iter().map(|at| shapes::hole(at, curve.look(), RADIUS)));
+            points.extend(runs::draw(
+                chart,
+                (curve.look(), RADIUS, max_points),
+                &curve.further,
+                note,
+            ));
+            chart.draw(
+                points
+                    .into_iter()
+                    .map(|at| shapes::hole(at, curve.look(), RADIUS)),
+            );
         }
     }
 
@@ -230,11 +318,18 @@ impl<'a> LatencyPanel<'a> {
     fn remark(&self) -> String {
         let doubt = self.curves.iter().rev().find_map(|curve| {
             let caveat = Caveat::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
-            (!matches!(caveat, Caveat::Off { .. })).then(|| format!("{}: {caveat}", curve.quantile.label()))
+            (!matches!(caveat, Caveat::Off { .. }))
+                .then(|| format!("{}: {caveat}", curve.quantile.label()))
         });
         let has_dashes = self.curves.iter().any(|curve| !curve.dashed().is_empty());
         let dashes = has_dashes.then(|| "dashed where over 10 % off the runs".to_owned());
-        self.range.iter().cloned().chain(dashes).chain(doubt).collect::<Vec<_>>().join("; ")
+        self.range
+            .iter()
+            .cloned()
+            .chain(dashes)
+            .chain(doubt)
+            .collect::<Vec<_>>()
+            .join("; ")
     }
 
     /// Lays out the equations within `width` pixels.
@@ -242,17 +337,23 @@ impl<'a> LatencyPanel<'a> {
         let mut curves: Vec<(Look, String, String)> = Vec::new();
         for curve in &self.curves {
             let (text, remark) = match &curve.fit {
-                Ok(fit) => {
-                    (equation(self.series, curve.quantile, fit), format!("R² = {:.4}", fit.line.r_squared))
-                }
+                Ok(fit) => (
+                    equation(self.series, curve.quantile, fit),
+                    format!("R² = {:.4}", fit.line.r_squared),
+                ),
                 Err(error) => match constant(self.series, curve.quantile) {
                     Some(text) => (text, String::new()),
                     None => (curve.quantile.label().to_owned(), error.to_string()),
                 },
             };
             // The quantiles usually lack a line for one reason.
-            let is_told = curve.fit.is_err() && curves.iter().any(|(.., earlier)| *earlier == remark);
-            curves.push((curve.look(), text, if is_told { String::new() } else { remark }));
+            let is_told =
+                curve.fit.is_err() && curves.iter().any(|(.., earlier)| *earlier == remark);
+            curves.push((
+                curve.look(),
+                text,
+                if is_told { String::new() } else { remark },
+            ));
         }
         let mut rows = KeyRow::equations(&curves, (width, page));
         let remark = self.remark();
@@ -265,19 +366,28 @@ impl<'a> LatencyPanel<'a> {
     /// Lays out the other symbols within `width` pixels, and names the limits that lie `above` the chart.
     fn symbols(&self, recommended: &[Recommended], above: &[LimitLine], width: i32) -> Vec<KeyRow> {
         let verdicts = self.strip.key();
-        let mut entries: Vec<(KeySymbol, &str)> =
-            verdicts.iter().map(|(symbol, text)| (*symbol, text.as_str())).collect();
-        let has_hollow = self
-            .curves
+        let mut entries: Vec<(KeySymbol, &str)> = verdicts
             .iter()
-            .any(|curve| !curve.further.is_empty() || curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0));
+            .map(|(symbol, text)| (*symbol, text.as_str()))
+            .collect();
+        let has_hollow = self.curves.iter().any(|curve| {
+            !curve.further.is_empty() || curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)
+        });
         entries.extend(has_hollow.then_some((KeySymbol::Hollow, "not fitted")));
         let star = Recommended::entry(recommended, [self.series]);
-        entries.extend(star.as_ref().map(|star| (KeySymbol::Star, star.name.as_str())));
+        entries.extend(
+            star.as_ref()
+                .map(|star| (KeySymbol::Star, star.name.as_str())),
+        );
         let mut rows = KeyRow::side_by_side(entries.into_iter(), width);
         if !above.is_empty() {
             let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
-            rows.extend(KeyRow::wrapped(None, "", &format!("above the chart: {}", labels.join("; ")), width));
+            rows.extend(KeyRow::wrapped(
+                None,
+                "",
+                &format!("above the chart: {}", labels.join("; ")),
+                width,
+            ));
         }
         rows
     }
@@ -288,28 +398,58 @@ impl<'a> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
         let point = |&record| {
-            Some(RunPoint { at: (series.x(record)?, milliseconds(record.latency(quantile)?)), record })
+            Some(RunPoint {
+                at: (series.x(record)?, milliseconds(record.latency(quantile)?)),
+                record,
+            })
         };
-        let further = curve.further().iter().filter(|record| record.is_ok()).filter_map(point).collect();
-        FittedCurve { quantile, runs, further, fit: curve.fits()[quantile as usize].1.clone() }
+        let further = curve
+            .further()
+            .iter()
+            .filter(|record| record.is_ok())
+            .filter_map(point)
+            .collect();
+        FittedCurve {
+            quantile,
+            runs,
+            further,
+            fit: curve.fits()[quantile as usize].1.clone(),
+        }
     }
 
     fn look(&self) -> Look {
         let holds_nowhere = self.fit.as_ref().is_ok_and(|fit| fit.holds().is_empty());
-        Look { dash: holds_nowhere.then_some(DASH), ..style::of(self.quantile) }
+        Look {
+            dash: holds_nowhere.then_some(DASH),
+            ..style::of(self.quantile)
+        }
     }
 
     /// Returns the parts of the fitted range in which the line holds.
     fn solid(&self) -> impl Iterator<Item = Range<f64>> {
-        self.fit.iter().flat_map(Fit::holds).map(|part| *part.start()..*part.end())
+        self.fit
+            .iter()
+            .flat_map(Fit::holds)
+            .map(|part| *part.start()..*part.end())
     }
 
     /// Returns the parts of the fitted range in which the line does not hold.
     fn dashed(&self) -> Vec<Range<f64>> {
-        let Ok(fit) = &self.fit else { return Vec::new() };
-        let starts = [*fit.range().start()].into_iter().chain(self.solid().map(|part| part.end));
-        let ends = self.solid().map(|part| part.start).chain([*fit.range().end()]);
-        starts.zip(ends).map(|(start, end)| start..end).filter(|part| !part.is_empty()).collect()
+        let Ok(fit) = &self.fit else {
+            return Vec::new();
+        };
+        let starts = [*fit.range().start()]
+            .into_iter()
+            .chain(self.solid().map(|part| part.end));
+        let ends = self
+            .solid()
+            .map(|part| part.start)
+            .chain([*fit.range().end()]);
+        starts
+            .zip(ends)
+            .map(|(start, end)| start..end)
+            .filter(|part| !part.is_empty())
+            .collect()
     }
 
     /// Draws the confidence band where the line holds. Elsewhere it would not contain the true latency.
@@ -323,14 +463,18 @@ impl<'a> FittedCurve<'a> {
         for part in self.solid() {
             let xs = steps(part, &chart.axes.x);
             let edge = |sign: f64| -> Vec<Point> {
-                xs.iter().map(|&x| (x, line.at(x) + sign * line.band_margin(x))).collect()
+                xs.iter()
+                    .map(|&x| (x, line.at(x) + sign * line.band_margin(x)))
+                    .collect()
             };
             chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
         }
     }
 
     fn draw_line(&self, chart: &mut Chart<'_>) {
-        let Ok(Fit { line, .. }) = &self.fit else { return };
+        let Ok(Fit { line, .. }) = &self.fit else {
+            return;
+        };
         let dashed = self.dashed().into_iter().map(|part| (part, Some(DASH)));
         for (part, dash) in self.solid().map(|part| (part, None)).chain(dashed) {
             let part = visible(part, line, &chart.axes);
@@ -343,7 +487,14 @@ impl<'a> FittedCurve<'a> {
                 vec![part.start, part.end]
             };
             let points: Vec<Point> = xs.into_iter().map(|x| (x, line.at(x))).collect();
-            chart.line(&points, Look { dash, ..self.look() }, 2.0);
+            chart.line(
+                &points,
+                Look {
+                    dash,
+                    ..self.look()
+                },
+                2.0,
+            );
             chart.avoid_line(&points);
         }
     }
@@ -352,8 +503,14 @@ impl<'a> FittedCurve<'a> {
 /// Returns the ends of `range`, and between them enough x for a smooth curve on `axis`.
 fn steps(range: Range<f64>, axis: &Axis) -> Vec<f64> {
     const STEPS: u32 = 60;
-    let between = axis.steps(STEPS).filter(|&x| range.start < x && x < range.end);
-    [range.start].into_iter().chain(between).chain([range.end]).collect()
+    let between = axis
+        .steps(STEPS)
+        .filter(|&x| range.start < x && x < range.end);
+    [range.start]
+        .into_iter()
+        .chain(between)
+        .chain([range.end])
+        .collect()
 }
 
 /// Returns the part of the x `range` in which the line is within the y axis.
@@ -362,7 +519,11 @@ fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
         return range;
     }
     let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);
-    let [low, high] = if line.slope > 0.0 { crossings } else { [crossings[1], crossings[0]] };
+    let [low, high] = if line.slope > 0.0 {
+        crossings
+    } else {
+        [crossings[1], crossings[0]]
+    };
     range.start.max(low)..range.end.min(high)
 }
 
@@ -403,21 +564,42 @@ mod tests {
 
     /// Two runs per timeout, with a maximum latency of about `latency(timeout)`.
     fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
-        let run =
-            |timeout, repetition| with_max(timeout, repetition, latency(timeout) + u64::from(repetition));
-        [200, 400, 600, 800, 1000].into_iter().flat_map(|timeout| [1, 2].map(|n| run(timeout, n))).collect()
+        let run = |timeout, repetition| {
+            with_max(
+                timeout,
+                repetition,
+                latency(timeout) + u64::from(repetition),
+            )
+        };
+        [200, 400, 600, 800, 1000]
+            .into_iter()
+            .flat_map(|timeout| [1, 2].map(|n| run(timeout, n)))
+            .collect()
     }
 
     #[test]
     fn the_equation_and_its_range_are_shown_at_every_width() {
-        let bent = swept(|timeout| if timeout < 800 { timeout + 100 } else { 3 * timeout });
+        let bent = swept(|timeout| {
+            if timeout < 800 {
+                timeout + 100
+            } else {
+                3 * timeout
+            }
+        });
         let series = Series::group(&bent);
         let paper = |mm| Page::paper(mm, None, false).unwrap();
         for page in [Page::SCREEN, paper(140.0), paper(84.0)] {
-            let conclusions = Conclusions::from_series(series.clone(), "200..600".parse().unwrap(), &[]);
-            let svg =
-                render(Content { page, ..Content::of(&series) }, conclusions.curves(), &Levels::default())
-                    .unwrap();
+            let conclusions =
+                Conclusions::from_series(series.clone(), "200..600".parse().unwrap(), &[]);
+            let svg = render(
+                Content {
+                    page,
+                    ..Content::of(&series)
+                },
+                conclusions.curves(),
+                &Levels::default(),
+            )
+            .unwrap();
             for text in ["max = (1.0", "fitted on 200–600 ms<", ">not fitted<"] {
                 assert!(svg.contains(text), "{page:?}: {text}");
             }
@@ -427,19 +609,26 @@ mod tests {
     #[test]
     fn an_uncertain_line_has_no_band() {
         let bands = |middle_ms| {
-            let records =
-                [(100, 900), (200, middle_ms), (400, 2100)].map(|(timeout, ms)| with_max(timeout, 1, ms));
-            draw(Content::of(&Series::group(&records))).unwrap().matches("<polygon").count()
+            let records = [(100, 900), (200, middle_ms), (400, 2100)]
+                .map(|(timeout, ms)| with_max(timeout, 1, ms));
+            draw(Content::of(&Series::group(&records)))
+                .unwrap()
+                .matches("<polygon")
+                .count()
         };
         assert!(bands(1100) < bands(1301));
     }
 
     #[test]
     fn a_line_that_fits_nowhere_says_so() {
-        let svg =
-            draw(Content::of(&Series::group(&swept(|timeout| 500 + timeout / 200 % 2 * 1000)))).unwrap();
+        let svg = draw(Content::of(&Series::group(&swept(|timeout| {
+            500 + timeout / 200 % 2 * 1000
+        }))))
+        .unwrap();
         assert!(
-            svg.matches(">not linear between 200 ms and 1000 ms; dashed").count() == 1
+            svg.matches(">not linear between 200 ms and 1000 ms; dashed")
+                .count()
+                == 1
                 && !svg.contains("not fitted")
         );
     }
@@ -454,28 +643,44 @@ mod tests {
             (curve.solid().collect::<Vec<_>>(), curve.dashed())
         };
         assert_eq!(parts(Quantile::P50), (vec![200.0..1000.0], vec![]));
-        assert_eq!(parts(Quantile::Max), (vec![400.0..1000.0], vec![200.0..400.0]));
+        assert_eq!(
+            parts(Quantile::Max),
+            (vec![400.0..1000.0], vec![200.0..400.0])
+        );
     }
 
     #[test]
     fn a_constant_latency_is_named() {
         let records = [50, 100, 200].map(|timeout| with_max(timeout, 1, 99));
-        assert!(draw(Content::of(&Series::group(&records))).unwrap().contains(">max: 99 ms in every run<"));
+        assert!(
+            draw(Content::of(&Series::group(&records)))
+                .unwrap()
+                .contains(">max: 99 ms in every run<")
+        );
     }
 
     #[test]
     fn the_remarks_of_the_legend_form_a_column() {
-        let svg = draw(Content::of(&Series::group(&swept(|timeout| 12 * timeout + 2000)))).unwrap();
-        let xs: Vec<_> =
-            svg.lines().filter(|line| line.contains(">R² = ")).map(|line| line.split('"').nth(1)).collect();
+        let svg = draw(Content::of(&Series::group(&swept(|timeout| {
+            12 * timeout + 2000
+        }))))
+        .unwrap();
+        let xs: Vec<_> = svg
+            .lines()
+            .filter(|line| line.contains(">R² = "))
+            .map(|line| line.split('"').nth(1))
+            .collect();
         assert_eq!(xs, [xs[0]; 3]);
     }
 
     #[test]
     fn limits_are_drawn_or_named() {
         let records = [50, 100, 200].map(|timeout| example(timeout, 1));
-        let svg =
-            draw(Content { limits: &Limits::CHALLENGES, ..Content::of(&Series::group(&records)) }).unwrap();
+        let svg = draw(Content {
+            limits: &Limits::CHALLENGES,
+            ..Content::of(&Series::group(&records))
+        })
+        .unwrap();
         for text in [
             ">3d: median &lt; 400 ms<",
             "above the chart: 3e: median &lt; 1000 ms; 3d: max &lt; 600 ms; 3e: max",
@@ -489,7 +694,12 @@ mod tests {
         let records = swept(|timeout| 3 * timeout);
         let (series, limits) = (Series::group(&records), &Limits::CHALLENGES[1..]);
         let recommended = Recommended::all(&series, limits);
-        let svg = draw(Content { limits, recommended: &recommended, ..Content::of(&series) }).unwrap();
+        let svg = draw(Content {
+            limits,
+            recommended: &recommended,
+            ..Content::of(&series)
+        })
+        .unwrap();
         for text in [">3e<", ">passes<", ">misses or fails<", ">200 ms for 3e<"] {
             assert!(svg.contains(text), "{text}");
         }
@@ -503,7 +713,12 @@ mod tests {
         let series = Series::group(&records);
         let limits = &Limits::CHALLENGES[1..];
         let recommended = Recommended::all(&series, limits);
-        let svg = draw(Content { limits, recommended: &recommended, ..Content::of(&series) }).unwrap();
+        let svg = draw(Content {
+            limits,
+            recommended: &recommended,
+            ..Content::of(&series)
+        })
+        .unwrap();
         let height: i32 = svg.split('"').nth(3).unwrap().parse().unwrap();
         assert!(2 * (CHART_HEIGHT + axes::BELOW) > height, "{height}");
     }
@@ -513,13 +728,20 @@ mod tests {
         let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
         let colour = |quantile| style::of(quantile).colour.to_string();
         let last = |quantile| svg.rfind(&colour(quantile)).unwrap();
-        assert!(last(Quantile::P50) < last(Quantile::P95) && last(Quantile::P95) < last(Quantile::Max));
+        assert!(
+            last(Quantile::P50) < last(Quantile::P95) && last(Quantile::P95) < last(Quantile::Max)
+        );
     }
 
     #[test]
     fn each_series_has_its_panel() {
         let failed = failed(400, 1, Status::TimedOut);
-        let records = [example(50, 1), example(100, 1), failed, of_strategy(StrategyKind::Tree, 50)];
+        let records = [
+            example(50, 1),
+            example(100, 1),
+            failed,
+            of_strategy(StrategyKind::Tree, 50),
+        ];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
         assert!(svg.contains("hub (2 of 3 runs correct)") && svg.contains("tree (1 run)"));
         assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
@@ -527,8 +749,13 @@ mod tests {
 
     #[test]
     fn runs_that_failed_are_nothing_to_draw() {
-        let error =
-            draw(Content::of(&Series::group(&[failed(50, 1, Status::Crashed)]))).unwrap_err().to_string();
+        let error = draw(Content::of(&Series::group(&[failed(
+            50,
+            1,
+            Status::Crashed,
+        )])))
+        .unwrap_err()
+        .to_string();
         assert_eq!(error, "there is nothing to draw: none of the 1 runs passed");
     }
 }

@@ -43,39 +43,66 @@ impl Layout<'_> {
     /// Draws the title, subtitle and footer around an area of `width` × `height` pixels, and returns the SVG.
     /// `contents` fills that area. Its left edge is at [`MARGIN`], and its top edge is passed as an argument,
     /// because it depends on how the subtitle wraps.
-    pub fn draw(&self, (width, height): (i32, i32), contents: impl FnOnce(&mut Canvas, i32)) -> String {
+    pub fn draw(
+        &self,
+        (width, height): (i32, i32),
+        contents: impl FnOnce(&mut Canvas, i32),
+    ) -> String {
         let total_width = width + 2 * MARGIN;
         if !self.page.is_titled {
             let top = MARGIN / 4;
-            return Canvas::draw(self.page, (total_width, top + height), |canvas| contents(canvas, top));
+            return Canvas::draw(self.page, (total_width, top + height), |canvas| {
+                contents(canvas, top)
+            });
         }
         let subtitle = wrap_lines(self.subtitle, regular(15), width);
         let footer = wrap_lines(&[&self.footer], regular(12), width);
         let top = TITLE + SUBTITLE * subtitle.len() as i32;
         let below = top + height + FOOTER_GAP;
-        Canvas::draw(self.page, (total_width, below + FOOTER_LINE * footer.len() as i32), |canvas| {
-            canvas.write((MARGIN, 34), self.title, title_font(self.title, width), INK);
-            for (line, words) in (0..).zip(&subtitle) {
-                canvas.write((MARGIN, TITLE + 4 + line * SUBTITLE), words, regular(15), MUTED);
-            }
-            contents(canvas, top);
-            for (line, words) in (0..).zip(&footer) {
-                canvas.write((MARGIN, below + line * FOOTER_LINE), words, regular(12), MUTED);
-            }
-        })
+        Canvas::draw(
+            self.page,
+            (total_width, below + FOOTER_LINE * footer.len() as i32),
+            |canvas| {
+                canvas.write((MARGIN, 34), self.title, title_font(self.title, width), INK);
+                for (line, words) in (0..).zip(&subtitle) {
+                    canvas.write(
+                        (MARGIN, TITLE + 4 + line * SUBTITLE),
+                        words,
+                        regular(15),
+                        MUTED,
+                    );
+                }
+                contents(canvas, top);
+                for (line, words) in (0..).zip(&footer) {
+                    canvas.write(
+                        (MARGIN, below + line * FOOTER_LINE),
+                        words,
+                        regular(12),
+                        MUTED,
+                    );
+                }
+            },
+        )
     }
 }
 
 /// Returns the largest font in which `title` fits into `width` pixels, or else the smallest.
 fn title_font(title: &str, width: i32) -> Font {
-    let fitting = [24, 20].map(bold).into_iter().find(|font| text_width(title, *font) <= f64::from(width));
+    let fitting = [24, 20]
+        .map(bold)
+        .into_iter()
+        .find(|font| text_width(title, *font) <= f64::from(width));
     fitting.unwrap_or(bold(16))
 }
 
 /// Wraps lines at spaces to `width` pixels. A single word may be wider.
 pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> {
     let fits = |_, line: &str| text_width(line, font) <= f64::from(width);
-    texts.iter().filter(|text| !text.is_empty()).flat_map(|text| wrap::lines(text, fits)).collect()
+    texts
+        .iter()
+        .filter(|text| !text.is_empty())
+        .flat_map(|text| wrap::lines(text, fits))
+        .collect()
 }
 
 /// Returns the width of the contents in pixels: `screen` on a screen, the column's width on paper.
@@ -85,7 +112,11 @@ pub fn width(page: Page, screen: i32) -> i32 {
 
 /// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper.
 pub fn height(page: Page, width: i32, screen: i32) -> i32 {
-    if page.width().is_none() { screen } else { width * 3 / 4 }
+    if page.width().is_none() {
+        screen
+    } else {
+        width * 3 / 4
+    }
 }
 
 /// Writes a title above the chart whose top left corner is at `(left, top)`.
@@ -95,12 +126,21 @@ pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
 
 /// Formats the settings and engines of the runs as a footer.
 pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
-    settings_of_runs(series.into_iter().flat_map(|series| series.records.iter().copied()).collect())
+    settings_of_runs(
+        series
+            .into_iter()
+            .flat_map(|series| series.records.iter().copied())
+            .collect(),
+    )
 }
 
 pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {
     let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
-    let engines = engines.into_iter().filter(|engine| !engine.is_empty()).collect::<Vec<_>>().join(" / ");
+    let engines = engines
+        .into_iter()
+        .filter(|engine| !engine.is_empty())
+        .collect::<Vec<_>>()
+        .join(" / ");
     let is_forecast = records.iter().any(|record| record.run.has_batcher());
     let mut all = names::main_settings(records);
     all.extend(is_forecast.then(|| "with a batcher: a forecast".to_owned()));
@@ -114,7 +154,11 @@ mod tests {
 
     #[test]
     fn long_lines_break_at_spaces() {
-        let texts = ["one two three four five six seven", "short", "much-too-long-to-be-broken"];
+        let texts = [
+            "one two three four five six seven",
+            "short",
+            "much-too-long-to-be-broken",
+        ];
         let lines = wrap_lines(&texts, regular(15), 120);
         assert!(lines.len() > texts.len());
         assert_eq!(lines.join(" "), texts.join(" "));

@@ -42,7 +42,9 @@ impl Symbol {
     /// Returns the width of the symbol and the gap after it, in pixels.
     const fn width(self) -> i32 {
         match self {
-            Symbol::Series(_) | Symbol::Model { .. } | Symbol::Line(_) | Symbol::Area(_) => SAMPLE + 8,
+            Symbol::Series(_) | Symbol::Model { .. } | Symbol::Line(_) | Symbol::Area(_) => {
+                SAMPLE + 8
+            }
             Symbol::Points(_) | Symbol::Others => 18,
             Symbol::Front => 22,
             Symbol::Recommended => 26,
@@ -72,7 +74,9 @@ impl Symbol {
             Symbol::Front => canvas.ring(centre),
             Symbol::Recommended => canvas.star((left + 9.0, middle)),
             Symbol::Others => canvas.cross(centre),
-            Symbol::Area(colour) => canvas.shade([(left, middle - 5.0), (right, middle + 5.0)], colour, 1.0),
+            Symbol::Area(colour) => {
+                canvas.shade([(left, middle - 5.0), (right, middle + 5.0)], colour, 1.0)
+            }
         }
     }
 }
@@ -100,7 +104,11 @@ impl Entry {
 
     /// Creates an entry without a remark.
     pub fn new(symbol: Symbol, name: impl Into<String>) -> Entry {
-        Entry { symbol, name: name.into(), remark: String::new() }
+        Entry {
+            symbol,
+            name: name.into(),
+            remark: String::new(),
+        }
     }
 
     /// Returns the width of the symbol and the name, in pixels.
@@ -118,14 +126,28 @@ impl Entry {
     /// Makes the entry fit into `width` pixels. A long remark leaves half of them to the name.
     fn within(mut self, width: i32) -> Entry {
         let for_name = width - (self.width() - self.name_end()) - self.symbol.width();
-        self.name = shortened(&self.name, self.symbol.font(), for_name.max(width / 2).into());
+        self.name = shortened(
+            &self.name,
+            self.symbol.font(),
+            for_name.max(width / 2).into(),
+        );
         self
     }
 
     fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
         self.symbol.draw(canvas, (x, y));
-        canvas.write((x + self.symbol.width(), y), &self.name, self.symbol.font(), INK);
-        canvas.write((x + self.name_end() + Entry::BEFORE_REMARK, y), &self.remark, regular(14), MUTED);
+        canvas.write(
+            (x + self.symbol.width(), y),
+            &self.name,
+            self.symbol.font(),
+            INK,
+        );
+        canvas.write(
+            (x + self.name_end() + Entry::BEFORE_REMARK, y),
+            &self.remark,
+            regular(14),
+            MUTED,
+        );
     }
 }
 
@@ -140,8 +162,15 @@ pub struct Legend {
 impl Legend {
     /// Lays out one entry per line.
     pub fn column(entries: impl IntoIterator<Item = Entry>) -> Legend {
-        let entries: Vec<_> = entries.into_iter().zip(0..).map(|(entry, line)| (entry, (0, line))).collect();
-        Legend { lines: entries.len() as i32, entries }
+        let entries: Vec<_> = entries
+            .into_iter()
+            .zip(0..)
+            .map(|(entry, line)| (entry, (0, line)))
+            .collect();
+        Legend {
+            lines: entries.len() as i32,
+            entries,
+        }
     }
 
     /// Like [`Legend::column`], and shortens names to fit `width` pixels.
@@ -161,7 +190,10 @@ impl Legend {
             placed.push((entry, (x, line)));
             x += entry_width + GAP;
         }
-        Legend { entries: placed, lines: line + 1 }
+        Legend {
+            entries: placed,
+            lines: line + 1,
+        }
     }
 
     /// Returns the height in pixels, including the gap below.
@@ -184,7 +216,11 @@ mod tests {
 
     #[test]
     fn many_names_take_further_lines_within_the_width() {
-        let look = Look { colour: INK, marker: Marker::Circle, dash: None };
+        let look = Look {
+            colour: INK,
+            marker: Marker::Circle,
+            dash: None,
+        };
         let entry = |nodes| Entry {
             symbol: Symbol::Series(look),
             name: format!("hub, {nodes} nodes, {nodes} op/s"),
@@ -194,7 +230,11 @@ mod tests {
         assert!(legend.lines > 2, "{}", legend.lines);
         for (entry, (x, line)) in &legend.entries {
             let end = x + entry.width();
-            assert!(end <= 500 && *line < legend.lines, "{}: {x}, {line}", entry.name);
+            assert!(
+                end <= 500 && *line < legend.lines,
+                "{}: {x}, {line}",
+                entry.name
+            );
         }
     }
 }

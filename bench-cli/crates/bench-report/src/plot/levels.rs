@@ -21,9 +21,13 @@ pub(crate) struct Levels<'a>(Vec<Series<'a>>);
 impl<'a> Levels<'a> {
     /// Separates the levels from the series that have an axis.
     pub(super) fn split(all: &[Series<'a>]) -> (Levels<'a>, Vec<Series<'a>>) {
-        let has_timeouts =
-            all.iter().any(|series| series.axis == Parameter::BatchTimeout && !series.is_unbatched());
-        let (levels, others) = all.iter().cloned().partition(|series| has_timeouts && is_level(series, all));
+        let has_timeouts = all
+            .iter()
+            .any(|series| series.axis == Parameter::BatchTimeout && !series.is_unbatched());
+        let (levels, others) = all
+            .iter()
+            .cloned()
+            .partition(|series| has_timeouts && is_level(series, all));
         (Levels(levels), others)
     }
 
@@ -35,12 +39,17 @@ impl<'a> Levels<'a> {
     pub(super) fn lines(&self, metric: &MetricDef, prefix: &str, colour: Colour) -> Vec<LimitLine> {
         let mut lines = Vec::new();
         for level in &self.0 {
-            let Some(spread) =
-                metric.spread(level.records.iter().copied()).filter(|spread| spread.median > 0.0)
+            let Some(spread) = metric
+                .spread(level.records.iter().copied())
+                .filter(|spread| spread.median > 0.0)
             else {
                 continue;
             };
-            let name = if self.0.len() > 1 { &level.name } else { kind(level) };
+            let name = if self.0.len() > 1 {
+                &level.name
+            } else {
+                kind(level)
+            };
             let name = shortened(name, regular(LABEL_SIZE), MAX_NAME_WIDTH);
             let label = format!("{name}: {prefix}{}", metric.show(spread.median));
             lines.push(LimitLine::level(spread.median, label, look(colour)));
@@ -50,7 +59,10 @@ impl<'a> Levels<'a> {
 
     /// Returns the legend's entries for lines in [`INK`].
     pub(super) fn entries(&self) -> impl Iterator<Item = Entry> {
-        let drawn = self.0.iter().filter(|level| level.records.iter().any(|record| record.is_ok()));
+        let drawn = self
+            .0
+            .iter()
+            .filter(|level| level.records.iter().any(|record| record.is_ok()));
         drawn.map(|level| Entry {
             symbol: Symbol::Line(look(INK)),
             name: level.name.clone(),
@@ -67,9 +79,16 @@ fn is_level(series: &Series<'_>, all: &[Series<'_>]) -> bool {
 }
 
 fn kind(level: &Series<'_>) -> &'static str {
-    if level.is_unbatched() { NO_BATCHING } else { "as written" }
+    if level.is_unbatched() {
+        NO_BATCHING
+    } else {
+        "as written"
+    }
 }
 
 fn look(colour: Colour) -> Look {
-    Look { dash: Some(DASH), ..Look::solid(colour) }
+    Look {
+        dash: Some(DASH),
+        ..Look::solid(colour)
+    }
 }

@@ -32,13 +32,19 @@ impl LimitLine {
         let line = |limits: &Limits| {
             let goal = limits.goal();
             let value = goal.bound(metric).filter(|value| *value > 0.0)?;
-            let name =
-                if goal.challenge.is_some() && metric.is_maelstroms() { &goal.label() } else { "limit" };
+            let name = if goal.challenge.is_some() && metric.is_maelstroms() {
+                &goal.label()
+            } else {
+                "limit"
+            };
             let label = format!("{name}: {} < {value} {}", metric.label, metric.unit);
             Some(LimitLine {
                 value,
                 label: label.trim_end().to_owned(),
-                look: Look { dash: Some(DOTS), ..Look::solid(colour) },
+                look: Look {
+                    dash: Some(DOTS),
+                    ..Look::solid(colour)
+                },
             })
         };
         limits.iter().filter_map(line).collect()
@@ -64,7 +70,9 @@ impl LimitLine {
                 crowded.push(line);
             }
         }
-        crowded.into_iter().for_each(|line| line.label_farther_away(chart));
+        crowded
+            .into_iter()
+            .for_each(|line| line.label_farther_away(chart));
     }
 
     /// Writes the label as near to the line as there is room. Only without any does it hide lines, and then runs.
@@ -72,7 +80,9 @@ impl LimitLine {
         let places = self.places(chart);
         let Chart { canvas, labels, .. } = chart;
         let mut write = |labels: &mut Labels| {
-            REACHES.into_iter().any(|reach| self.write_at_any(labels, canvas, &places, reach))
+            REACHES
+                .into_iter()
+                .any(|reach| self.write_at_any(labels, canvas, &places, reach))
         };
         if !write(labels) && !labels.over_lines(&mut write) {
             labels.over_runs(write);
@@ -81,7 +91,12 @@ impl LimitLine {
 
     fn places(&self, chart: &Chart<'_>) -> Vec<Position> {
         const STEPS: u32 = 24;
-        chart.axes.x.steps(STEPS).map(|x| chart.position((x, self.value))).collect()
+        chart
+            .axes
+            .x
+            .steps(STEPS)
+            .map(|x| chart.position((x, self.value)))
+            .collect()
     }
 
     fn write_at_any(
@@ -92,7 +107,9 @@ impl LimitLine {
         reach: f64,
     ) -> bool {
         let colour = style::darker(self.look.colour);
-        places.iter().any(|&place| labels.write(canvas, (place, reach), &self.label, FONT_SIZE, colour))
+        places
+            .iter()
+            .any(|&place| labels.write(canvas, (place, reach), &self.label, FONT_SIZE, colour))
     }
 }
 
@@ -105,23 +122,48 @@ mod tests {
 
     #[test]
     fn crowded_limits_are_labelled_off_all_runs_and_lines() {
-        let runs = [(50.0, 300.0), (100.0, 450.0), (200.0, 650.0), (300.0, 900.0), (1800.0, 8000.0)];
+        let runs = [
+            (50.0, 300.0),
+            (100.0, 450.0),
+            (200.0, 650.0),
+            (300.0, 900.0),
+            (1800.0, 8000.0),
+        ];
         let lines = [400.0, 600.0, 1000.0, 2000.0].map(|value| {
-            LimitLine::level(value, format!("3d: median < {value} ms"), Look::solid(style::INK))
+            LimitLine::level(
+                value,
+                format!("3d: median < {value} ms"),
+                Look::solid(style::INK),
+            )
         });
         Canvas::draw(Page::SCREEN, (620, 500), |canvas| {
             let x = Axis::linear(1800.0);
             let y = Axis::linear(8000.0);
-            let mut chart = Chart::new(canvas, Axes { left: 90, top: 10, width: 490, height: 420, x, y });
+            let mut chart = Chart::new(
+                canvas,
+                Axes {
+                    left: 90,
+                    top: 10,
+                    width: 490,
+                    height: 420,
+                    x,
+                    y,
+                },
+            );
             lines.iter().for_each(|line| line.draw(&mut chart));
             runs.iter().for_each(|run| chart.avoid(*run, 4.0));
             LimitLine::label_all(&lines, &mut chart);
             assert_eq!(chart.labels.places().len(), lines.len());
             for place in chart.labels.places() {
-                assert!(runs.iter().all(|run| !place.overlaps(&Rect::around(chart.position(*run), 4.0))));
+                assert!(
+                    runs.iter()
+                        .all(|run| !place.overlaps(&Rect::around(chart.position(*run), 4.0)))
+                );
                 let heights = lines.iter().map(|line| chart.position((0.0, line.value)).1);
                 assert!(
-                    heights.into_iter().all(|y| y < place.top || y > place.top + place.height),
+                    heights
+                        .into_iter()
+                        .all(|y| y < place.top || y > place.top + place.height),
                     "{place:?}"
                 );
             }

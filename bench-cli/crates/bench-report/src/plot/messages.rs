@@ -42,29 +42,60 @@ pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
         !content.series.iter().all(Series::is_forecast),
         "bytes are not forecast, since a batcher changes no body"
     );
-    ensure!(has_bytes(content.series), "no run has a bytes_per_op above 0; to measure it, sweep again");
-    let measured: Vec<Series<'_>> =
-        content.series.iter().filter(|series| !series.is_forecast()).cloned().collect();
-    render(Content { series: &measured, ..content }, "Bytes", MetricDef::BYTES_PER_OP)
+    ensure!(
+        has_bytes(content.series),
+        "no run has a bytes_per_op above 0; to measure it, sweep again"
+    );
+    let measured: Vec<Series<'_>> = content
+        .series
+        .iter()
+        .filter(|series| !series.is_forecast())
+        .cloned()
+        .collect();
+    render(
+        Content {
+            series: &measured,
+            ..content
+        },
+        "Bytes",
+        MetricDef::BYTES_PER_OP,
+    )
 }
 
 pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
-    let mut records = series.iter().filter(|series| !series.is_forecast()).flat_map(|series| &series.records);
-    records.any(|record| MetricDef::BYTES_PER_OP.of(record).is_some_and(|bytes| bytes > 0.0))
+    let mut records = series
+        .iter()
+        .filter(|series| !series.is_forecast())
+        .flat_map(|series| &series.records);
+    records.any(|record| {
+        MetricDef::BYTES_PER_OP
+            .of(record)
+            .is_some_and(|bytes| bytes > 0.0)
+    })
 }
 
 /// Draws `metric`. `what` begins the title.
 fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
-    let Content { limits, recommended, page, .. } = content;
+    let Content {
+        limits,
+        recommended,
+        page,
+        ..
+    } = content;
     let (levels, series) = Levels::split(content.series);
     let series = &series[..];
     if side_by_side::applies(series) {
         return side_by_side::draw(Content { series, ..content }, what, &[metric]);
     }
-    let panels: Vec<Vec<MessageCurve<'_>>> =
-        multiples(series).into_iter().map(|panel| curves(panel, metric)).collect();
+    let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series)
+        .into_iter()
+        .map(|panel| curves(panel, metric))
+        .collect();
     let all = || panels.iter().flatten();
-    ensure!(all().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
+    ensure!(
+        all().any(|curve| !curve.runs.is_empty()),
+        nothing_to_draw(series)
+    );
     let has_models = all().any(|curve| curve.model.is_some());
     let max_points = runs::points_per_group(all().count());
     let summarised = runs::thinning_notice(all().map(|curve| curve.runs.len()), max_points);
@@ -76,34 +107,64 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
             summarised,
         ]
     } else {
-        &["Lower is better. Points are runs; lines join the medians.", summarised]
+        &[
+            "Lower is better. Points are runs; lines join the medians.",
+            summarised,
+        ]
     };
     let title = format!("{what} against {}", series[0].axis.words());
-    let layout = Layout { page, title: &title, subtitle, footer: layout::settings(series) };
+    let layout = Layout {
+        page,
+        title: &title,
+        subtitle,
+        footer: layout::settings(series),
+    };
     let mut limits = LimitLine::all(limits, metric, MUTED);
     limits.extend(levels.lines(metric, "", INK));
     let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
     let y = y.titled(axes::cost_title(metric));
     let total_width = layout::width(page, layout::COLUMN);
     let entries = |panel: &Vec<MessageCurve<'_>>| {
-        let curves = panel.iter().map(|curve| curve.entry(has_models)).chain(levels.entries());
+        let curves = panel
+            .iter()
+            .map(|curve| curve.entry(has_models))
+            .chain(levels.entries());
         let star = Recommended::entry(recommended, panel.iter().map(|curve| curve.series));
         Legend::column_within(curves.chain(star), total_width)
     };
     let legends: Vec<Legend> = panels.iter().map(entries).collect();
     let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
     let height = layout::height(page, width, CHART_HEIGHT);
-    let total_height = legends.iter().map(|legend| legend.height() + height + axes::BELOW).sum();
-    ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
+    let total_height = legends
+        .iter()
+        .map(|legend| legend.height() + height + axes::BELOW)
+        .sum();
+    ensure!(
+        total_height < 20_000,
+        "{} series are too many for one plot",
+        series.len()
+    );
     Ok(layout.draw((total_width, total_height), |canvas, mut top| {
         for (panel, legend) in panels.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
             top += legend.height();
-            let axes = Axes { left, top, width, height, x: x.clone(), y: y.clone() };
+            let axes = Axes {
+                left,
+                top,
+                width,
+                height,
+                x: x.clone(),
+                y: y.clone(),
+            };
             let mut chart = Chart::new(canvas, axes);
             limits.iter().for_each(|limit| limit.draw(&mut chart));
-            panel.iter().for_each(|curve| curve.draw(&mut chart, max_points));
-            let runs: Vec<_> = panel.iter().map(|curve| (curve.series, &*curve.runs)).collect();
+            panel
+                .iter()
+                .for_each(|curve| curve.draw(&mut chart, max_points));
+            let runs: Vec<_> = panel
+                .iter()
+                .map(|curve| (curve.series, &*curve.runs))
+                .collect();
             recommended::mark(&mut chart, recommended, &runs);
             LimitLine::label_all(&limits, &mut chart);
             top += height + axes::BELOW;
@@ -121,12 +182,26 @@ fn curves<'a>(series: &'a [Series<'_>], metric: &'static MetricDef) -> Vec<Messa
 
 /// Returns axes that cover every run and limit, and each model's prediction at the longest timeout.
 fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String) -> (Axis, Axis) {
-    let runs = || curves.iter().flat_map(|curve| &curve.runs).map(|run| run.at);
+    let runs = || {
+        curves
+            .iter()
+            .flat_map(|curve| &curve.runs)
+            .map(|run| run.at)
+    };
     let longest = runs().map(|at| at.0).fold(0.0, f64::max);
-    let models = curves.iter().filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
-    let messages =
-        Axis::logarithmic(runs().map(|at| at.1).chain(models).chain(limits.iter().map(|limit| limit.value)));
-    (Axis::of_parameter(runs().map(|at| at.0)).titled(title), messages)
+    let models = curves
+        .iter()
+        .filter_map(|curve| Some(predict(curve.model.as_ref()?, longest)));
+    let messages = Axis::logarithmic(
+        runs()
+            .map(|at| at.1)
+            .chain(models)
+            .chain(limits.iter().map(|limit| limit.value)),
+    );
+    (
+        Axis::of_parameter(runs().map(|at| at.0)).titled(title),
+        messages,
+    )
 }
 
 /// Returns the model's messages per operation at a batch timeout in milliseconds.
@@ -149,16 +224,28 @@ impl<'a> MessageCurve<'a> {
             series,
             look,
             runs,
-            model: series.message_model().filter(|_| metric == MetricDef::MSGS_PER_OP),
+            model: series
+                .message_model()
+                .filter(|_| metric == MetricDef::MSGS_PER_OP),
         }
     }
 
     /// Returns the legend entry. It says "no model" if this series has no model but others do.
     fn entry(&self, has_models: bool) -> Entry {
-        let none = if has_models { "no model; the line joins the medians" } else { "" };
-        let remark =
-            self.model.as_ref().map_or_else(|| none.to_owned(), |model| format!("model: {}", model.name));
-        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark }
+        let none = if has_models {
+            "no model; the line joins the medians"
+        } else {
+            ""
+        };
+        let remark = self
+            .model
+            .as_ref()
+            .map_or_else(|| none.to_owned(), |model| format!("model: {}", model.name));
+        Entry {
+            symbol: Symbol::Series(self.look),
+            name: self.series.name.clone(),
+            remark,
+        }
     }
 
     /// Draws the runs and the model's curve. Without a model, a line joins the medians instead.
@@ -166,14 +253,22 @@ impl<'a> MessageCurve<'a> {
         let (line, width) = match &self.model {
             Some(model) => {
                 let points = chart.axes.x.steps(STEPS).map(|x| (x, predict(model, x)));
-                (points.filter(|&(x, y)| chart.axes.contains(x, y)).collect(), 1.6)
+                (
+                    points.filter(|&(x, y)| chart.axes.contains(x, y)).collect(),
+                    1.6,
+                )
             }
             None => (runs::medians(&self.runs), 1.2),
         };
         chart.line(&line, self.look, width);
         chart.avoid_line(&line);
         let note = |record: &RunRecord| note(self.series, record);
-        runs::draw(chart, (self.look, RADIUS - 0.7, max_points), &self.runs, note);
+        runs::draw(
+            chart,
+            (self.look, RADIUS - 0.7, max_points),
+            &self.runs,
+            note,
+        );
     }
 }
 
@@ -188,13 +283,24 @@ mod tests {
 
     #[test]
     fn bytes_have_their_limit_and_no_model() {
-        let records = [(50, 900.0), (400, 250.0)].map(|(timeout, bytes)| with_bytes(timeout, 1, bytes));
+        let records =
+            [(50, 900.0), (400, 250.0)].map(|(timeout, bytes)| with_bytes(timeout, 1, bytes));
         let (series, limits) = (
             Series::group(&records),
-            [Limits::default().goal().with(MetricDef::BYTES_PER_OP, Some(300.0)).into()],
+            [Limits::default()
+                .goal()
+                .with(MetricDef::BYTES_PER_OP, Some(300.0))
+                .into()],
         );
-        let svg = draw_bytes(Content { limits: &limits, ..Content::of(&series) }).unwrap();
-        assert!(svg.contains("Bytes against batch timeout") && svg.contains(">limit: bytes/op &lt; 300<"));
+        let svg = draw_bytes(Content {
+            limits: &limits,
+            ..Content::of(&series)
+        })
+        .unwrap();
+        assert!(
+            svg.contains("Bytes against batch timeout")
+                && svg.contains(">limit: bytes/op &lt; 300<")
+        );
         assert!(!svg.contains("model"));
         assert!(draw_bytes(Content::of(&Series::group(&[example(50, 1)]))).is_err());
     }
@@ -204,9 +310,12 @@ mod tests {
         let tree = |timeout| of_strategy(StrategyKind::Tree, timeout);
         let records = [example(50, 1), example(400, 1), tree(50), tree(400)];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        for word in
-            ["two hops, one period for all", "no model", "batch timeout (ms)", "tree, 400 ms, repetition 1"]
-        {
+        for word in [
+            "two hops, one period for all",
+            "no model",
+            "batch timeout (ms)",
+            "tree, 400 ms, repetition 1",
+        ] {
             assert!(svg.contains(word), "{word}");
         }
         let without = draw(Content::of(&Series::group(&records[2..]))).unwrap();

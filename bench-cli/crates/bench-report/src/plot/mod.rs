@@ -93,7 +93,12 @@ pub struct Content<'a> {
 impl<'a> Content<'a> {
     /// Creates content for a screen, without limits or recommendations.
     pub const fn of(series: &'a [Series<'a>]) -> Content<'a> {
-        Content { series, limits: &[], recommended: &[], page: Page::SCREEN }
+        Content {
+            series,
+            limits: &[],
+            recommended: &[],
+            page: Page::SCREEN,
+        }
     }
 
     /// Concludes from the series alone, for callers that have no sweep.
@@ -103,7 +108,11 @@ impl<'a> Content<'a> {
 }
 
 /// A plot's file name without the extension, its caption, and the function that draws it.
-pub type PlotKind = (&'static str, &'static str, fn(Content<'_>) -> anyhow::Result<String>);
+pub type PlotKind = (
+    &'static str,
+    &'static str,
+    fn(Content<'_>) -> anyhow::Result<String>,
+);
 
 /// The file name of the plot with the fitted lines. A plot of only one series has `-SERIES` appended.
 #[doc(hidden)]
@@ -132,10 +141,34 @@ pub const HEAT_MAP: &str = "heat-map";
 pub const PLOTS: &[PlotKind] = &[
     (LATENCY_FIT, "Latency with fitted lines", latency::draw),
     (MESSAGES, "Messages per operation", messages::draw),
-    (FRONTIER, "Messages per operation against latency", frontier::draw),
-    (DISTRIBUTION, "The distribution of stable latencies", distribution::draw),
-    (EFFECTS, "Effects of each parameter on messages and latency", effects::draw),
-    (HEAT_MAP, "Messages and latency of each configuration, and where the limits are met", heat_map::draw),
-    (BREAKDOWN, "Where the median value spends its time", breakdown::draw),
-    (BYTES, "Bytes between nodes per operation", messages::draw_bytes),
+    (
+        FRONTIER,
+        "Messages per operation against latency",
+        frontier::draw,
+    ),
+    (
+        DISTRIBUTION,
+        "The distribution of stable latencies",
+        distribution::draw,
+    ),
+    (
+        EFFECTS,
+        "Effects of each parameter on messages and latency",
+        effects::draw,
+    ),
+    (
+        HEAT_MAP,
+        "Messages and latency of each configuration, and where the limits are met",
+        heat_map::draw,
+    ),
+    (
+        BREAKDOWN,
+        "Where the median value spends its time",
+        breakdown::draw,
+    ),
+    (
+        BYTES,
+        "Bytes between nodes per operation",
+        messages::draw_bytes,
+    ),
 ];

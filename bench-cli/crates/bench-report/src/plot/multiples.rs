@@ -13,13 +13,19 @@ pub fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
     }
     let parts = |series: &Series<'_>| series.name.split(", ").count();
     let longest = series.iter().map(parts).max().unwrap_or(1);
-    let by_parts =
-        |count| series.chunk_by(move |a, b| prefix(&a.name, count) == prefix(&b.name, count)).collect();
+    let by_parts = |count| {
+        series
+            .chunk_by(move |a, b| prefix(&a.name, count) == prefix(&b.name, count))
+            .collect()
+    };
     let max_panels = series.len().div_ceil(MAX_SERIES) * 2;
     let fits = |panels: &Vec<&[Series<'a>]>| {
         panels.len() <= max_panels && panels.iter().all(|panel| panel.len() <= MAX_SERIES)
     };
-    (1..=longest).map(by_parts).find(fits).unwrap_or_else(|| series.chunks(MAX_SERIES).collect())
+    (1..=longest)
+        .map(by_parts)
+        .find(fits)
+        .unwrap_or_else(|| series.chunks(MAX_SERIES).collect())
 }
 
 /// Returns the first `count` comma-separated parts of a name.
@@ -38,14 +44,17 @@ mod tests {
     fn sizes(a: usize, b: usize) -> Vec<usize> {
         let run = |(a, b): (usize, usize)| {
             example(100, 1).with(|record| {
-                let parameters =
-                    [("a", a), ("b", b)].map(|(name, value)| (name.to_owned(), Value::count(value)));
+                let parameters = [("a", a), ("b", b)]
+                    .map(|(name, value)| (name.to_owned(), Value::count(value)));
                 record.run.parameters = parameters.to_vec();
             })
         };
         let all = (1..=a).flat_map(|a| (1..=b).map(move |b| (a, b)));
         let records: Vec<RunRecord> = all.map(run).collect();
-        multiples(&Series::group(&records)).iter().map(|panel| panel.len()).collect()
+        multiples(&Series::group(&records))
+            .iter()
+            .map(|panel| panel.len())
+            .collect()
     }
 
     #[test]

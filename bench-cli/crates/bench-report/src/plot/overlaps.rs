@@ -17,7 +17,12 @@ pub(super) struct Rect {
 impl Rect {
     /// Returns the square that reaches `radius` pixels from a point in each direction.
     pub(super) fn around((x, y): Position, radius: f64) -> Rect {
-        Rect { left: x - radius, top: y - radius, width: 2.0 * radius, height: 2.0 * radius }
+        Rect {
+            left: x - radius,
+            top: y - radius,
+            width: 2.0 * radius,
+            height: 2.0 * radius,
+        }
     }
 
     pub(super) fn overlaps(&self, other: &Rect) -> bool {
@@ -36,7 +41,10 @@ impl Rect {
 
     /// Returns the point of the rectangle nearest to `(x, y)`.
     pub(super) fn nearest(&self, (x, y): Position) -> Position {
-        (x.clamp(self.left, self.left + self.width), y.clamp(self.top, self.top + self.height))
+        (
+            x.clamp(self.left, self.left + self.width),
+            y.clamp(self.top, self.top + self.height),
+        )
     }
 }
 
@@ -61,11 +69,20 @@ fn faults(marks: &[Mark], page: Rect) -> Vec<String> {
     for (index, mark) in marks.iter().enumerate() {
         let name = mark.text.as_deref().unwrap_or("a star");
         if mark.text.is_some() && !mark.place.is_inside(&page) {
-            faults.push(format!("{name:?} at {:?} leaves the page {page:?}", mark.place));
+            faults.push(format!(
+                "{name:?} at {:?} leaves the page {page:?}",
+                mark.place
+            ));
         }
-        for earlier in marks[..index].iter().filter(|earlier| earlier.place.overlaps(&mark.place)) {
+        for earlier in marks[..index]
+            .iter()
+            .filter(|earlier| earlier.place.overlaps(&mark.place))
+        {
             if mark.text.is_some() || earlier.text.is_some() {
-                faults.push(format!("{name:?} covers {:?}", earlier.text.as_deref().unwrap_or("a star")));
+                faults.push(format!(
+                    "{name:?} covers {:?}",
+                    earlier.text.as_deref().unwrap_or("a star")
+                ));
             }
         }
     }

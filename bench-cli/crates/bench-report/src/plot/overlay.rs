@@ -45,22 +45,48 @@ pub fn draw_on(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> anyhow::Result<String> {
-    let all = sweeps.iter().flat_map(|(_, series)| series).zip(rename::across_sweeps(renames, sweeps)?);
-    let series: Vec<Series<'_>> = all.map(|(one, name)| Series { name, ..one.clone() }).collect();
-    render(Content { page, ..Content::of(&series) }, sweeps)
+    let all = sweeps
+        .iter()
+        .flat_map(|(_, series)| series)
+        .zip(rename::across_sweeps(renames, sweeps)?);
+    let series: Vec<Series<'_>> = all
+        .map(|(one, name)| Series {
+            name,
+            ..one.clone()
+        })
+        .collect();
+    render(
+        Content {
+            page,
+            ..Content::of(&series)
+        },
+        sweeps,
+    )
 }
 
 /// Draws `content`, whose series are those of `sweeps` under their final names.
 pub(super) fn render(
-    Content { series: all, limits, recommended, page }: Content<'_>,
+    Content {
+        series: all,
+        limits,
+        recommended,
+        page,
+    }: Content<'_>,
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> anyhow::Result<String> {
     let (levels, series) = Levels::split(all);
     let series = &series[..];
-    let is_measured =
-        |metric: &&'static MetricDef| series.iter().any(|series| !RunPoint::all(series, *metric).is_empty());
-    let metrics: Vec<&'static MetricDef> =
-        LATENCIES.iter().chain(COSTS).copied().filter(is_measured).collect();
+    let is_measured = |metric: &&'static MetricDef| {
+        series
+            .iter()
+            .any(|series| !RunPoint::all(series, *metric).is_empty())
+    };
+    let metrics: Vec<&'static MetricDef> = LATENCIES
+        .iter()
+        .chain(COSTS)
+        .copied()
+        .filter(is_measured)
+        .collect();
     let curves: Vec<SweepCurve<'_>> = all
         .iter()
         .zip(looks(sweeps))
@@ -73,7 +99,11 @@ pub(super) fn render(
     let mut lines: Vec<Vec<LimitLine>> = Vec::new();
     for &metric in &metrics {
         let of_limits = LimitLine::all(limits, metric, style::MUTED).into_iter();
-        lines.push(of_limits.chain(levels.lines(metric, "", style::INK)).collect());
+        lines.push(
+            of_limits
+                .chain(levels.lines(metric, "", style::INK))
+                .collect(),
+        );
     }
     let max_points = runs::points_per_group(curves.len() * metrics.len());
     let sizes = curves.iter().flat_map(|curve| &curve.charts).map(Vec::len);
@@ -82,36 +112,64 @@ pub(super) fn render(
     let layout = Layout {
         page,
         title: &title,
-        subtitle: &["Points are runs; lines join the medians.", runs::thinning_notice(sizes, max_points)],
+        subtitle: &[
+            "Points are runs; lines join the medians.",
+            runs::thinning_notice(sizes, max_points),
+        ],
         footer: layout::settings(series),
     };
     let entries = curves.iter().map(SweepCurve::entry).chain(levels.entries());
-    let legend =
-        Legend::row(entries.chain(recommended::Recommended::entry(recommended, series)), total_width);
+    let legend = Legend::row(
+        entries.chain(recommended::Recommended::entry(recommended, series)),
+        total_width,
+    );
     // The charts are stacked, so that they can be read on a phone and in a column of a paper.
     let left = MARGIN + axes::LEFT;
     let width = total_width - axes::LEFT;
-    let height = if page.width().is_some() { HEIGHT_ON_PAPER } else { HEIGHT };
+    let height = if page.width().is_some() {
+        HEIGHT_ON_PAPER
+    } else {
+        HEIGHT
+    };
     let row_height = CHART_TITLE + height + axes::BELOW;
-    Ok(layout.draw((total_width, legend.height() + metrics.len() as i32 * row_height), |canvas, top| {
-        legend.draw(canvas, (MARGIN, top));
-        let top = top + legend.height() + CHART_TITLE;
-        for (index, (title, x, y)) in charts(&curves, &metrics, limits, &lines).into_iter().enumerate() {
-            let axes = Axes { left, top: top + index as i32 * row_height, width, height, x, y };
-            layout::chart_title(canvas, (left, axes.top), &title);
-            let mut chart = Chart::new(canvas, axes);
-            lines[index].iter().for_each(|line| line.draw(&mut chart));
-            for curve in &curves {
-                curve.draw(&mut chart, (index, max_points));
+    Ok(layout.draw(
+        (
+            total_width,
+            legend.height() + metrics.len() as i32 * row_height,
+        ),
+        |canvas, top| {
+            legend.draw(canvas, (MARGIN, top));
+            let top = top + legend.height() + CHART_TITLE;
+            for (index, (title, x, y)) in charts(&curves, &metrics, limits, &lines)
+                .into_iter()
+                .enumerate()
+            {
+                let axes = Axes {
+                    left,
+                    top: top + index as i32 * row_height,
+                    width,
+                    height,
+                    x,
+                    y,
+                };
+                layout::chart_title(canvas, (left, axes.top), &title);
+                let mut chart = Chart::new(canvas, axes);
+                lines[index].iter().for_each(|line| line.draw(&mut chart));
+                for curve in &curves {
+                    curve.draw(&mut chart, (index, max_points));
+                }
+                let runs: Vec<_> = curves
+                    .iter()
+                    .map(|curve| (curve.series, &*curve.charts[index]))
+                    .collect();
+                // A line's label must lie on it, whereas that of a star can move away.
+                recommended::avoid_runs(&mut chart, runs.iter().flat_map(|(_, runs)| *runs));
+                recommended::reserve(&mut chart, &recommended::locate(recommended, &runs));
+                LimitLine::label_all(&lines[index], &mut chart);
+                recommended::mark(&mut chart, recommended, &runs);
             }
-            let runs: Vec<_> = curves.iter().map(|curve| (curve.series, &*curve.charts[index])).collect();
-            // A line's label must lie on it, whereas that of a star can move away.
-            recommended::avoid_runs(&mut chart, runs.iter().flat_map(|(_, runs)| *runs));
-            recommended::reserve(&mut chart, &recommended::locate(recommended, &runs));
-            LimitLine::label_all(&lines[index], &mut chart);
-            recommended::mark(&mut chart, recommended, &runs);
-        }
-    }))
+        },
+    ))
 }
 
 /// Gives each series of each sweep a look of its own. If sweeps with several series have too many, a series keeps its look
@@ -126,18 +184,29 @@ fn looks(sweeps: &[(String, Vec<Series<'_>>)]) -> Vec<Look> {
     }
     let of_series = style::of_series(distinct.iter().copied());
     let look = |index: usize, series: &Series<'_>| {
-        let own = distinct.iter().position(|other| other.name == series.name).unwrap_or_default();
-        Look { dash: (index + 1 < sweeps.len()).then_some(EARLIER[index % EARLIER.len()]), ..of_series[own] }
+        let own = distinct
+            .iter()
+            .position(|other| other.name == series.name)
+            .unwrap_or_default();
+        Look {
+            dash: (index + 1 < sweeps.len()).then_some(EARLIER[index % EARLIER.len()]),
+            ..of_series[own]
+        }
     };
-    let all =
-        sweeps.iter().enumerate().flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
+    let all = sweeps
+        .iter()
+        .enumerate()
+        .flat_map(|(index, (_, series))| series.iter().map(move |one| (index, one)));
     let count = all.clone().count();
     if count > style::MAX_COLOURS && count > sweeps.len() {
         return all.map(|(index, series)| look(index, series)).collect();
     }
     // The other plots of these sweeps choose the same colours.
     let coloured = style::of_series(all.map(|(_, series)| series));
-    coloured.into_iter().map(|look| Look { dash: None, ..look }).collect()
+    coloured
+        .into_iter()
+        .map(|look| Look { dash: None, ..look })
+        .collect()
 }
 
 /// Returns the title and axes of each chart, which cover its runs and its `lines`.
@@ -148,20 +217,31 @@ fn charts(
     lines: &[Vec<LimitLine>],
 ) -> Vec<(String, Axis, Axis)> {
     let first = curves[0].series;
-    let runs = curves.iter().flat_map(|curve| curve.charts.iter().flatten());
+    let runs = curves
+        .iter()
+        .flat_map(|curve| curve.charts.iter().flatten());
     let x = Axis::of_parameter(runs.map(|run| run.at.0)).titled(first.axis_title());
     let latency = Series::latency_name(std::slice::from_ref(first));
     let mut charts = Vec::new();
     for (index, metric) in metrics.iter().enumerate() {
         let runs = curves.iter().flat_map(|curve| &curve.charts[index]);
-        let values = runs.map(|run| run.at.1).chain(lines[index].iter().map(|line| line.value)).collect();
+        let values = runs
+            .map(|run| run.at.1)
+            .chain(lines[index].iter().map(|line| line.value))
+            .collect();
         charts.push(if LATENCIES.contains(metric) {
-            let highest_limit =
-                limits.iter().filter_map(|limits| limits.goal().bound(metric)).reduce(f64::max);
+            let highest_limit = limits
+                .iter()
+                .filter_map(|limits| limits.goal().bound(metric))
+                .reduce(f64::max);
             let y = latency_axis(values, highest_limit).titled(format!("{latency} (ms)"));
             (format!("{} {latency}", metric.label), x.clone(), y)
         } else {
-            (metric.label.to_owned(), x.clone(), cost_axis(values).titled(metric.label))
+            (
+                metric.label.to_owned(),
+                x.clone(),
+                cost_axis(values).titled(metric.label),
+            )
         });
     }
     charts
@@ -180,7 +260,10 @@ fn latency_axis(values: Vec<f64>, highest_limit: Option<f64>) -> Axis {
 fn cost_axis(values: Vec<f64>) -> Axis {
     const MAX_LINEAR_RATIO: f64 = 20.0;
     let lowest = values.iter().copied().fold(f64::INFINITY, f64::min);
-    if values.iter().any(|value| *value > MAX_LINEAR_RATIO * lowest) {
+    if values
+        .iter()
+        .any(|value| *value > MAX_LINEAR_RATIO * lowest)
+    {
         Axis::logarithmic(values)
     } else {
         Axis::spanning(values)
@@ -200,13 +283,20 @@ impl<'a> SweepCurve<'a> {
         SweepCurve {
             series,
             look,
-            charts: metrics.iter().map(|metric| RunPoint::all(series, *metric)).collect(),
+            charts: metrics
+                .iter()
+                .map(|metric| RunPoint::all(series, *metric))
+                .collect(),
         }
     }
 
     fn entry(&self) -> Entry {
         let remark = count(self.charts[0].len(), "run");
-        Entry { symbol: Symbol::Series(self.look), name: self.series.name.clone(), remark }
+        Entry {
+            symbol: Symbol::Series(self.look),
+            name: self.series.name.clone(),
+            remark,
+        }
     }
 
     fn draw(&self, chart: &mut Chart<'_>, (index, max_points): (usize, usize)) {
@@ -214,8 +304,13 @@ impl<'a> SweepCurve<'a> {
         chart.line(&runs::medians(runs), self.look, 2.2);
         chart.avoid_line(&runs::medians(runs));
         // Runs of different sweeps can have the same settings, so the tooltip names the sweep.
-        let text = |record: &RunRecord| format!("{}\n{}", self.series.name, note(self.series, record).text);
-        let note = |record: &RunRecord| Note { run: None, text: text(record) };
+        let text = |record: &RunRecord| {
+            format!("{}\n{}", self.series.name, note(self.series, record).text)
+        };
+        let note = |record: &RunRecord| Note {
+            run: None,
+            text: text(record),
+        };
         runs::draw(chart, (self.look, RADIUS - 0.5, max_points), runs, note);
     }
 }
@@ -231,8 +326,10 @@ mod tests {
     fn every_sweep_is_a_curve_in_both_panels() {
         let slower = |timeout| with_max(timeout, 1, 900);
         let [before, after] = [[example(50, 1), example(400, 1)], [slower(50), slower(400)]];
-        let sweeps =
-            [("before".to_owned(), Series::group(&before)), ("after".to_owned(), Series::group(&after))];
+        let sweeps = [
+            ("before".to_owned(), Series::group(&before)),
+            ("after".to_owned(), Series::group(&after)),
+        ];
         let svg = draw(&sweeps).unwrap();
         for word in [
             "hub (before)",
@@ -255,8 +352,19 @@ mod tests {
         assert_ne!(looks(&sweeps)[0].colour, looks(&sweeps)[1].colour);
         let series = [sweeps[0].1[0].clone(), sweeps[1].1[0].clone()];
         let limits = &bench_sweep::spec::Limits::CHALLENGES[1..];
-        let svg = render(Content { limits, ..Content::of(&series) }, &sweeps).unwrap();
-        for label in [">3e: median &lt; 1000 ms<", ">3e: max &lt; 2000 ms<", ">3e: msgs/op &lt; 20<"] {
+        let svg = render(
+            Content {
+                limits,
+                ..Content::of(&series)
+            },
+            &sweeps,
+        )
+        .unwrap();
+        for label in [
+            ">3e: median &lt; 1000 ms<",
+            ">3e: max &lt; 2000 ms<",
+            ">3e: msgs/op &lt; 20<",
+        ] {
             assert!(svg.contains(label), "{label}");
         }
     }
@@ -277,7 +385,12 @@ mod tests {
             let looks = looks(&sweeps);
             for (index, look) in looks.iter().enumerate() {
                 assert!(!looks[..index].contains(look), "{looks:?}");
-                assert!(count > 8 || looks[..index].iter().all(|other| other.colour != look.colour));
+                assert!(
+                    count > 8
+                        || looks[..index]
+                            .iter()
+                            .all(|other| other.colour != look.colour)
+                );
             }
         }
     }

@@ -38,12 +38,19 @@ impl Page {
 
     /// Creates a page for a screen, where each plot chooses its own width.
     pub const fn screen(is_titled: bool) -> Page {
-        Page { paper: None, is_titled, has_others: true }
+        Page {
+            paper: None,
+            is_titled,
+            has_others: true,
+        }
     }
 
     /// Leaves out the published results of other people's nodes.
     pub const fn without_others(self) -> Page {
-        Page { has_others: false, ..self }
+        Page {
+            has_others: false,
+            ..self
+        }
     }
 
     /// Creates a page for a column of a paper that is `width_mm` wide. `font_size` is the size of most text
@@ -64,9 +71,20 @@ impl Page {
                 "with a font size of {font_size} pt the smallest text would have {smallest:.1} pt; use at least {min_size:.1}"
             ));
         }
-        let page = Page { paper: Some(Paper { width_mm, points_per_pixel }), ..Page::screen(is_titled) };
-        if page.width().is_some_and(|pixels| f64::from(pixels) < MIN_PIXELS) {
-            return Err(format!("{width_mm:.1} mm is too narrow for a font size of {font_size} pt"));
+        let page = Page {
+            paper: Some(Paper {
+                width_mm,
+                points_per_pixel,
+            }),
+            ..Page::screen(is_titled)
+        };
+        if page
+            .width()
+            .is_some_and(|pixels| f64::from(pixels) < MIN_PIXELS)
+        {
+            return Err(format!(
+                "{width_mm:.1} mm is too narrow for a font size of {font_size} pt"
+            ));
         }
         Ok(page)
     }
@@ -87,7 +105,10 @@ impl Page {
         match self.paper {
             None => pixels.to_string(),
             Some(paper) => {
-                format!("{:.3}mm", f64::from(pixels) * paper.points_per_pixel / POINTS_PER_MM)
+                format!(
+                    "{:.3}mm",
+                    f64::from(pixels) * paper.points_per_pixel / POINTS_PER_MM
+                )
             }
         }
     }
@@ -99,7 +120,9 @@ impl Page {
 /// If the text is malformed, or the width is not between 1 and 2000 mm.
 pub fn width(text: &str) -> Result<f64, String> {
     let invalid = || format!("{text:?} is not a width; write 84mm, 8.4cm, 3.3in or 240pt");
-    let digits = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let digits = text
+        .find(|c: char| !c.is_ascii_digit() && c != '.')
+        .unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
     let mm_per_unit = match unit.trim() {
         "mm" => 1.0,
@@ -110,7 +133,11 @@ pub fn width(text: &str) -> Result<f64, String> {
     };
     let number: f64 = number.parse().map_err(|_| invalid())?;
     let mm = number * mm_per_unit;
-    if (1.0..=2000.0).contains(&mm) { Ok(mm) } else { Err(invalid()) }
+    if (1.0..=2000.0).contains(&mm) {
+        Ok(mm)
+    } else {
+        Err(invalid())
+    }
 }
 
 #[cfg(test)]
@@ -125,16 +152,29 @@ mod tests {
         let mm: f64 = page.length(pixels).trim_end_matches("mm").parse().unwrap();
         assert!((mm - 84.0).abs() < 0.1, "{mm}");
         let error = Page::paper(width("84mm").unwrap(), Some(7.0), true).unwrap_err();
-        assert!(error.contains("the smallest text would have 5.5 pt; use at least 7.7"), "{error}");
+        assert!(
+            error.contains("the smallest text would have 5.5 pt; use at least 7.7"),
+            "{error}"
+        );
         assert!(Page::paper(width("84mm").unwrap(), Some(7.7), true).is_ok());
-        assert!(Page::paper(width("20mm").unwrap(), None, true).unwrap_err().contains("too narrow"));
-        assert_eq!((Page::SCREEN.width(), Page::SCREEN.length(20)), (None, "20".to_owned()));
+        assert!(
+            Page::paper(width("20mm").unwrap(), None, true)
+                .unwrap_err()
+                .contains("too narrow")
+        );
+        assert_eq!(
+            (Page::SCREEN.width(), Page::SCREEN.length(20)),
+            (None, "20".to_owned())
+        );
     }
 
     #[test]
     fn widths_have_units() {
         assert_eq!(width("8.4cm").unwrap(), width("84mm").unwrap());
-        assert!((width("3in").unwrap() - 76.2).abs() < 1e-9 && (width("72pt").unwrap() - 25.4).abs() < 1e-9);
+        assert!(
+            (width("3in").unwrap() - 76.2).abs() < 1e-9
+                && (width("72pt").unwrap() - 25.4).abs() < 1e-9
+        );
         for invalid in ["84", "mm", "84px", "-3mm", "0mm", "1e9mm"] {
             assert!(width(invalid).is_err(), "{invalid}");
         }

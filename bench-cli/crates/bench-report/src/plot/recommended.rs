@@ -26,33 +26,53 @@ pub struct Recommended {
 
 impl Recommended {
     /// Marks what the decisions recommend. `series` are those of the conclusions, perhaps under other names.
-    pub(crate) fn from_conclusions(conclusions: &Conclusions<'_>, series: &[Series<'_>]) -> Vec<Recommended> {
+    pub(crate) fn from_conclusions(
+        conclusions: &Conclusions<'_>,
+        series: &[Series<'_>],
+    ) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
-            let Some(best) = decision.recommendation().map(|one| &one.best) else { continue };
+            let Some(best) = decision.recommendation().map(|one| &one.best) else {
+                continue;
+            };
             if best.has_unfit_design {
                 continue;
             }
-            for (one, is_unclear) in
-                [(best, false)].into_iter().chain(decision.contender().map(|one| (one, true)))
+            for (one, is_unclear) in [(best, false)]
+                .into_iter()
+                .chain(decision.contender().map(|one| (one, true)))
             {
                 let run = one.runs[0];
-                let Some(own) =
-                    series.iter().find(|own| own.records.iter().any(|other| std::ptr::eq(*other, run)))
+                let Some(own) = series
+                    .iter()
+                    .find(|own| own.records.iter().any(|other| std::ptr::eq(*other, run)))
                 else {
                     continue;
                 };
                 let Some(x) = own.x(run) else { continue };
-                let same = all.iter_mut().find(|other| other.series == own.name && other.x == x);
+                let same = all
+                    .iter_mut()
+                    .find(|other| other.series == own.name && other.x == x);
                 match (same, decision.limits().goal().label()) {
                     (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
-                    (Some(same), name) if same.is_unclear == is_unclear => same.label += &format!(", {name}"),
+                    (Some(same), name) if same.is_unclear == is_unclear => {
+                        same.label += &format!(", {name}")
+                    }
                     (same, name) => {
                         // Custom limits have no name.
-                        let name = if name.is_empty() { String::new() } else { format!(" for {name}") };
+                        let name = if name.is_empty() {
+                            String::new()
+                        } else {
+                            format!(" for {name}")
+                        };
                         let doubt = if is_unclear { ": undecided" } else { "" };
                         let label = format!("{}{doubt}{name}", own.label(run));
-                        let new = Recommended { series: own.name.clone(), x, label, is_unclear };
+                        let new = Recommended {
+                            series: own.name.clone(),
+                            x,
+                            label,
+                            is_unclear,
+                        };
                         match same {
                             Some(unclear) => *unclear = new,
                             None => all.push(new),
@@ -65,9 +85,14 @@ impl Recommended {
     }
 
     /// Returns the legend entry, if any of `series` has a recommended configuration.
-    pub fn entry<'a>(all: &[Recommended], series: impl IntoIterator<Item = &'a Series<'a>>) -> Option<Entry> {
-        let mut starred =
-            series.into_iter().filter(|series| all.iter().any(|one| one.series == series.name)).peekable();
+    pub fn entry<'a>(
+        all: &[Recommended],
+        series: impl IntoIterator<Item = &'a Series<'a>>,
+    ) -> Option<Entry> {
+        let mut starred = series
+            .into_iter()
+            .filter(|series| all.iter().any(|one| one.series == series.name))
+            .peekable();
         let has_any = starred.peek().is_some();
         let text = match all.iter().any(|one| one.is_unclear) {
             _ if starred.all(Series::is_forecast) => "forecast: would pass",
@@ -78,8 +103,13 @@ impl Recommended {
     }
 
     /// Finds the recommendation for a series at an x value.
-    pub fn at<'a>(all: &'a [Recommended], series: &Series<'_>, x: Option<f64>) -> Option<&'a Recommended> {
-        all.iter().find(|one| one.series == series.name && Some(one.x) == x)
+    pub fn at<'a>(
+        all: &'a [Recommended],
+        series: &Series<'_>,
+        x: Option<f64>,
+    ) -> Option<&'a Recommended> {
+        all.iter()
+            .find(|one| one.series == series.name && Some(one.x) == x)
     }
 
     /// Draws a star at a position, and a label if there is free space.
@@ -91,11 +121,23 @@ impl Recommended {
 
     /// Returns the label, preceded by the parts of the series' name that tell it from the `others` in a chart.
     fn label_among(&self, others: &[&str]) -> String {
-        let is_shared = |part: &str| others.iter().all(|name| name.split(", ").any(|other| other == part));
-        let own: Vec<&str> = self.series.split(", ").filter(|part| !is_shared(part)).collect();
+        let is_shared = |part: &str| {
+            others
+                .iter()
+                .all(|name| name.split(", ").any(|other| other == part))
+        };
+        let own: Vec<&str> = self
+            .series
+            .split(", ")
+            .filter(|part| !is_shared(part))
+            .collect();
         // A longer name would cross the chart. The star lies on its series' line anyway.
-        let own = Some(own.join(", ")).filter(|own| (1..=MAX_NAME_CHARS).contains(&own.chars().count()));
-        own.map_or_else(|| self.label.clone(), |own| format!("{own}: {}", self.label))
+        let own =
+            Some(own.join(", ")).filter(|own| (1..=MAX_NAME_CHARS).contains(&own.chars().count()));
+        own.map_or_else(
+            || self.label.clone(),
+            |own| format!("{own}: {}", self.label),
+        )
     }
 }
 
@@ -106,14 +148,24 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
     for &(one, at) in stars {
         let at = chart.position(at);
         // A narrow chart may have no room for the series' name.
-        if !chart.labels.write_important(chart.canvas, at, &one.label_among(names), LABEL_SIZE, INK) {
-            chart.labels.write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
+        if !chart
+            .labels
+            .write_important(chart.canvas, at, &one.label_among(names), LABEL_SIZE, INK)
+        {
+            chart
+                .labels
+                .write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
         }
     }
     for &(_, at) in stars {
         chart.canvas.star(chart.position(at));
     }
-    chart.draw(stars.iter().filter(|(one, _)| one.is_unclear).map(|&(_, at)| shapes::star_hole(at)));
+    chart.draw(
+        stars
+            .iter()
+            .filter(|(one, _)| one.is_unclear)
+            .map(|&(_, at)| shapes::star_hole(at)),
+    );
 }
 
 /// Keeps later labels off the `stars`.
@@ -136,7 +188,10 @@ pub(super) fn avoid_runs<'a>(chart: &mut Chart<'_>, runs: impl Iterator<Item = &
 /// more than once, uses its first entry. The stars' labels are placed so as not to cover any run.
 pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, &[RunPoint<'_>])]) {
     avoid_runs(chart, groups.iter().flat_map(|(_, runs)| *runs));
-    let names: Vec<&str> = groups.iter().map(|(series, _)| series.name.as_str()).collect();
+    let names: Vec<&str> = groups
+        .iter()
+        .map(|(series, _)| series.name.as_str())
+        .collect();
     draw_stars(chart, &locate(all, groups), &names);
 }
 
@@ -147,8 +202,14 @@ pub(super) fn locate<'r>(
 ) -> Vec<(&'r Recommended, Point)> {
     let mut stars = Vec::new();
     for star in all {
-        let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == star.series) else { continue };
-        let runs: Vec<RunPoint<'_>> = runs.iter().filter(|run| run.at.0 == star.x).copied().collect();
+        let Some((_, runs)) = groups.iter().find(|(series, _)| series.name == star.series) else {
+            continue;
+        };
+        let runs: Vec<RunPoint<'_>> = runs
+            .iter()
+            .filter(|run| run.at.0 == star.x)
+            .copied()
+            .collect();
         stars.extend(runs::medians(&runs).first().map(|median| (star, *median)));
     }
     stars
@@ -170,7 +231,10 @@ mod tests {
                 record.measured.distribution = Distribution::of(&[timeout]);
             })
         };
-        timeouts.iter().flat_map(|&timeout| [1, 2].map(|repetition| run(timeout, repetition))).collect()
+        timeouts
+            .iter()
+            .flat_map(|&timeout| [1, 2].map(|repetition| run(timeout, repetition)))
+            .collect()
     }
 
     #[test]
@@ -178,45 +242,82 @@ mod tests {
         let records = swept(&[100, 200, 300, 1000]);
         let series = Series::group(&records);
         let draw = |limits: &[Limits]| {
-            let pictures =
-                PLOTS.iter().filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP].contains(name));
+            let pictures = PLOTS
+                .iter()
+                .filter(|(name, ..)| ![BREAKDOWN, BYTES, EFFECTS, HEAT_MAP].contains(name));
             let recommended = Recommended::all(&series, limits);
-            let content = Content { limits, recommended: &recommended, ..Content::of(&series) };
-            pictures.map(|(name, _, draw)| (name, draw(content).unwrap())).collect::<Vec<_>>()
+            let content = Content {
+                limits,
+                recommended: &recommended,
+                ..Content::of(&series)
+            };
+            pictures
+                .map(|(name, _, draw)| (name, draw(content).unwrap()))
+                .collect::<Vec<_>>()
         };
         for (name, svg) in draw(&Limits::CHALLENGES) {
-            for text in [">300 ms for 3d</text>", ">1000 ms for 3e</text>", ">recommended: "] {
+            for text in [
+                ">300 ms for 3d</text>",
+                ">1000 ms for 3e</text>",
+                ">recommended: ",
+            ] {
                 assert!(svg.contains(text), "{name}: {text}");
             }
         }
-        assert!(draw(&[]).iter().all(|(_, svg)| !svg.contains("recommended")));
+        assert!(
+            draw(&[])
+                .iter()
+                .all(|(_, svg)| !svg.contains("recommended"))
+        );
     }
 
     #[test]
     fn a_setting_is_marked_once_and_each_combination_has_its_own() {
         let labels = |records: &[RunRecord], limits: &[Limits]| {
             let all = Recommended::all(&Series::group(records), limits);
-            all.into_iter().map(|one| (one.series, one.label)).collect::<Vec<_>>()
+            all.into_iter()
+                .map(|one| (one.series, one.label))
+                .collect::<Vec<_>>()
         };
         let of = |series: &str, label: &str| (series.to_owned(), label.to_owned());
-        let own = Limits { max: Some(std::time::Duration::from_millis(250)), ..Limits::default() };
+        let own = Limits {
+            max: Some(std::time::Duration::from_millis(250)),
+            ..Limits::default()
+        };
         let records = swept(&[100, 200]);
-        assert_eq!(labels(&records, &Limits::CHALLENGES), [of("hub", "200 ms for 3d, 3e")]);
+        assert_eq!(
+            labels(&records, &Limits::CHALLENGES),
+            [of("hub", "200 ms for 3d, 3e")]
+        );
         assert_eq!(labels(&records, &[own]), [of("hub", "100 ms")]);
-        let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
-        let expected =
-            [of("hub, 5 nodes", "100 ms for 3e with 5 nodes"), of("hub, 25 nodes", "100 ms for 3e")];
+        let grid =
+            [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
+        let expected = [
+            of("hub, 5 nodes", "100 ms for 3e with 5 nodes"),
+            of("hub, 25 nodes", "100 ms for 3e"),
+        ];
         assert_eq!(labels(&grid, &Limits::CHALLENGES[1..]), expected);
     }
 
     #[test]
     fn among_several_series_a_star_names_its_own() {
-        let grid = [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
+        let grid =
+            [(5, 1), (5, 2), (25, 1), (25, 2)].map(|(nodes, run)| with_nodes(nodes, 100, run));
         let series = Series::group(&grid);
         let recommended = Recommended::all(&series, &Limits::CHALLENGES[1..]);
-        for (name, _, draw) in PLOTS.iter().filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name)) {
-            let svg = draw(Content { recommended: &recommended, ..Content::of(&series) }).unwrap();
-            for label in [">5 nodes: 100 ms for 3e with 5 nodes<", ">25 nodes: 100 ms for 3e<"] {
+        for (name, _, draw) in PLOTS
+            .iter()
+            .filter(|(name, ..)| ["msgs-per-op", "frontier"].contains(name))
+        {
+            let svg = draw(Content {
+                recommended: &recommended,
+                ..Content::of(&series)
+            })
+            .unwrap();
+            for label in [
+                ">5 nodes: 100 ms for 3e with 5 nodes<",
+                ">25 nodes: 100 ms for 3e<",
+            ] {
                 assert!(svg.contains(label), "{name}: {label}");
             }
         }

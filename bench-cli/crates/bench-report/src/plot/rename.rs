@@ -18,10 +18,14 @@ impl FromStr for Rename {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Rename, &'static str> {
-        match text.split_once('=').map(|(old, new)| (old.trim(), new.trim())) {
-            Some((old, new)) if !old.is_empty() && !new.is_empty() => {
-                Ok(Rename { old: old.to_owned(), new: new.to_owned() })
-            }
+        match text
+            .split_once('=')
+            .map(|(old, new)| (old.trim(), new.trim()))
+        {
+            Some((old, new)) if !old.is_empty() && !new.is_empty() => Ok(Rename {
+                old: old.to_owned(),
+                new: new.to_owned(),
+            }),
             _ => Err("write OLD=NEW, such as 'node=Batched gossip'"),
         }
     }
@@ -33,9 +37,15 @@ impl FromStr for Rename {
 /// If a rename has no effect, or two series would get the same name.
 pub fn apply(renames: &[Rename], series: &mut [Series<'_>]) -> Result<(), UsageError> {
     let mut renamer = Renamer::new(renames);
-    let names: Vec<String> = series.iter().map(|series| renamer.series(&series.name)).collect();
+    let names: Vec<String> = series
+        .iter()
+        .map(|series| renamer.series(&series.name))
+        .collect();
     renamer.ensure_valid(series.iter().map(|series| series.name.clone()), &names)?;
-    series.iter_mut().zip(names).for_each(|(series, name)| series.name = name);
+    series
+        .iter_mut()
+        .zip(names)
+        .for_each(|(series, name)| series.name = name);
     Ok(())
 }
 
@@ -48,14 +58,24 @@ pub fn across_sweeps(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> Result<Vec<String>, UsageError> {
-    let all = || sweeps.iter().flat_map(|(sweep, series)| series.iter().map(move |one| (&one.name, sweep)));
+    let all = || {
+        sweeps
+            .iter()
+            .flat_map(|(sweep, series)| series.iter().map(move |one| (&one.name, sweep)))
+    };
     let join = |series: &str, sweep: &str| format!("{series} ({sweep})");
     let mut renamer = Renamer::new(renames);
     let renamed = |(series, sweep): (&String, &String)| {
         renamer.replace(&join(series, sweep)).unwrap_or_else(|| {
-            let (series, sweep) =
-                (renamer.series(series), renamer.replace(sweep).unwrap_or_else(|| sweep.clone()));
-            if series.split(", ").next() == Some(sweep.as_str()) { series } else { join(&series, &sweep) }
+            let (series, sweep) = (
+                renamer.series(series),
+                renamer.replace(sweep).unwrap_or_else(|| sweep.clone()),
+            );
+            if series.split(", ").next() == Some(sweep.as_str()) {
+                series
+            } else {
+                join(&series, &sweep)
+            }
         })
     };
     let names: Vec<String> = all().map(renamed).collect();
@@ -70,7 +90,9 @@ pub(crate) fn as_designs(
 ) -> Result<Vec<String>, UsageError> {
     let full_names = across_sweeps(renames, sweeps)?;
     let mut names = full_names.clone();
-    let all = sweeps.iter().flat_map(|(sweep, all)| all.iter().map(move |series| (sweep, all, series)));
+    let all = sweeps
+        .iter()
+        .flat_map(|(sweep, all)| all.iter().map(move |series| (sweep, all, series)));
     for (shown, (sweep, of_sweep, series)) in names.iter_mut().zip(all) {
         let design = name(renames, sweep);
         // A series that the user has renamed keeps that name.
@@ -80,14 +102,22 @@ pub(crate) fn as_designs(
             *shown = design + rest;
         }
     }
-    Ok(if distinct(&names).len() == names.len() { names } else { full_names })
+    Ok(if distinct(&names).len() == names.len() {
+        names
+    } else {
+        full_names
+    })
 }
 
 /// Returns the name of the user's node, if all `series` are of that node.
 fn only_node(series: &[Series<'_>]) -> Option<String> {
-    let runs = series.iter().filter_map(|series| Some(&series.records.first()?.run));
+    let runs = series
+        .iter()
+        .filter_map(|series| Some(&series.records.first()?.run));
     let node = runs.clone().map(RunSpec::series).min_by_key(String::len)?;
-    runs.into_iter().all(|run| run.strategy.is_none() && run.series().starts_with(&node)).then_some(node)
+    runs.into_iter()
+        .all(|run| run.strategy.is_none() && run.series().starts_with(&node))
+        .then_some(node)
 }
 
 /// Renames a sweep, or the series of a configuration such as `hub at 200 ms`.
@@ -107,7 +137,10 @@ struct Renamer<'a> {
 
 impl Renamer<'_> {
     fn new(renames: &[Rename]) -> Renamer<'_> {
-        Renamer { renames, is_used: vec![false; renames.len()] }
+        Renamer {
+            renames,
+            is_used: vec![false; renames.len()],
+        }
     }
 
     fn replace(&mut self, text: &str) -> Option<String> {
@@ -119,13 +152,19 @@ impl Renamer<'_> {
     /// Replaces the whole name of a series, or else its parts.
     fn series(&mut self, name: &str) -> String {
         self.replace(name).unwrap_or_else(|| {
-            let parts = name.split(", ").map(|part| self.replace(part).unwrap_or_else(|| part.to_owned()));
+            let parts = name
+                .split(", ")
+                .map(|part| self.replace(part).unwrap_or_else(|| part.to_owned()));
             parts.collect::<Vec<_>>().join(", ")
         })
     }
 
     /// Fails if a rename had no effect, or the renames made two of the `old` names equal.
-    fn ensure_valid(&self, old: impl Iterator<Item = String>, new: &[String]) -> Result<(), UsageError> {
+    fn ensure_valid(
+        &self,
+        old: impl Iterator<Item = String>,
+        new: &[String],
+    ) -> Result<(), UsageError> {
         let known: Vec<String> = old.map(|name| format!("{name:?}")).collect();
         if let Some(unused) = self.is_used.iter().position(|is_used| !is_used) {
             return Err(UsageError::new(format!(
@@ -135,7 +174,9 @@ impl Renamer<'_> {
             )));
         }
         if distinct(new).len() < distinct(&known).len() {
-            return Err(UsageError::new("--rename gives two series the same name; choose different names"));
+            return Err(UsageError::new(
+                "--rename gives two series the same name; choose different names",
+            ));
         }
         Ok(())
     }
@@ -157,18 +198,38 @@ mod tests {
 
     #[test]
     fn a_name_or_a_part_is_replaced() {
-        assert_eq!(renamed(&["hub=star", "9 nodes=n = 9"]).unwrap(), ["star, 5 nodes", "star, n = 9"]);
-        assert_eq!(renamed(&["hub, 5 nodes=small"]).unwrap(), ["small", "hub, 9 nodes"]);
+        assert_eq!(
+            renamed(&["hub=star", "9 nodes=n = 9"]).unwrap(),
+            ["star, 5 nodes", "star, n = 9"]
+        );
+        assert_eq!(
+            renamed(&["hub, 5 nodes=small"]).unwrap(),
+            ["small", "hub, 9 nodes"]
+        );
     }
 
     #[test]
     fn mistakes_are_refused() {
         assert!(
-            renamed(&["hu=x"]).unwrap_err().contains("the series are \"hub, 5 nodes\", \"hub, 9 nodes\"")
+            renamed(&["hu=x"])
+                .unwrap_err()
+                .contains("the series are \"hub, 5 nodes\", \"hub, 9 nodes\"")
         );
-        assert!(renamed(&["hub=x", "hub=y"]).unwrap_err().contains("renamed twice"));
-        assert!(renamed(&["5 nodes=9 nodes"]).unwrap_err().contains("the same name"));
-        assert!(["hub", "=x", "hub="].iter().all(|text| text.parse::<Rename>().is_err()));
+        assert!(
+            renamed(&["hub=x", "hub=y"])
+                .unwrap_err()
+                .contains("renamed twice")
+        );
+        assert!(
+            renamed(&["5 nodes=9 nodes"])
+                .unwrap_err()
+                .contains("the same name")
+        );
+        assert!(
+            ["hub", "=x", "hub="]
+                .iter()
+                .all(|text| text.parse::<Rename>().is_err())
+        );
     }
 
     #[test]
@@ -179,10 +240,20 @@ mod tests {
             let renames: Vec<Rename> = texts.iter().map(|text| text.parse().unwrap()).collect();
             across_sweeps(&renames, &sweeps).map_err(|error| error.to_string())
         };
-        assert_eq!(renamed(&["hub=star", "v2=new"]).unwrap(), ["star (v1)", "star (new)"]);
-        assert_eq!(renamed(&["hub (v1)=Baseline"]).unwrap(), ["Baseline", "hub (v2)"]);
+        assert_eq!(
+            renamed(&["hub=star", "v2=new"]).unwrap(),
+            ["star (v1)", "star (new)"]
+        );
+        assert_eq!(
+            renamed(&["hub (v1)=Baseline"]).unwrap(),
+            ["Baseline", "hub (v2)"]
+        );
         assert_eq!(renamed(&["v2=hub"]).unwrap(), ["hub (v1)", "hub"]);
-        assert!(renamed(&["v3=x"]).unwrap_err().contains("\"hub (v1)\", \"hub (v2)\""));
+        assert!(
+            renamed(&["v3=x"])
+                .unwrap_err()
+                .contains("\"hub (v1)\", \"hub (v2)\"")
+        );
         assert!(renamed(&["v1=v2"]).unwrap_err().contains("the same name"));
     }
 }

@@ -53,7 +53,11 @@ pub fn thinning_notice(groups: impl IntoIterator<Item = usize>, max_points: usiz
 pub fn medians(runs: &[RunPoint<'_>]) -> Vec<Point> {
     let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
     let median = |group: &Group| Some((group.x, Spread::of(group.ys.iter().copied())?.median));
-    Groups::of(&points).as_slice().iter().filter_map(median).collect()
+    Groups::of(&points)
+        .as_slice()
+        .iter()
+        .filter_map(median)
+        .collect()
 }
 
 /// Draws a marker with a tooltip for each run, thinned to `max_points`. Returns the points drawn.
@@ -75,7 +79,12 @@ pub fn draw(
 
 /// Returns the tooltip of a run.
 pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
-    let Series { axis, subject, settings, .. } = series;
+    let Series {
+        axis,
+        subject,
+        settings,
+        ..
+    } = series;
     Note {
         run: Some(run_name(axis, subject, settings, &record.run)),
         text: names::describe(settings, record),
@@ -84,10 +93,15 @@ pub fn note(series: &Series<'_>, record: &RunRecord) -> Note {
 
 /// Returns the error message for series without any drawable run.
 pub fn nothing_to_draw<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
-    let records: Vec<&RunRecord> =
-        series.into_iter().flat_map(|series| series.records.iter().copied()).collect();
+    let records: Vec<&RunRecord> = series
+        .into_iter()
+        .flat_map(|series| series.records.iter().copied())
+        .collect();
     match records.iter().filter(|record| record.is_ok()).count() {
-        0 => format!("there is nothing to draw: none of the {} runs passed", records.len()),
+        0 => format!(
+            "there is nothing to draw: none of the {} runs passed",
+            records.len()
+        ),
         ok => format!(
             "there is nothing to draw: none of the {ok} passed runs has values for both axes \
              (a logarithmic axis cannot show 0)"
@@ -101,6 +115,8 @@ mod tests {
 
     #[test]
     fn the_subtitle_mentions_thinning_only_if_it_happens() {
-        assert!(!thinning_notice([10, 51], 50).is_empty() && thinning_notice([10, 50], 50).is_empty());
+        assert!(
+            !thinning_notice([10, 51], 50).is_empty() && thinning_notice([10, 50], 50).is_empty()
+        );
     }
 }

@@ -6,7 +6,9 @@
 
 use std::f64::consts::PI;
 
-use plotters::element::{Circle, Cross, DynElement, EmptyElement, IntoDynElement as _, Polygon, Rectangle};
+use plotters::element::{
+    Circle, Cross, DynElement, EmptyElement, IntoDynElement as _, Polygon, Rectangle,
+};
 use plotters::series::{DashedLineSeries, LineSeries};
 use plotters::style::{Color as _, RGBColor, ShapeStyle};
 
@@ -63,8 +65,10 @@ pub(super) fn rectangle(corners: [Point; 2], colour: Colour, opacity: f64) -> El
 pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
     let outline: &[Point] = match look.marker {
         Marker::Circle => {
-            let disc = |colour, radius: f64| Circle::new(CENTRE, to_units(radius), fill(colour, 1.0));
-            return (EmptyElement::at(at) + disc(WHITE, radius + RIM) + disc(look.colour, radius)).into_dyn();
+            let disc =
+                |colour, radius: f64| Circle::new(CENTRE, to_units(radius), fill(colour, 1.0));
+            return (EmptyElement::at(at) + disc(WHITE, radius + RIM) + disc(look.colour, radius))
+                .into_dyn();
         }
         Marker::Square => &[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],
         Marker::Diamond => &[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)],
@@ -76,12 +80,20 @@ pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
 /// Builds the white centre that makes a marker of the same `look` and `radius` hollow.
 pub(super) fn hole(at: Point, look: Look, radius: f64) -> Element {
     const OUTLINE: f64 = 1.4;
-    marker(at, Look { colour: WHITE, ..look }, radius - OUTLINE - RIM)
+    marker(
+        at,
+        Look {
+            colour: WHITE,
+            ..look
+        },
+        radius - OUTLINE - RIM,
+    )
 }
 
 /// Builds the ring that marks a point as being on the Pareto front.
 pub(super) fn ring(at: Point) -> Element {
-    (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2))).into_dyn()
+    (EmptyElement::at(at) + Circle::new(CENTRE, to_units(RADIUS + 2.8), stroke(INK, 1.2)))
+        .into_dyn()
 }
 
 /// Builds a ring that is wide enough to surround a star.
@@ -116,7 +128,9 @@ pub(super) fn cross(at: Point) -> Element {
 /// Scales `outline` by `radius`, and puts it over a white copy scaled by `radius + rim`.
 fn rimmed_polygon(at: Point, outline: &[Point], colour: Colour, radius: f64, rim: f64) -> Element {
     let scaled = |colour, radius: f64| {
-        let vertices = outline.iter().map(|(x, y)| (to_units(x * radius), to_units(y * radius)));
+        let vertices = outline
+            .iter()
+            .map(|(x, y)| (to_units(x * radius), to_units(y * radius)));
         Polygon::new(vertices.collect::<Vec<_>>(), fill(colour, 1.0))
     };
     (EmptyElement::at(at) + scaled(WHITE, radius + rim) + scaled(colour, radius)).into_dyn()

@@ -46,15 +46,26 @@ pub(super) struct Columns<'a> {
 impl<'a> Columns<'a> {
     /// Gives each series a column in one chart.
     pub(super) fn of_alternatives(series: &'a [Series<'a>]) -> Columns<'a> {
-        let runs =
-            (0..).zip(series).flat_map(|(index, one)| one.records.iter().map(move |run| (index, one, *run)));
-        let (title, words) = match &Parameter::varying(runs.clone().map(|(_, _, record)| &record.run))[..] {
-            [only] => (only.words(), series.iter().map(|one| only.shown(&one.records[0].run)).collect()),
-            _ => ("configuration".to_owned(), Vec::new()),
-        };
+        let runs = (0..)
+            .zip(series)
+            .flat_map(|(index, one)| one.records.iter().map(move |run| (index, one, *run)));
+        let (title, words) =
+            match &Parameter::varying(runs.clone().map(|(_, _, record)| &record.run))[..] {
+                [only] => (
+                    only.words(),
+                    series
+                        .iter()
+                        .map(|one| only.shown(&one.records[0].run))
+                        .collect(),
+                ),
+                _ => ("configuration".to_owned(), Vec::new()),
+            };
         // A bare word would hide a new name, or a second difference such as the engine.
         let is_plain = distinct(words.iter()).len() == series.len()
-            && series.iter().zip(&words).all(|(one, word): (_, &String)| one.name.ends_with(word));
+            && series
+                .iter()
+                .zip(&words)
+                .all(|(one, word): (_, &String)| one.name.ends_with(word));
         Columns {
             title,
             words: if is_plain { words } else { row_labels(series) },
@@ -81,20 +92,44 @@ impl<'a> Columns<'a> {
     /// Gives each series a chart, with a column for each word on its axis.
     fn of_words(series: &'a [Series<'a>]) -> Columns<'a> {
         let axis = &series[0].axis;
-        let mut all: Vec<_> = series.iter().flat_map(|one| &one.records).map(|record| &record.run).collect();
+        let mut all: Vec<_> = series
+            .iter()
+            .flat_map(|one| &one.records)
+            .map(|record| &record.run)
+            .collect();
         all.sort_by_cached_key(|run| axis.of(run));
         let words = distinct(all.into_iter().map(|run| axis.shown(run)));
         let chart = |one: &'a Series<'a>| {
-            let index = |record: &RunRecord| words.iter().position(|word| *word == axis.shown(&record.run));
-            let runs = one.records.iter().filter_map(|record| Some((index(record)?, one, *record)));
-            (if series.len() > 1 { one.name.as_str() } else { "" }, runs.collect())
+            let index = |record: &RunRecord| {
+                words
+                    .iter()
+                    .position(|word| *word == axis.shown(&record.run))
+            };
+            let runs = one
+                .records
+                .iter()
+                .filter_map(|record| Some((index(record)?, one, *record)));
+            (
+                if series.len() > 1 {
+                    one.name.as_str()
+                } else {
+                    ""
+                },
+                runs.collect(),
+            )
         };
-        Columns { title: axis.words(), charts: series.iter().map(chart).collect(), words }
+        Columns {
+            title: axis.words(),
+            charts: series.iter().map(chart).collect(),
+            words,
+        }
     }
 }
 
 fn look(metric: &MetricDef) -> Look {
-    let quantile = Quantile::ALL.into_iter().find(|quantile| quantile.label() == metric.label);
+    let quantile = Quantile::ALL
+        .into_iter()
+        .find(|quantile| quantile.label() == metric.label);
     quantile.map_or(Look::solid(INK), style::of)
 }
 
@@ -107,26 +142,39 @@ pub(super) fn draw(
     what: &str,
     metrics: &[&'static MetricDef],
 ) -> anyhow::Result<String> {
-    let Content { series, limits, recommended, page } = content;
+    let Content {
+        series,
+        limits,
+        recommended,
+        page,
+    } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
     let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
     let highest = values.fold(f64::NAN, f64::max);
     ensure!(!highest.is_nan(), nothing_to_draw(series));
-    let limits = metrics.iter().flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
+    let limits = metrics
+        .iter()
+        .flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
     let limits: Vec<LimitLine> = limits.filter(|line| line.value <= 1.25 * highest).collect();
     let (y_title, entries) = match metrics {
         [ratio] if ratio.unit.is_empty() => (super::axes::cost_title(ratio).to_owned(), Vec::new()),
         _ => (
             format!("{} (ms)", Series::latency_name(series)),
-            metrics.iter().map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label)).collect(),
+            metrics
+                .iter()
+                .map(|&metric| Entry::new(Symbol::Points(look(metric)), metric.label))
+                .collect(),
         ),
     };
-    let y = Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);
+    let y =
+        Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);
     let titles = distinct(groups.iter().map(|columns| columns.title.as_str()));
     let title = format!("{what} against {}", titles.join(" or "));
-    let charts: Vec<_> =
-        groups.iter().flat_map(|columns| columns.charts.iter().map(move |chart| (columns, chart))).collect();
+    let charts: Vec<_> = groups
+        .iter()
+        .flat_map(|columns| columns.charts.iter().map(move |chart| (columns, chart)))
+        .collect();
     let layout = Layout {
         page,
         title: &title,
@@ -136,13 +184,26 @@ pub(super) fn draw(
     let total_width = layout::width(page, axes::LEFT + CHART.0);
     let (left, width) = (MARGIN + axes::LEFT, total_width - axes::LEFT);
     let height = layout::height(page, width, CHART.1);
-    let legend = Legend::row(entries.into_iter().chain(Recommended::entry(recommended, series)), total_width);
+    let legend = Legend::row(
+        entries
+            .into_iter()
+            .chain(Recommended::entry(recommended, series)),
+        total_width,
+    );
     let above = if charts.len() > 1 { CHART_TITLE } else { 0 };
     let row_height = above + height + axes::BELOW;
     let total_height = legend.height() + row_height * charts.len() as i32;
-    ensure!(total_height < 20_000, "{} series are too many for one plot", series.len());
-    let max_points =
-        runs::points_per_group(charts.iter().map(|(columns, _)| columns.words.len() * metrics.len()).sum());
+    ensure!(
+        total_height < 20_000,
+        "{} series are too many for one plot",
+        series.len()
+    );
+    let max_points = runs::points_per_group(
+        charts
+            .iter()
+            .map(|(columns, _)| columns.words.len() * metrics.len())
+            .sum(),
+    );
     let names: Vec<&str> = series.iter().map(|one| one.name.as_str()).collect();
     Ok(layout.draw((total_width, total_height), |canvas, top| {
         legend.draw(canvas, (MARGIN, top));
@@ -150,7 +211,17 @@ pub(super) fn draw(
             let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
             let top = top + legend.height() + above + row * row_height;
             layout::chart_title(canvas, (left, top), title);
-            let mut chart = Chart::new(canvas, Axes { left, top, width, height, x, y: y.clone() });
+            let mut chart = Chart::new(
+                canvas,
+                Axes {
+                    left,
+                    top,
+                    width,
+                    height,
+                    x,
+                    y: y.clone(),
+                },
+            );
             limits.iter().for_each(|limit| limit.draw(&mut chart));
             let mut stars = Vec::new();
             for (index, one, first) in
@@ -158,10 +229,19 @@ pub(super) fn draw(
             {
                 let mut last = None;
                 for (place, &metric) in (0..).zip(metrics) {
-                    let x = *index as f64 + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
-                    let point = |record| Some(RunPoint { at: (x, metric.of(record)?), record });
-                    let points: Vec<_> =
-                        runs.iter().filter(|run| run.0 == *index).filter_map(|run| point(run.2)).collect();
+                    let x = *index as f64
+                        + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
+                    let point = |record| {
+                        Some(RunPoint {
+                            at: (x, metric.of(record)?),
+                            record,
+                        })
+                    };
+                    let points: Vec<_> = runs
+                        .iter()
+                        .filter(|run| run.0 == *index)
+                        .filter_map(|run| point(run.2))
+                        .collect();
                     let style = (look(metric), RADIUS, max_points);
                     for at in runs::draw(&mut chart, style, &points, |record| note(one, record)) {
                         chart.avoid(at, RADIUS);
@@ -190,12 +270,25 @@ mod tests {
             example(timeout, 1)
                 .with(|record| record.run.parameters = vec![("mode".to_owned(), Value::word(mode))])
         };
-        let records = [run(50, "lazy"), run(50, "eager"), run(100, "lazy"), run(100, "eager")];
+        let records = [
+            run(50, "lazy"),
+            run(50, "eager"),
+            run(100, "lazy"),
+            run(100, "eager"),
+        ];
         let asked = Series::group_on_words(&Parameter::User("mode".to_owned()), &records).unwrap();
         for (series, charts) in [(Series::group(&records[..2]), 1), (asked, 2)] {
-            for svg in [latency::draw, messages::draw].map(|draw| draw(Content::of(&series)).unwrap()) {
-                assert!(svg.contains(" against mode<") && !svg.contains("fit"), "{svg}");
-                assert_eq!([">eager<", ">lazy<"].map(|word| svg.matches(word).count()), [charts; 2]);
+            for svg in
+                [latency::draw, messages::draw].map(|draw| draw(Content::of(&series)).unwrap())
+            {
+                assert!(
+                    svg.contains(" against mode<") && !svg.contains("fit"),
+                    "{svg}"
+                );
+                assert_eq!(
+                    [">eager<", ">lazy<"].map(|word| svg.matches(word).count()),
+                    [charts; 2]
+                );
             }
         }
         assert!(!applies(&Series::group(&records)));

@@ -66,7 +66,11 @@ pub struct Look {
 impl Look {
     /// A solid line with round markers.
     pub(super) const fn solid(colour: Colour) -> Look {
-        Look { colour, marker: Marker::Circle, dash: None }
+        Look {
+            colour,
+            marker: Marker::Circle,
+            dash: None,
+        }
     }
 }
 
@@ -91,7 +95,11 @@ pub const fn of(quantile: Quantile) -> Look {
         Quantile::P99 => (Colour(0x6c, 0x2d, 0x8c), Marker::Diamond),
         Quantile::Max => (Colour(0x3f, 0x0f, 0x5c), Marker::Triangle),
     };
-    Look { colour, marker, dash: None }
+    Look {
+        colour,
+        marker,
+        dash: None,
+    }
 }
 
 /// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
@@ -106,7 +114,10 @@ pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Lo
         if has_timeouts && series.is_unbatched() {
             return Look::solid(INK);
         }
-        let own = series.strategy().filter(|strategy| taken.insert(strategy.name())).and_then(of_strategy);
+        let own = series
+            .strategy()
+            .filter(|strategy| taken.insert(strategy.name()))
+            .and_then(of_strategy);
         own.unwrap_or_else(|| {
             others += 1;
             of_other(others - 1)
@@ -123,16 +134,29 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
         StrategyKind::Direct => (GREEN, Marker::Square, Some((5, 4))),
         StrategyKind::Auto(_) => return None,
     };
-    Some(Look { colour, marker, dash })
+    Some(Look {
+        colour,
+        marker,
+        dash,
+    })
 }
 
 fn of_other(index: usize) -> Look {
     const COLOURS: [Colour; MAX_COLOURS] = [ORANGE, SKY, BROWN, PINK, TEAL, OLIVE, CRIMSON, INDIGO];
-    const MARKERS: [Marker; 4] = [Marker::Diamond, Marker::Triangle, Marker::Square, Marker::Circle];
+    const MARKERS: [Marker; 4] = [
+        Marker::Diamond,
+        Marker::Triangle,
+        Marker::Square,
+        Marker::Circle,
+    ];
     const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
     // A colour that comes back gets another marker.
     let of_four = (index + index / COLOURS.len()) % MARKERS.len();
-    Look { colour: COLOURS[index % COLOURS.len()], marker: MARKERS[of_four], dash: DASHES[of_four] }
+    Look {
+        colour: COLOURS[index % COLOURS.len()],
+        marker: MARKERS[of_four],
+        dash: DASHES[of_four],
+    }
 }
 
 /// How many series without a strategy have colours of their own.
@@ -145,7 +169,9 @@ pub const DARK: Colour = Colour(0x12, 0x2a, 0x54);
 
 /// Interpolates linearly between two colours; `share` runs from 0 to 1.
 pub fn between(Colour(r, g, b): Colour, Colour(red, green, blue): Colour, share: f64) -> Colour {
-    let mix = |from: u8, to: u8| (f64::from(from) + (f64::from(to) - f64::from(from)) * share).round() as u8;
+    let mix = |from: u8, to: u8| {
+        (f64::from(from) + (f64::from(to) - f64::from(from)) * share).round() as u8
+    };
     Colour(mix(r, red), mix(g, green), mix(b, blue))
 }
 
@@ -164,16 +190,28 @@ mod tests {
     fn looks(records: &[RunRecord]) -> Vec<(String, Look)> {
         let series = Series::group(records);
         let looks = of_series(&series);
-        series.into_iter().map(|series| series.name).zip(looks).collect()
+        series
+            .into_iter()
+            .map(|series| series.name)
+            .zip(looks)
+            .collect()
     }
 
     #[test]
     fn a_strategy_looks_the_same_whatever_it_is_drawn_with() {
         let with = |strategy| of_strategy(strategy, 50);
         let [hub, tree, direct] = [StrategyKind::Hub, StrategyKind::Tree, StrategyKind::Direct];
-        let all = looks(&[with(direct), of_program("mine.py", 50), with(hub), with(tree)]);
+        let all = looks(&[
+            with(direct),
+            of_program("mine.py", 50),
+            with(hub),
+            with(tree),
+        ]);
         for alone in [tree, hub, direct] {
-            assert!(all.contains(&looks(&[with(alone)])[0]), "{alone:?}: {all:?}");
+            assert!(
+                all.contains(&looks(&[with(alone)])[0]),
+                "{alone:?}: {all:?}"
+            );
         }
     }
 
@@ -192,8 +230,11 @@ mod tests {
             assert!(!seen.contains(&look), "{name}: {look:?}");
             seen.push(look);
         }
-        let of_quantile =
-            |look: &Look| Quantile::ALL.iter().any(|quantile| of(*quantile).colour == look.colour);
+        let of_quantile = |look: &Look| {
+            Quantile::ALL
+                .iter()
+                .any(|quantile| of(*quantile).colour == look.colour)
+        };
         assert!(!seen[Quantile::ALL.len()..].iter().any(of_quantile));
     }
 }

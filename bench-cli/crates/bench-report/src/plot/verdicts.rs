@@ -44,7 +44,11 @@ impl Mark {
             Verdict::Unclear => instead_of_undecided(verdict).unwrap_or("undecided"),
             Verdict::Fail => "misses or fails",
         };
-        let symbol = if verdict.is_rejected { Verdict::Fail } else { verdict.verdict() };
+        let symbol = if verdict.is_rejected {
+            Verdict::Fail
+        } else {
+            verdict.verdict()
+        };
         Mark { x, symbol, meaning }
     }
 }
@@ -62,26 +66,45 @@ impl<'a> Strip<'a> {
                 .rows()
                 .iter()
                 .map(|row| Mark::new(row.point.x, &row.verdicts[index], series.is_forecast()));
-            (limits.goal().challenge.unwrap_or("limits"), verdicts.collect())
+            (
+                limits.goal().challenge.unwrap_or("limits"),
+                verdicts.collect(),
+            )
         };
-        let own = |record| Some((series.x(record)?, format!("your {}", series.axis.label(&record.run))));
+        let own = |record| {
+            Some((
+                series.x(record)?,
+                format!("your {}", series.axis.label(&record.run)),
+            ))
+        };
         Strip {
             rows: limits.iter().enumerate().map(row).collect(),
-            stars: recommended.iter().filter(|one| one.series == series.name).collect(),
+            stars: recommended
+                .iter()
+                .filter(|one| one.series == series.name)
+                .collect(),
             own: curve.as_written().and_then(own),
         }
     }
 
     /// Returns the pixels that the rows need between the axis' labels and its title.
     pub(super) fn height(&self) -> i32 {
-        if self.rows.is_empty() { 0 } else { self.rows.len() as i32 * ROW + 6 }
+        if self.rows.is_empty() {
+            0
+        } else {
+            self.rows.len() as i32 * ROW + 6
+        }
     }
 
     /// Returns the legend's entries for the verdicts that occur.
     pub(super) fn key(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
         for symbol in [Verdict::Pass, Verdict::Unclear, Verdict::Fail] {
-            let marks = self.rows.iter().flat_map(|(_, marks)| marks).filter(|mark| mark.symbol == symbol);
+            let marks = self
+                .rows
+                .iter()
+                .flat_map(|(_, marks)| marks)
+                .filter(|mark| mark.symbol == symbol);
             let meanings = distinct(marks.map(|mark| mark.meaning));
             if !meanings.is_empty() {
                 entries.push((KeySymbol::Verdict(symbol), meanings.join(", ")));
@@ -95,7 +118,14 @@ impl<'a> Strip<'a> {
         let own = self.own.iter().map(|(x, _)| (*x, Some((2, 4))));
         for (x, dash) in own.chain(self.stars.iter().map(|one| (one.x, None))) {
             let ends = [(x, chart.axes.y.start), (x, chart.axes.y.end)];
-            chart.line(&ends, Look { dash, ..Look::solid(MUTED) }, 1.0);
+            chart.line(
+                &ends,
+                Look {
+                    dash,
+                    ..Look::solid(MUTED)
+                },
+                1.0,
+            );
             chart.avoid_line(&ends);
         }
     }
@@ -108,9 +138,12 @@ impl<'a> Strip<'a> {
         }
         // Near the axis, the shortest latencies and the lowest limits leave no room for labels.
         let labels = self.stars.iter().map(|one| (one.x, &one.label, INK));
-        for (x, label, colour) in labels.chain(self.own.iter().map(|(x, label)| (*x, label, MUTED))) {
+        for (x, label, colour) in labels.chain(self.own.iter().map(|(x, label)| (*x, label, MUTED)))
+        {
             let (x, y) = chart.position((x, chart.axes.y.end));
-            chart.labels.write_important(chart.canvas, (x, y + 12.0), label, LABEL_SIZE, colour);
+            chart
+                .labels
+                .write_important(chart.canvas, (x, y + 12.0), label, LABEL_SIZE, colour);
         }
         for one in &self.stars {
             chart.canvas.star(chart.position((one.x, bottom)));
@@ -120,7 +153,8 @@ impl<'a> Strip<'a> {
             let y = chart.axes.top + chart.axes.height + BELOW_LABELS + index * ROW;
             let left = chart.axes.left - 12 - text_width(name, regular(13)) as i32;
             chart.canvas.write((left, y), name, regular(13), INK);
-            let ends = [chart.axes.left, chart.axes.left + chart.axes.width].map(|x| (x.into(), y.into()));
+            let ends =
+                [chart.axes.left, chart.axes.left + chart.axes.width].map(|x| (x.into(), y.into()));
             chart.canvas.line(&ends, style::GRID, 1.0);
             for mark in marks {
                 let at = (chart.position((mark.x, bottom)).0, y.into());
@@ -136,7 +170,11 @@ pub(super) fn symbol(canvas: &mut Canvas, (x, y): Position, verdict: Verdict) {
         Verdict::Unclear => canvas.hollow_marker((x, y), Look::solid(style::ORANGE), RADIUS + 0.6),
         Verdict::Fail => {
             for arm in [-4.0, 4.0] {
-                canvas.line(&[(x - 4.0, y - arm), (x + 4.0, y + arm)], style::VERMILION, 1.8);
+                canvas.line(
+                    &[(x - 4.0, y - arm), (x + 4.0, y + arm)],
+                    style::VERMILION,
+                    1.8,
+                );
             }
         }
     }

@@ -42,7 +42,12 @@ const FAR_LIMIT_FACTOR: f64 = 2.5;
 const BREAK: [f64; 2] = [0.74, 0.86];
 
 /// Draws `versions`, oldest first, as SVG. `limits` replace those of the latest. `renames` apply to the folders' names.
-pub fn draw(versions: &[NamedVersion], limits: &[Limits], renames: &[Rename], page: Page) -> String {
+pub fn draw(
+    versions: &[NamedVersion],
+    limits: &[Limits],
+    renames: &[Rename],
+    page: Page,
+) -> String {
     let answers = VersionAnswer::all(versions, limits);
     let width = layout::width(page, WIDTH);
     let panels = Panel::all(&answers, width);
@@ -50,17 +55,23 @@ pub fn draw(versions: &[NamedVersion], limits: &[Limits], renames: &[Rename], pa
     let layout = Layout {
         page,
         title: TITLE,
-        subtitle: &["Bars are medians at each version's answer, with the range of its runs. Dotted: limits."],
+        subtitle: &[
+            "Bars are medians at each version's answer, with the range of its runs. Dotted: limits.",
+        ],
         footer: layout::settings_of_runs(Vec::from_iter(reference)),
     };
     let height = HEADER_HEIGHT + ROW_HEIGHT * answers.len() as i32;
     layout.draw((width, height), |canvas, top| {
-        panels.iter().for_each(|panel| panel.draw_header(canvas, top, &answers));
+        panels
+            .iter()
+            .for_each(|panel| panel.draw_header(canvas, top, &answers));
         for (index, answer) in answers.iter().enumerate() {
             let row_top = top + HEADER_HEIGHT + ROW_HEIGHT * index as i32;
             let caption = Caption::new(answer, renames, reference, index + 1 == answers.len());
             caption.draw(canvas, row_top, width);
-            panels.iter().for_each(|panel| panel.draw_bar(canvas, row_top + BAR_OFFSET, answer));
+            panels
+                .iter()
+                .for_each(|panel| panel.draw_bar(canvas, row_top + BAR_OFFSET, answer));
         }
     })
 }
@@ -106,9 +117,17 @@ impl Caption {
             }
         }
         Caption {
-            name: if renamed == *folder { name.clone() } else { renamed },
+            name: if renamed == *folder {
+                name.clone()
+            } else {
+                renamed
+            },
             outcome,
-            colour: if answer.failure.is_some() { style::darker(VERMILION) } else { MUTED },
+            colour: if answer.failure.is_some() {
+                style::darker(VERMILION)
+            } else {
+                MUTED
+            },
             is_latest,
         }
     }
@@ -116,13 +135,36 @@ impl Caption {
     fn draw(&self, canvas: &mut Canvas, top: i32, width: i32) {
         let left = f64::from(MARGIN);
         let right = f64::from(MARGIN + width);
-        canvas.line(&[(left, f64::from(top)), (right, f64::from(top))], GRID, 1.0);
+        canvas.line(
+            &[(left, f64::from(top)), (right, f64::from(top))],
+            GRID,
+            1.0,
+        );
         let middle = top + NAME_OFFSET;
-        let outcome = shortened(&self.outcome, regular(SMALL_FONT_SIZE), 0.65 * f64::from(width));
-        write_right_aligned(canvas, (right, middle), &outcome, SMALL_FONT_SIZE, self.colour);
-        let font = if self.is_latest { bold(FONT_SIZE) } else { regular(FONT_SIZE) };
+        let outcome = shortened(
+            &self.outcome,
+            regular(SMALL_FONT_SIZE),
+            0.65 * f64::from(width),
+        );
+        write_right_aligned(
+            canvas,
+            (right, middle),
+            &outcome,
+            SMALL_FONT_SIZE,
+            self.colour,
+        );
+        let font = if self.is_latest {
+            bold(FONT_SIZE)
+        } else {
+            regular(FONT_SIZE)
+        };
         let room = f64::from(width - 2 * GAP) - text_width(&outcome, regular(SMALL_FONT_SIZE));
-        canvas.write((MARGIN, middle), &shortened(&self.name, font, room), font, INK);
+        canvas.write(
+            (MARGIN, middle),
+            &shortened(&self.name, font, room),
+            font,
+            INK,
+        );
     }
 }
 
@@ -143,35 +185,83 @@ impl Panel {
     fn all(answers: &[VersionAnswer<'_>], total_width: i32) -> Vec<Panel> {
         let count = METRICS.len() as i32;
         let width = (total_width - GAP * (count - 1)) / count;
-        let panel = |(index, metric)| Panel::new(metric, MARGIN + index * (width + GAP), width, answers);
+        let panel =
+            |(index, metric)| Panel::new(metric, MARGIN + index * (width + GAP), width, answers);
         (0..).zip(METRICS).map(panel).collect()
     }
 
-    fn new(metric: &'static MetricDef, left: i32, width: i32, answers: &[VersionAnswer<'_>]) -> Panel {
-        let spreads = || answers.iter().filter_map(|answer| metric.spread(answer.runs().iter().copied()));
-        let highest = spreads().map(|spread| spread.max).fold(f64::MIN_POSITIVE, f64::max);
-        let limits = || answers.iter().filter_map(|answer| answer.limits.goal().bound(metric));
+    fn new(
+        metric: &'static MetricDef,
+        left: i32,
+        width: i32,
+        answers: &[VersionAnswer<'_>],
+    ) -> Panel {
+        let spreads = || {
+            answers
+                .iter()
+                .filter_map(|answer| metric.spread(answer.runs().iter().copied()))
+        };
+        let highest = spreads()
+            .map(|spread| spread.max)
+            .fold(f64::MIN_POSITIVE, f64::max);
+        let limits = || {
+            answers
+                .iter()
+                .filter_map(|answer| answer.limits.goal().bound(metric))
+        };
         let limit = limits().reduce(f64::max);
         let are_far = limit.is_some() && limits().all(|limit| limit > FAR_LIMIT_FACTOR * highest);
-        let end = limit.map_or(highest, |limit| highest.min(MAX_LIMIT_FACTOR * limit).max(limit));
-        let numbers = spreads().map(|spread| text_width(&number(metric, spread.median), regular(FONT_SIZE)));
+        let end = limit.map_or(highest, |limit| {
+            highest.min(MAX_LIMIT_FACTOR * limit).max(limit)
+        });
+        let numbers =
+            spreads().map(|spread| text_width(&number(metric, spread.median), regular(FONT_SIZE)));
         let number_width = numbers.fold(0.0, f64::max) + 6.0;
-        Panel { metric, left, width, number_width, end, broken_at: are_far.then_some(highest) }
+        Panel {
+            metric,
+            left,
+            width,
+            number_width,
+            end,
+            broken_at: are_far.then_some(highest),
+        }
     }
 
     fn draw_header(&self, canvas: &mut Canvas, top: i32, answers: &[VersionAnswer<'_>]) {
         let MetricDef { label, unit, .. } = self.metric;
-        let title = if unit.is_empty() { (*label).to_owned() } else { format!("{label} ({unit})") };
+        let title = if unit.is_empty() {
+            (*label).to_owned()
+        } else {
+            format!("{label} ({unit})")
+        };
         let room = f64::from(self.width);
-        canvas.write((self.left, top + 14), &shortened(&title, bold(FONT_SIZE), room), bold(FONT_SIZE), INK);
-        let limits = distinct(answers.iter().filter_map(|answer| self.describe_limit(&answer.limits)));
+        canvas.write(
+            (self.left, top + 14),
+            &shortened(&title, bold(FONT_SIZE), room),
+            bold(FONT_SIZE),
+            INK,
+        );
+        let limits = distinct(
+            answers
+                .iter()
+                .filter_map(|answer| self.describe_limit(&answer.limits)),
+        );
         let font = regular(SMALL_FONT_SIZE);
-        canvas.write((self.left, top + 33), &shortened(&limits.join(", "), font, room), font, MUTED);
+        canvas.write(
+            (self.left, top + 33),
+            &shortened(&limits.join(", "), font, room),
+            font,
+            MUTED,
+        );
     }
 
     fn describe_limit(&self, limits: &Limits) -> Option<String> {
         let goal = limits.goal();
-        Some(format!("{} < {}", goal.challenge.unwrap_or("limit"), goal.bound(self.metric)?))
+        Some(format!(
+            "{} < {}",
+            goal.challenge.unwrap_or("limit"),
+            goal.bound(self.metric)?
+        ))
     }
 
     /// Converts a value to pixels from the left of the figure.
@@ -190,7 +280,9 @@ impl Panel {
     }
 
     fn draw_bar(&self, canvas: &mut Canvas, middle: i32, answer: &VersionAnswer<'_>) {
-        let Some(spread) = self.metric.spread(answer.runs().iter().copied()) else { return };
+        let Some(spread) = self.metric.spread(answer.runs().iter().copied()) else {
+            return;
+        };
         let limit = answer.limits.goal().bound(self.metric);
         let colour = match limit {
             _ if answer.failure.is_some() => PALE,
@@ -198,7 +290,13 @@ impl Panel {
             _ => BLUE,
         };
         let number = number(self.metric, spread.median);
-        write_right_aligned(canvas, (self.x(0.0) - 6.0, middle), &number, FONT_SIZE, style::darker(colour));
+        write_right_aligned(
+            canvas,
+            (self.x(0.0) - 6.0, middle),
+            &number,
+            FONT_SIZE,
+            style::darker(colour),
+        );
 
         let y = f64::from(middle);
         let half = BAR_HEIGHT / 2.0;
@@ -206,11 +304,20 @@ impl Panel {
         canvas.shade([(self.x(0.0), y - half), (end, y + half)], colour, 0.7);
         if spread.median > self.end {
             // An arrowhead says that the bar goes on.
-            canvas.fill(&[(end, y - half - 3.0), (end + half, y), (end, y + half + 3.0)], colour, 1.0);
+            canvas.fill(
+                &[
+                    (end, y - half - 3.0),
+                    (end + half, y),
+                    (end, y + half + 3.0),
+                ],
+                colour,
+                1.0,
+            );
         } else if spread.max > spread.min {
             let ends = [self.x(spread.min), self.x(spread.max)];
             canvas.line(&ends.map(|x| (x, y)), INK, 1.2);
-            ends.into_iter().for_each(|x| canvas.line(&[(x, y - 3.0), (x, y + 3.0)], INK, 1.2));
+            ends.into_iter()
+                .for_each(|x| canvas.line(&[(x, y - 3.0), (x, y + 3.0)], INK, 1.2));
         }
         if self.broken_at.is_some() {
             let centre = self.x_of_share(f64::midpoint(BREAK[0], BREAK[1]));
@@ -219,8 +326,15 @@ impl Panel {
             }
         }
         if let Some(x) = limit.map(|limit| self.x(limit)) {
-            let dotted = style::Look { dash: Some((2, 2)), ..style::Look::solid(INK) };
-            canvas.path(&[(x, y - BAR_HEIGHT + 2.0), (x, y + BAR_HEIGHT)], dotted, 1.5);
+            let dotted = style::Look {
+                dash: Some((2, 2)),
+                ..style::Look::solid(INK)
+            };
+            canvas.path(
+                &[(x, y - BAR_HEIGHT + 2.0), (x, y + BAR_HEIGHT)],
+                dotted,
+                1.5,
+            );
         }
     }
 }
@@ -236,7 +350,13 @@ fn write_right_aligned(
     size: i32,
     colour: Colour,
 ) {
-    canvas.text((right, f64::from(middle)), Pos::new(HPos::Right, VPos::Center), text, regular(size), colour);
+    canvas.text(
+        (right, f64::from(middle)),
+        Pos::new(HPos::Right, VPos::Center),
+        text,
+        regular(size),
+        colour,
+    );
 }
 
 #[cfg(test)]
@@ -250,11 +370,18 @@ mod tests {
     const OF_3E: &[Limits] = &[Limits::CHALLENGES[1]];
 
     fn version(name: &str, rows: &[RunRecord]) -> NamedVersion {
-        NamedVersion { name: name.to_owned(), folder: format!("{name}.v"), runs: SweepRuns::from_rows(rows) }
+        NamedVersion {
+            name: name.to_owned(),
+            folder: format!("{name}.v"),
+            runs: SweepRuns::from_rows(rows),
+        }
     }
 
     fn with_maxima(name: &str, max_ms: u64) -> NamedVersion {
-        version(name, &[1, 2, 3].map(|run| with_max(200, run, max_ms + u64::from(run))))
+        version(
+            name,
+            &[1, 2, 3].map(|run| with_max(200, run, max_ms + u64::from(run))),
+        )
     }
 
     fn size(svg: &str) -> [u32; 2] {
@@ -269,7 +396,12 @@ mod tests {
             version("stopped", &[]),
             with_maxima("fast", 500),
         ];
-        let svg = draw(&versions, OF_3E, &["fast.v=Star".parse().unwrap()], Page::SCREEN);
+        let svg = draw(
+            &versions,
+            OF_3E,
+            &["fast.v=Star".parse().unwrap()],
+            Page::SCREEN,
+        );
         let mut rest = svg.as_str();
         for text in [
             "3e &lt; 2000<",
@@ -284,19 +416,28 @@ mod tests {
             ">Star<",
             ">502<",
         ] {
-            rest = rest.split_once(text).unwrap_or_else(|| panic!("{text} is missing or too early: {svg}")).1;
+            rest = rest
+                .split_once(text)
+                .unwrap_or_else(|| panic!("{text} is missing or too early: {svg}"))
+                .1;
         }
     }
 
     /// The canvas asserts that no text covers another or leaves the page.
     #[test]
     fn eight_versions_are_wider_than_high_and_twenty_long_names_fit() {
-        let name = "Send each batch through the hub, and acknowledge it with the next one ".repeat(2);
+        let name =
+            "Send each batch through the hub, and acknowledge it with the next one ".repeat(2);
         let versions = vec![with_maxima(&name, 123_456); 20];
         let [width, height] = size(&draw(&versions[..8], OF_3E, &[], Page::SCREEN));
         assert!(width > height, "{width} × {height}");
         for page in [Page::SCREEN, Page::paper(84.0, None, false).unwrap()] {
-            assert_eq!(draw(&versions, OF_3E, &[], page).matches(">123458<").count(), 20);
+            assert_eq!(
+                draw(&versions, OF_3E, &[], page)
+                    .matches(">123458<")
+                    .count(),
+                20
+            );
         }
     }
 
@@ -304,7 +445,12 @@ mod tests {
     fn neither_a_far_limit_nor_a_flood_flattens_the_bars() {
         let length = |maxima: [u64; 2]| {
             let versions = maxima.map(|max_ms| with_maxima("", max_ms));
-            let panel = Panel::new(MetricDef::MAX, 0, 200, &VersionAnswer::all(&versions, OF_3E));
+            let panel = Panel::new(
+                MetricDef::MAX,
+                0,
+                200,
+                &VersionAnswer::all(&versions, OF_3E),
+            );
             assert!(panel.x(2000.0) > panel.x(maxima[0] as f64) && panel.x(f64::MAX) <= 200.0);
             panel.x(maxima[0] as f64) - panel.x(0.0)
         };

@@ -51,7 +51,10 @@ impl Line {
     /// Returns the line for a reader in the node's folder.
     pub(crate) fn text(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
-        let folder = runs.patch_base.as_ref().map_or(&runs.folder, |base| &base.sweep);
+        let folder = runs
+            .patch_base
+            .as_ref()
+            .map_or(&runs.folder, |base| &base.sweep);
         match &self.for_current_node(conclusions) {
             Line::Prose(text) | Line::Command(text) => text.clone(),
             Line::Patch(name) => format!("git apply {}", shell::path(&folder.join(name))),
@@ -65,16 +68,22 @@ impl Line {
 /// Returns the command that resumes the sweep in `folder`.
 pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
     let runs = conclusions.runs();
-    let command =
-        if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) { "tune" } else { "sweep" };
+    let command = if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) {
+        "tune"
+    } else {
+        "sweep"
+    };
     let mut flags = flags.to_vec();
     if runs.freedom.is_some_and(|freedom| freedom.skips_rest) {
         flags.push("--answer-only".to_owned());
     }
     let folder = shell::path(folder);
-    format!("{PROGRAM} {command} --spec {folder} --out {folder} {}", shell::join(&flags))
-        .trim_end()
-        .to_owned()
+    format!(
+        "{PROGRAM} {command} --spec {folder} --out {folder} {}",
+        shell::join(&flags)
+    )
+    .trim_end()
+    .to_owned()
 }
 
 /// Returns the answer for each set of limits and each scenario. If there are too many, those that name no
@@ -82,9 +91,12 @@ pub fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[Str
 pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
     // The last lines are the next step, and a measured tree is only an outlook.
     let mut lines = match conclusions.on_tree() {
-        Some(_) => {
-            [forecast::on_tree(conclusions), decided(conclusions), forecast::way_on(conclusions)].concat()
-        }
+        Some(_) => [
+            forecast::on_tree(conclusions),
+            decided(conclusions),
+            forecast::way_on(conclusions),
+        ]
+        .concat(),
         None => [decided(conclusions), outlook_lines(conclusions)].concat(),
     };
     lines.extend(open_proposals(conclusions));
@@ -106,7 +118,14 @@ pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
 /// Names the answers of simulated time that Maelstrom has yet to judge.
 fn open_proposals(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = Vec::new();
-    for Proposal { title, design, run, patches, .. } in conclusions.open_proposals() {
+    for Proposal {
+        title,
+        design,
+        run,
+        patches,
+        ..
+    } in conclusions.open_proposals()
+    {
         let value = format!("{}{}", values(&run), design.suffix());
         lines.push(Line::Prose(format!(
             "{title}: the simulated answer is {value}. Maelstrom has yet to confirm it."
@@ -129,13 +148,21 @@ fn changed_files(conclusions: &Conclusions<'_>) -> Option<Line> {
 pub(crate) fn outlook_lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = forecast::way_on(conclusions);
     lines.extend(conclusions.with_batcher().into_iter().flat_map(decided));
-    lines.extend(forecast::on_tree(conclusions.with_batcher().unwrap_or(conclusions)));
+    lines.extend(forecast::on_tree(
+        conclusions.with_batcher().unwrap_or(conclusions),
+    ));
     lines
 }
 
 fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
-    let mut decisions: Vec<_> = conclusions.decisions().map(|(_, decision)| decision).enumerate().collect();
-    if conclusions.runs().tuned.is_some() && decisions.iter().any(|(_, decision)| is_confirmed(decision)) {
+    let mut decisions: Vec<_> = conclusions
+        .decisions()
+        .map(|(_, decision)| decision)
+        .enumerate()
+        .collect();
+    if conclusions.runs().tuned.is_some()
+        && decisions.iter().any(|(_, decision)| is_confirmed(decision))
+    {
         // `tune` has chosen among the topologies, each of which is a scenario.
         decisions.retain(|(_, decision)| decision.recommendation().is_some() || !decision.is_met());
     }
@@ -145,8 +172,10 @@ fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
     // A source that no timeout can save needs an edit, which comes last.
     let has_source = conclusions.runs().patch_base.is_some();
     decisions.sort_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
-    let mut answers: Vec<Line> =
-        decisions.iter().flat_map(|(_, decision)| lines(decision, conclusions)).collect();
+    let mut answers: Vec<Line> = decisions
+        .iter()
+        .flat_map(|(_, decision)| lines(decision, conclusions))
+        .collect();
     answers.extend(value_for_all_limits(conclusions).map(Line::Prose));
     if omitted > 0 {
         answers.push(Line::Prose(format!("{omitted} more answers in summary.md")));
@@ -156,33 +185,61 @@ fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
 
 /// Says which of the different answers to two challenges passes both.
 fn value_for_all_limits(conclusions: &Conclusions<'_>) -> Option<String> {
-    let decisions: Vec<&Decision<'_>> = conclusions.decisions().map(|(_, decision)| decision).collect();
-    let ([first, last], [_]) = (&decisions[..], conclusions.scenarios()) else { return None };
+    let decisions: Vec<&Decision<'_>> = conclusions
+        .decisions()
+        .map(|(_, decision)| decision)
+        .collect();
+    let ([first, last], [_]) = (&decisions[..], conclusions.scenarios()) else {
+        return None;
+    };
     let answers = [&first.recommendation()?.best, &last.recommendation()?.best];
-    let [one, other] = [first.limits().goal().challenge?, last.limits().goal().challenge?];
-    if answers[0].run().configuration() == answers[1].run().configuration() || first.unfitness().is_some() {
+    let [one, other] = [
+        first.limits().goal().challenge?,
+        last.limits().goal().challenge?,
+    ];
+    if answers[0].run().configuration() == answers[1].run().configuration()
+        || first.unfitness().is_some()
+    {
         return None;
     }
     let meets_all = |answer: &&&Candidate<'_>| {
-        decisions.iter().all(|decision| answer.runs.iter().all(|run| decision.limits().are_met_by(run)))
+        decisions.iter().all(|decision| {
+            answer
+                .runs
+                .iter()
+                .all(|run| decision.limits().are_met_by(run))
+        })
     };
-    Some(match answers.iter().filter(meets_all).min_by(|a, b| a.messages().total_cmp(&b.messages())) {
-        Some(answer) => format!("{} passes both {one} and {other}.", values(answer.run())),
-        None => format!("Neither value passes both {one} and {other}."),
-    })
+    Some(
+        match answers
+            .iter()
+            .filter(meets_all)
+            .min_by(|a, b| a.messages().total_cmp(&b.messages()))
+        {
+            Some(answer) => format!("{} passes both {one} and {other}.", values(answer.run())),
+            None => format!("Neither value passes both {one} and {other}."),
+        },
+    )
 }
 
 fn is_confirmed(decision: &Decision<'_>) -> bool {
-    decision.recommendation().is_some_and(|best| best.confirmation.is_some())
+    decision
+        .recommendation()
+        .is_some_and(|best| best.confirmation.is_some())
 }
 
 /// Says of each challenge that no scenario has its settings, if so.
 fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = String> + 'a {
     conclusions.limits().iter().filter_map(|limits| {
-        let each = conclusions.scenarios().iter().map(|one| limits.disclaimer([&one.run().settings]));
+        let each = conclusions
+            .scenarios()
+            .iter()
+            .map(|one| limits.disclaimer([&one.run().settings]));
         Some(format!(
             "this is {}",
-            each.collect::<Option<Vec<String>>>()?.into_iter().min_by_key(String::len)?
+            each.collect::<Option<Vec<String>>>()?
+                .into_iter()
+                .min_by_key(String::len)?
         ))
     })
 }
@@ -193,20 +250,38 @@ pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line
         return vec![Line::Prose(verdict)];
     }
     let title = decision.title();
-    let Some(unfitness) = decision.unfitness() else { return on_limits(decision, conclusions, title) };
-    let mut earlier =
-        conclusions.decisions().map(|(_, other)| other).take_while(|other| !std::ptr::eq(*other, decision));
-    let is_told = earlier
-        .any(|other| other.unfitness().is_some_and(|told| std::ptr::eq(told.record, unfitness.record)));
-    let mut lines = if is_told { Vec::new() } else { failure_with_partitions(unfitness, title) };
-    lines.extend(on_limits(decision, conclusions, &format!("{title}, once that is mended")));
+    let Some(unfitness) = decision.unfitness() else {
+        return on_limits(decision, conclusions, title);
+    };
+    let mut earlier = conclusions
+        .decisions()
+        .map(|(_, other)| other)
+        .take_while(|other| !std::ptr::eq(*other, decision));
+    let is_told = earlier.any(|other| {
+        other
+            .unfitness()
+            .is_some_and(|told| std::ptr::eq(told.record, unfitness.record))
+    });
+    let mut lines = if is_told {
+        Vec::new()
+    } else {
+        failure_with_partitions(unfitness, title)
+    };
+    lines.extend(on_limits(
+        decision,
+        conclusions,
+        &format!("{title}, once that is mended"),
+    ));
     lines
 }
 
 /// Says how the node stands to the limits, in a sentence that begins with `title`.
 fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str) -> Vec<Line> {
     let Some(recommended) = decision.recommendation() else {
-        let has_batcher = decision.candidates().iter().any(|candidate| candidate.run().has_batcher());
+        let has_batcher = decision
+            .candidates()
+            .iter()
+            .any(|candidate| candidate.run().has_batcher());
         let why = match decision.as_it_is() {
             Some(node) => forecast::as_it_is(decision, node),
             None if has_batcher && conclusions.runs().grid().is_empty() && decision.rejections().len() > 1 => {
@@ -244,9 +319,13 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     clauses.extend(reservations(decision));
     let mut text = format!("{title}: {}", clauses.join("; "));
     // After "your 630 ms misses the limits", a mere "it" would be that value.
-    let has_other_subject = !fault_as_written(recommended, conclusions).is_empty() || clauses.len() > 1;
-    let subject =
-        if has_other_subject && decision.as_it_is().is_none() { &values(recommended.run()) } else { "It" };
+    let has_other_subject =
+        !fault_as_written(recommended, conclusions).is_empty() || clauses.len() > 1;
+    let subject = if has_other_subject && decision.as_it_is().is_none() {
+        &values(recommended.run())
+    } else {
+        "It"
+    };
     let evidence = evidence(subject, recommended, &decision.limits().goal());
     if !evidence.is_empty() {
         text = format!("{text}. {}.", evidence.join(". "));
@@ -255,9 +334,14 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     lines.push(Line::Prose(text));
     lines.extend(recommended.patch.clone().map(Line::Patch));
     lines.extend(forecast::with_acknowledgements(decision, &recommended.best).map(Line::Prose));
-    lines.extend(cause::of_written(recommended, &decision.limits().goal(), conclusions).map(Line::Prose));
+    lines.extend(
+        cause::of_written(recommended, &decision.limits().goal(), conclusions).map(Line::Prose),
+    );
     let needs_no_change = conclusions.decisions().all(|(_, other)| {
-        other.unfitness().is_none() && other.recommendation().is_some_and(|answer| answer.is_as_written)
+        other.unfitness().is_none()
+            && other
+                .recommendation()
+                .is_some_and(|answer| answer.is_as_written)
     });
     if needs_no_change {
         lines.push(Line::Prose("    the source needs no change".to_owned()));
@@ -266,7 +350,10 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
     lines.extend(decision.too_tight().map(too_tight).map(Line::Prose));
     lines.extend(failures_of_search(decision, recommended, conclusions).map(Line::Prose));
-    if let Some(partitioned) = recommended.partitioned.first().filter(|run| !run.record.is_ok())
+    if let Some(partitioned) = recommended
+        .partitioned
+        .first()
+        .filter(|run| !run.record.is_ok())
         && decision.unfitness().is_none()
     {
         lines.extend(failure_with_partitions(partitioned, title));
@@ -274,8 +361,15 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     lines
 }
 
-pub fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>, title: &str) -> Vec<Line> {
-    let node = if record.run.has_batcher() { "the node behind a batcher" } else { "the node" };
+pub fn failure_with_partitions(
+    Partitioned { record, command }: &Partitioned<'_>,
+    title: &str,
+) -> Vec<Line> {
+    let node = if record.run.has_batcher() {
+        "the node behind a batcher"
+    } else {
+        "the node"
+    };
     let reason = record.measured.reason.trim_end_matches('.');
     let what = if !record.is_result() {
         format!("The run with partitions has no result ({reason})")
@@ -291,11 +385,15 @@ pub fn failure_with_partitions(Partitioned { record, command }: &Partitioned<'_>
         Cuts::Short => what,
         Cuts::Long => format!("{what}. The run had {}", Cuts::describe(&record.run)),
     };
-    let cause =
-        Goal::default().cause_of_miss(record).map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
+    let cause = Goal::default()
+        .cause_of_miss(record)
+        .map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
     let what = what + &cause.unwrap_or_default();
     match command {
-        Some(command) => vec![Line::Prose(format!("{what}. To see it:")), Line::Command(command.clone())],
+        Some(command) => vec![
+            Line::Prose(format!("{what}. To see it:")),
+            Line::Command(command.clone()),
+        ],
         None => vec![Line::Prose(format!("{what}."))],
     }
 }
@@ -315,13 +413,25 @@ fn choice(
     let Some(cost) = messages(best) else {
         return format!("{name} passes{latencies}; messages were not measured");
     };
-    let figures =
-        format!("{cost}{}{latencies}{}", saving(recommended), fault_as_written(recommended, conclusions));
-    let verb = if recommended.is_as_written { "keep your" } else { "use" };
+    let figures = format!(
+        "{cost}{}{latencies}{}",
+        saving(recommended),
+        fault_as_written(recommended, conclusions)
+    );
+    let verb = if recommended.is_as_written {
+        "keep your"
+    } else {
+        "use"
+    };
     let values = values(recommended.run());
     let has_batcher = recommended.run().has_batcher();
     let advice = if has_batcher {
-        forecast::batching(decision, recommended.run(), conclusions.runs().timer.as_deref(), &figures)
+        forecast::batching(
+            decision,
+            recommended.run(),
+            conclusions.runs().timer.as_deref(),
+            &figures,
+        )
     } else {
         format!("{verb} {values}: {figures}")
     };
@@ -342,7 +452,11 @@ fn choice(
 fn saving(recommended: &Recommendation<'_>) -> String {
     match &recommended.instead_of {
         Some(written) if written.judgement.is_within_limits() => {
-            format!(", instead of {:.2} at your {}", written.messages(), values(written.run()))
+            format!(
+                ", instead of {:.2} at your {}",
+                written.messages(),
+                values(written.run())
+            )
         }
         _ => String::new(),
     }
@@ -352,13 +466,20 @@ fn saving(recommended: &Recommendation<'_>) -> String {
 fn fault_as_written(recommended: &Recommendation<'_>, conclusions: &Conclusions<'_>) -> String {
     let Some(written) = &recommended.instead_of else {
         let is_unknown = recommended.patch.is_some() && !conclusions.runs().lacks_as_written();
-        return if is_unknown { "; the source as it is written was not measured" } else { "" }.to_owned();
+        return if is_unknown {
+            "; the source as it is written was not measured"
+        } else {
+            ""
+        }
+        .to_owned();
     };
     let fault = match written.judgement {
         Judgement::Passed | Judgement::WithinSoFar => return String::new(),
         Judgement::NoEvidence => "has no usable run",
         Judgement::Mixed | Judgement::Missed => "misses the limits",
-        Judgement::Failed | Judgement::Flaky if written.failure.is_some_and(RunRecord::has_lost_values) => {
+        Judgement::Failed | Judgement::Flaky
+            if written.failure.is_some_and(RunRecord::has_lost_values) =>
+        {
             "loses values"
         }
         Judgement::Failed | Judgement::Flaky => "fails",
@@ -370,11 +491,20 @@ fn fault_as_written(recommended: &Recommendation<'_>, conclusions: &Conclusions<
 pub(crate) fn latencies(candidate: &Candidate<'_>, goal: &Goal) -> String {
     let mut figures = Vec::new();
     for metric in [MetricDef::MEDIAN, MetricDef::MAX] {
-        let Some(value) = candidate.median(metric) else { continue };
-        let limit = goal.bound(metric).map(|limit| format!(" (limit {limit})")).unwrap_or_default();
+        let Some(value) = candidate.median(metric) else {
+            continue;
+        };
+        let limit = goal
+            .bound(metric)
+            .map(|limit| format!(" (limit {limit})"))
+            .unwrap_or_default();
         figures.push(format!("{} {}{limit}", metric.label, metric.show(value)));
     }
-    if figures.is_empty() { String::new() } else { format!("; {}", figures.join(", ")) }
+    if figures.is_empty() {
+        String::new()
+    } else {
+        format!("; {}", figures.join(", "))
+    }
 }
 
 /// Names a configuration by what the user can set, as in `640 ms, fanout 4`.
@@ -394,9 +524,13 @@ pub fn values(run: &RunSpec) -> String {
 fn evidence(subject: &str, best: &Recommendation<'_>, goal: &Goal) -> Vec<String> {
     /// The ratio to a limit from which another machine or engine can make the difference.
     const TIGHT: f64 = 0.98;
-    let has_survived = !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.record.is_ok());
-    let survived =
-        best.partitioned.iter().filter(|_| has_survived).map(|run| Cuts::describe(&run.record.run));
+    let has_survived =
+        !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.record.is_ok());
+    let survived = best
+        .partitioned
+        .iter()
+        .filter(|_| has_survived)
+        .map(|run| Cuts::describe(&run.record.run));
     let survived = survived.collect::<Vec<_>>().join(", and one with ");
     let Some(fresh) = best.confirmation else {
         return (!survived.is_empty())
@@ -404,20 +538,39 @@ fn evidence(subject: &str, best: &Recommendation<'_>, goal: &Goal) -> Vec<String
             .into_iter()
             .collect();
     };
-    let passed: Vec<_> = fresh.runs.iter().filter(|run| goal.is_met_by(run)).collect();
+    let passed: Vec<_> = fresh
+        .runs
+        .iter()
+        .filter(|run| goal.is_met_by(run))
+        .collect();
     let partitions = match best.partitioned.len() {
         _ if survived.is_empty() => String::new(),
         1 => format!(", and one with {survived}"),
         _ => format!(", one with {survived}"),
     };
-    let tight = goal.loads(&passed).into_iter().find(|(_, load)| *load > TIGHT).map(|(metric, load)| {
-        format!("Its {} came within {:.0} % of the limit", metric.label, (100.0 * (1.0 - load)).ceil())
-    });
-    let verb = if best.best.has_unfit_design { "met the limits in" } else { "passed" };
-    [format!("{subject} {verb} {}{partitions}", count(passed.len(), "fresh run"))]
+    let tight = goal
+        .loads(&passed)
         .into_iter()
-        .chain(tight)
-        .collect()
+        .find(|(_, load)| *load > TIGHT)
+        .map(|(metric, load)| {
+            format!(
+                "Its {} came within {:.0} % of the limit",
+                metric.label,
+                (100.0 * (1.0 - load)).ceil()
+            )
+        });
+    let verb = if best.best.has_unfit_design {
+        "met the limits in"
+    } else {
+        "passed"
+    };
+    [format!(
+        "{subject} {verb} {}{partitions}",
+        count(passed.len(), "fresh run")
+    )]
+    .into_iter()
+    .chain(tight)
+    .collect()
 }
 
 /// Returns what speaks against the best configuration, as clauses.
@@ -444,7 +597,10 @@ fn fewer_bytes(decision: &Decision<'_>) -> Option<String> {
 
 /// Says what may save more messages than the best configuration, as a clause that begins with a semicolon.
 fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
-    if let Some((one, messages)) = decision.contender().and_then(|one| Some((one, messages(one)?))) {
+    if let Some((one, messages)) = decision
+        .contender()
+        .and_then(|one| Some((one, messages(one)?)))
+    {
         return format!(
             "; {} needs {messages}, but {}",
             one.assessed.configuration(),
@@ -461,7 +617,10 @@ fn outlook(decision: &Decision<'_>, axis: &Parameter) -> String {
 
 /// Formats the median of the messages, as in the table next to these sentences.
 fn messages(candidate: &Candidate<'_>) -> Option<String> {
-    Some(format!("{:.2} msgs/op", candidate.median(MetricDef::MSGS_PER_OP)?))
+    Some(format!(
+        "{:.2} msgs/op",
+        candidate.median(MetricDef::MSGS_PER_OP)?
+    ))
 }
 
 /// Names a configuration, with the medians of its `runs`.
@@ -475,7 +634,11 @@ pub fn medians(name: &str, runs: &[&RunRecord]) -> String {
             figures.push(format!("{} {}", metric.label, metric.show(latency.median)));
         }
     }
-    format!("{name}: {} ({})", figures.join(", "), count(runs.len(), "run"))
+    format!(
+        "{name}: {} ({})",
+        figures.join(", "),
+        count(runs.len(), "run")
+    )
 }
 
 #[cfg(test)]
@@ -497,13 +660,15 @@ mod tests {
         let records: Vec<_> = configurations.iter().flat_map(runs).collect();
         let runs = SweepRuns::from_rows(&records);
         let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES[1..]));
-        all(&conclusions).iter().map(|line| line.text(&conclusions)).collect()
+        all(&conclusions)
+            .iter()
+            .map(|line| line.text(&conclusions))
+            .collect()
     }
 
     #[test]
     fn a_passing_configuration_with_far_fewer_bytes_is_named() {
-        let leaner =
-            "; hub at 100 ms passes with far fewer bytes: 290 bytes/op instead of 4900, at 3.70 msgs/op";
+        let leaner = "; hub at 100 ms passes with far fewer bytes: 290 bytes/op instead of 4900, at 3.70 msgs/op";
         assert!(said(&[(100, 3.7, 290.0), (200, 1.9, 4900.0)]).ends_with(leaner));
         assert!(!said(&[(100, 3.7, 290.0), (200, 1.9, 500.0)]).contains("bytes"));
         assert!(!said(&[(100, 25.0, 290.0), (200, 1.9, 4900.0)]).contains("bytes"));
@@ -512,7 +677,10 @@ mod tests {
 
     #[test]
     fn macs_are_mentioned_only_if_fewer_operations_would_miss_the_limit() {
-        assert!(said(&[(500, 18.0, 1.0)]).ends_with("on a Mac: 21.77 msgs/op with only 1654 operations"));
+        assert!(
+            said(&[(500, 18.0, 1.0)])
+                .ends_with("on a Mac: 21.77 msgs/op with only 1654 operations")
+        );
         assert!(!said(&[(500, 16.0, 1.0)]).contains("Mac"));
     }
 }

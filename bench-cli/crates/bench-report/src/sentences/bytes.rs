@@ -12,7 +12,13 @@ pub fn section(
     threshold: f64,
     has_limit: bool,
 ) -> Option<(String, Vec<String>)> {
-    let line = |BytesChange { series, means: (before, after), relative, conclusion, .. }: &BytesChange| {
+    let line = |BytesChange {
+                    series,
+                    means: (before, after),
+                    relative,
+                    conclusion,
+                    ..
+                }: &BytesChange| {
         let factor = match 1.0 + relative {
             ratio @ 2.0.. => format!(" ({ratio:.1} ×)"),
             ratio @ ..=0.5 => format!(" ({:.1} × fewer)", 1.0 / ratio),
@@ -24,8 +30,15 @@ pub fn section(
             conclusion_in_words(*conclusion)
         )
     };
-    let shown = changes.iter().filter(|change| has_limit || change.relative.abs() > threshold);
+    let shown = changes
+        .iter()
+        .filter(|change| has_limit || change.relative.abs() > threshold);
     let lines: Vec<String> = shown.map(line).collect();
     let role = if has_limit { "" } else { " (not gated)" };
-    (!lines.is_empty()).then(|| (format!("Bytes per operation, {first} → {other}{role}"), lines))
+    (!lines.is_empty()).then(|| {
+        (
+            format!("Bytes per operation, {first} → {other}{role}"),
+            lines,
+        )
+    })
 }

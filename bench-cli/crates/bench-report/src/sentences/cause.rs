@@ -10,15 +10,23 @@ use super::answer::values;
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
 pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
     let candidates = decision.candidates().iter();
-    let failed = candidates.clone().filter(|candidate| candidate.failure.is_some());
-    let written = candidates.clone().filter(|candidate| conclusions.runs().is_as_written(candidate.run()));
-    let closest = decision.remedy().map(|remedy| &remedy.witness).or(decision.as_it_is());
+    let failed = candidates
+        .clone()
+        .filter(|candidate| candidate.failure.is_some());
+    let written = candidates
+        .clone()
+        .filter(|candidate| conclusions.runs().is_as_written(candidate.run()));
+    let closest = decision
+        .remedy()
+        .map(|remedy| &remedy.witness)
+        .or(decision.as_it_is());
     let goal = decision.limits().goal();
     let mut suspects = failed.chain(closest).chain(written);
     let (candidate, cause) = suspects.find_map(|candidate| {
         Some((
             candidate,
-            of_candidate(candidate, &goal).or_else(|| of_short_runs(candidate, &goal, conclusions))?,
+            of_candidate(candidate, &goal)
+                .or_else(|| of_short_runs(candidate, &goal, conclusions))?,
         ))
     })?;
     Some(if candidates.len() > 1 {
@@ -30,7 +38,11 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
 
 /// Names a bug that the recommended value still has. Its timer only slows that down.
 pub(super) fn remaining_bug(recommended: &Recommendation<'_>) -> Option<String> {
-    recommended.best.runs.iter().find_map(|record| Some(record.causes().bug()?.text.clone()))
+    recommended
+        .best
+        .runs
+        .iter()
+        .find_map(|record| Some(record.causes().bug()?.text.clone()))
 }
 
 /// Explains why the source's own value yields to the recommended one, if it misses a limit.
@@ -39,7 +51,10 @@ pub(super) fn of_written(
     goal: &Goal,
     conclusions: &Conclusions<'_>,
 ) -> Option<String> {
-    let written = recommended.instead_of.as_ref().filter(|_| remaining_bug(recommended).is_none())?;
+    let written = recommended
+        .instead_of
+        .as_ref()
+        .filter(|_| remaining_bug(recommended).is_none())?;
     Some(at(written, of_candidate(written, goal)?, conclusions))
 }
 
@@ -47,20 +62,31 @@ pub(super) fn of_written(
 pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
     let runs = conclusions.runs();
     let attempts = runs.attempts();
-    let shown = |habit| attempts.iter().find_map(|attempt| attempt.record.causes().of(habit));
+    let shown = |habit| {
+        attempts
+            .iter()
+            .find_map(|attempt| attempt.record.causes().of(habit))
+    };
     let cause = shown(Habit::ClientWaits).or_else(|| shown(Habit::RepeatsBehindBatcher))?;
-    Some(format!("There is no forecast with a batcher. {}", cause.text))
+    Some(format!(
+        "There is no forecast with a batcher. {}",
+        cause.text
+    ))
 }
 
 /// Finds the habit for which the runs with a batcher make only a fraction of their operations.
 pub(super) fn stalls_clients<'a>(runs: &[&'a RunRecord]) -> Option<&'a Explanation> {
-    runs.iter().find_map(|record| record.causes().of(Habit::ClientWaits))
+    runs.iter()
+        .find_map(|record| record.causes().of(Habit::ClientWaits))
 }
 
 fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explanation> {
     match candidate.failure {
         Some(failed) => goal.cause_of_miss(failed),
-        None => candidate.runs.iter().find_map(|record| goal.cause_of_miss(record)),
+        None => candidate
+            .runs
+            .iter()
+            .find_map(|record| goal.cause_of_miss(record)),
     }
 }
 
@@ -71,25 +97,46 @@ fn of_short_runs<'a>(
     conclusions: &Conclusions<'a>,
 ) -> Option<&'a Explanation> {
     let attempts = conclusions.runs().attempts();
-    let short = attempts.iter().filter(|attempt| attempt.length.is_some()).map(|attempt| attempt.record);
-    let short = short.filter(|record| record.run.configuration() == candidate.run().configuration());
+    let short = attempts
+        .iter()
+        .filter(|attempt| attempt.length.is_some())
+        .map(|attempt| attempt.record);
+    let short =
+        short.filter(|record| record.run.configuration() == candidate.run().configuration());
     short
         .filter_map(|record| goal.cause_of_miss(record))
         .find(|cause| cause.habit.is_bug() && candidate.failure.is_none())
 }
 
 fn at(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
-    let your = if conclusions.runs().is_as_written(candidate.run()) { "your " } else { "" };
-    format!("At {your}{}: {}", values(candidate.run()), with_place(candidate, cause, conclusions))
+    let your = if conclusions.runs().is_as_written(candidate.run()) {
+        "your "
+    } else {
+        ""
+    };
+    format!(
+        "At {your}{}: {}",
+        values(candidate.run()),
+        with_place(candidate, cause, conclusions)
+    )
 }
 
 /// Adds the line of the varied constant to a cause of early repeats, if they end at a longer value of that constant.
-fn with_place(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
+fn with_place(
+    candidate: &Candidate<'_>,
+    cause: &Explanation,
+    conclusions: &Conclusions<'_>,
+) -> String {
     let run = candidate.run();
     let attempts = conclusions.runs().attempts();
-    let mut longer = attempts.iter().map(|attempt| attempt.record).filter(|other| {
-        other.is_ok() && other.run.is_on_line_of(run) && other.run.batch_timeout > run.batch_timeout
-    });
+    let mut longer = attempts
+        .iter()
+        .map(|attempt| attempt.record)
+        .filter(|other| {
+            other.is_ok()
+                && other.run.is_on_line_of(run)
+                && other.run.batch_timeout > run.batch_timeout
+        });
     let is_its_timer = cause.habit == Habit::RepeatsEarly
         && longer.any(|other| other.causes().of(Habit::RepeatsEarly).is_none());
     match &conclusions.runs().timer {

@@ -17,7 +17,10 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
     let steps = last.steps(&METRICS, NEGLIGIBLE);
     let mut clauses = Vec::new();
     if !steps.is_empty() {
-        let figures: Vec<String> = timeouts(last).into_iter().chain(steps.iter().map(figure)).collect();
+        let figures: Vec<String> = timeouts(last)
+            .into_iter()
+            .chain(steps.iter().map(figure))
+            .collect();
         clauses.push(figures.join(", ") + &reservation(last, &steps));
     }
     for change in changes.iter().filter(|change| !change.limits.is_empty()) {
@@ -27,8 +30,13 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
         let has_begun_to_fail = change.after.has_failed() && !change.before.has_failed();
         let is_mended = change.before.has_failed() && change.after.verdict.is_recommended;
         let is_decided = change.basis == Basis::Answers || has_begun_to_fail || is_mended;
-        if change.has_harder_check && change.after.verdict.has_unfit_design && !change.before.has_failed() {
-            clauses.push(format!("{name}: {after}, with partitions that the earlier code has not met"));
+        if change.has_harder_check
+            && change.after.verdict.has_unfit_design
+            && !change.before.has_failed()
+        {
+            clauses.push(format!(
+                "{name}: {after}, with partitions that the earlier code has not met"
+            ));
         } else if before != after && is_decided {
             clauses.push(format!("{name}: {before} → {after}"));
         } else if before == after && steps.is_empty() {
@@ -41,9 +49,14 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
 /// Like [`line()`], as the verdict on two sweeps with these labels.
 pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<String> {
     let last = changes.last()?;
-    let messages = last.steps(&METRICS, NEGLIGIBLE).into_iter().find(|step| step.metric == Metric::MsgsPerOp);
+    let messages = last
+        .steps(&METRICS, NEGLIGIBLE)
+        .into_iter()
+        .find(|step| step.metric == Metric::MsgsPerOp);
     let finding = match messages.filter(|step| step.significance == Significance::BeyondNoise) {
-        Some(step) if step.after > step.before => format!("{other} needs more messages than {first}"),
+        Some(step) if step.after > step.before => {
+            format!("{other} needs more messages than {first}")
+        }
         Some(_) => format!("{other} needs fewer messages than {first}"),
         None => format!("from {first} to {other}"),
     };
@@ -56,16 +69,28 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
 
 /// Names the timeouts of both sides, unless neither has one.
 fn timeouts(change: &Change<'_>) -> Option<String> {
-    Some(match (change.before.batch_timeout_ms(), change.after.batch_timeout_ms()) {
-        (None, None) => return None,
-        (Some(before), Some(after)) if before == after => format!("at {after} ms"),
-        (Some(before), Some(after)) => format!("timeout {before} → {after} ms"),
-        (None, Some(after)) => format!("no batching → timeout {after} ms"),
-        (Some(before), None) => format!("timeout {before} ms → no batching"),
-    })
+    Some(
+        match (
+            change.before.batch_timeout_ms(),
+            change.after.batch_timeout_ms(),
+        ) {
+            (None, None) => return None,
+            (Some(before), Some(after)) if before == after => format!("at {after} ms"),
+            (Some(before), Some(after)) => format!("timeout {before} → {after} ms"),
+            (None, Some(after)) => format!("no batching → timeout {after} ms"),
+            (Some(before), None) => format!("timeout {before} ms → no batching"),
+        },
+    )
 }
 
-fn figure(&Step { metric, before, after, .. }: &Step) -> String {
+fn figure(
+    &Step {
+        metric,
+        before,
+        after,
+        ..
+    }: &Step,
+) -> String {
     match metric {
         Metric::MsgsPerOp => format!("{before:.2} → {after:.2} msgs/op"),
         _ => format!("{} {before:.0} → {after:.0} ms", metric.def().label),
@@ -74,7 +99,10 @@ fn figure(&Step { metric, before, after, .. }: &Step) -> String {
 
 /// Says in brackets which of the figures prove no change.
 fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
-    if steps.iter().any(|step| step.significance == Significance::Unknown) {
+    if steps
+        .iter()
+        .any(|step| step.significance == Significance::Unknown)
+    {
         return " (single runs)".to_owned();
     }
     // Beside a single run, even a large difference can fail the test. That does not make it noise.
@@ -91,13 +119,22 @@ fn reservation(change: &Change<'_>, steps: &[Step]) -> String {
         (Significance::WithinNoise, "within the noise"),
         (Significance::OfTimeouts, "explained by the timeouts"),
     ] {
-        match Vec::from_iter(steps.iter().filter(|step| step.significance == significance))[..] {
+        match Vec::from_iter(
+            steps
+                .iter()
+                .filter(|step| step.significance == significance),
+        )[..]
+        {
             [] => {}
             [only] => remarks.push(format!("{} {remark}", only.metric.def().label)),
             _ => remarks.push(format!("both {remark}")),
         }
     }
-    if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join(", ")) }
+    if remarks.is_empty() {
+        String::new()
+    } else {
+        format!(" ({})", remarks.join(", "))
+    }
 }
 
 /// A failure matters more than a missed limit.
@@ -126,7 +163,10 @@ mod tests {
     #[test]
     fn a_single_run_does_not_make_a_large_difference_noise() {
         let before = with_messages(&[23.0, 23.7, 24.6]);
-        for (after, remark) in [(29.2, "(too few runs to tell)"), (23.8, "(both within the noise)")] {
+        for (after, remark) in [
+            (29.2, "(too few runs to tell)"),
+            (23.8, "(both within the noise)"),
+        ] {
             let after = with_messages(&[after]);
             let line = line(&changes(&before, &after, &[]).unwrap()).unwrap();
             assert!(line.ends_with(remark), "{line}");

@@ -20,12 +20,18 @@ impl Comparison<'_> {
             // Sweeps recommend by messages, so a change in them belongs here even if they have no limit.
             let messages = self.differences.iter().filter(|one| {
                 let is_overall = one.series == group[0].series && one.x.is_none();
-                is_overall && one.figure == Metric::MsgsPerOp && !one.is_primary() && one.is_significant()
+                is_overall
+                    && one.figure == Metric::MsgsPerOp
+                    && !one.is_primary()
+                    && one.is_significant()
             });
             ratios.extend(messages.map(ratio));
             format!("{}: {}", group[0].series, ratios.join(", "))
         };
-        group.map(line).chain(self.failures.iter().map(failure)).collect()
+        group
+            .map(line)
+            .chain(self.failures.iter().map(failure))
+            .collect()
     }
 
     /// Says in which primary metrics the other sweep is better or worse.
@@ -34,21 +40,35 @@ impl Comparison<'_> {
         let mut worse = self.metrics(|one| one.conclusion == Conclusion::Worse);
         worse.extend((!self.failures.is_empty()).then(|| "failed runs".to_owned()));
         let worse = worse.join(", ");
-        let better = self.metrics(|one| one.conclusion == Conclusion::Better).join(", ");
-        let is_tested = |one: &Difference| one.conclusion != Conclusion::SingleRuns || is_equal(one);
+        let better = self
+            .metrics(|one| one.conclusion == Conclusion::Better)
+            .join(", ");
+        let is_tested =
+            |one: &Difference| one.conclusion != Conclusion::SingleRuns || is_equal(one);
         let tested = self.metrics(is_tested).join(", ");
         let is_missing = |metric: &&Metric| !self.primary().any(|one| one.figure == **metric);
-        let missing: Vec<_> =
-            self.question.figures.iter().filter(is_missing).map(|metric| metric.label()).collect();
+        let missing: Vec<_> = self
+            .question
+            .figures
+            .iter()
+            .filter(is_missing)
+            .map(|metric| metric.label())
+            .collect();
         let verdict = match (worse.is_empty(), better.is_empty()) {
-            (false, false) => format!("{other} is worse than {first} in {worse}, and better in {better}"),
+            (false, false) => {
+                format!("{other} is worse than {first} in {worse}, and better in {better}")
+            }
             (false, true) => format!("{other} is worse than {first} in {worse}"),
             (true, false) => format!("{other} is better than {first} in {better}"),
             (true, true) if tested.is_empty() => {
                 let advice = if can_repeat { "; add --runs" } else { "" };
-                format!("undecided: too few runs to tell whether {other} differs from {first}{advice}")
+                format!(
+                    "undecided: too few runs to tell whether {other} differs from {first}{advice}"
+                )
             }
-            (true, true) => format!("{other} does not differ significantly from {first} in {tested}"),
+            (true, true) => {
+                format!("{other} does not differ significantly from {first} in {tested}")
+            }
         };
         if missing.is_empty() {
             verdict
@@ -71,13 +91,26 @@ impl Comparison<'_> {
     }
 }
 
-fn failure(NewFailure { configuration, failed, runs }: &NewFailure) -> String {
-    format!("{configuration}: worse, since {failed} of {} failed", count(*runs, "run"))
+fn failure(
+    NewFailure {
+        configuration,
+        failed,
+        runs,
+    }: &NewFailure,
+) -> String {
+    format!(
+        "{configuration}: worse, since {failed} of {} failed",
+        count(*runs, "run")
+    )
 }
 
 /// Formats the numbers of runs as `n = 3`, or as `n = 3 and 5` if the two sweeps differ.
 pub(crate) fn sample_sizes((before, after): (usize, usize)) -> String {
-    if before == after { format!("n = {before}") } else { format!("n = {before} and {after}") }
+    if before == after {
+        format!("n = {before}")
+    } else {
+        format!("n = {before} and {after}")
+    }
 }
 
 /// Returns whether the difference compares single runs that measured exactly the same value.
@@ -113,7 +146,11 @@ pub(crate) fn ratio(difference: &Difference) -> String {
     const MIN_FACTOR: f64 = 2.0;
     let ratio = 1.0 + difference.relative;
     let what = difference.figure.noun();
-    let less = if difference.figure == Metric::MsgsPerOp { "fewer" } else { "lower" };
+    let less = if difference.figure == Metric::MsgsPerOp {
+        "fewer"
+    } else {
+        "lower"
+    };
     let percent = format!("{:+.1} % {what}", difference.relative * 100.0);
     let change = if ratio >= MIN_FACTOR {
         format!("{percent} ({} ×)", format_factor(ratio))
@@ -123,9 +160,14 @@ pub(crate) fn ratio(difference: &Difference) -> String {
         percent
     };
     match difference.conclusion {
-        Conclusion::NotSignificant if is_negligible(difference) => format!("{change} (within the threshold)"),
+        Conclusion::NotSignificant if is_negligible(difference) => {
+            format!("{change} (within the threshold)")
+        }
         Conclusion::NotSignificant => {
-            format!("{change} (not significant, {})", sample_sizes(difference.runs))
+            format!(
+                "{change} (not significant, {})",
+                sample_sizes(difference.runs)
+            )
         }
         Conclusion::SingleRuns => format!("{change} (single runs)"),
         Conclusion::Better | Conclusion::Worse => change,
@@ -134,5 +176,9 @@ pub(crate) fn ratio(difference: &Difference) -> String {
 
 /// Formats a factor with one decimal if it is less than 10, and as a whole number otherwise.
 fn format_factor(factor: f64) -> String {
-    if factor < 9.95 { format!("{factor:.1}") } else { format!("{factor:.0}") }
+    if factor < 9.95 {
+        format!("{factor:.1}")
+    } else {
+        format!("{factor:.0}")
+    }
 }

@@ -12,8 +12,13 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> St
     let axis = axis(series);
     let slope = slope(fit);
     let intercept = intercept(fit);
-    let (sign, intercept) = intercept.strip_prefix('-').map_or(('+', &*intercept), |rest| ('−', rest));
-    format!("{} = ({slope}) · {axis} {sign} ({intercept}) ms", quantile.label())
+    let (sign, intercept) = intercept
+        .strip_prefix('-')
+        .map_or(('+', &*intercept), |rest| ('−', rest));
+    format!(
+        "{} = ({slope}) · {axis} {sign} ({intercept}) ms",
+        quantile.label()
+    )
 }
 
 /// Fits and formats msgs/op, for a table without latencies. Takes a line in x or, as batching suggests, in 1/x, whichever
@@ -21,12 +26,16 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> St
 pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
     let points = series.values(Metric::MsgsPerOp);
     let inverted: Vec<_> = points.iter().map(|&(x, y)| (x.recip(), y)).collect();
-    let inverse = Line::fit(&inverted).ok().filter(|_| points.iter().all(|point| point.0 > 0.0));
+    let inverse = Line::fit(&inverted)
+        .ok()
+        .filter(|_| points.iter().all(|point| point.0 > 0.0));
     let straight = Line::fit(&points).ok()?;
     let better = inverse.filter(|inverse| inverse.r_squared > straight.r_squared);
     let (operator, line) = better.map_or(('·', straight), |line| ('/', line));
-    let (slope, intercept) =
-        (interval(line.slope, line.slope_margin()), interval(line.intercept, line.intercept_margin()));
+    let (slope, intercept) = (
+        interval(line.slope, line.slope_margin()),
+        interval(line.intercept, line.intercept_margin()),
+    );
     Some(format!(
         "msgs/op = ({slope}) {operator} {} + ({intercept}); R² = {:.3}",
         axis(series),
@@ -39,7 +48,11 @@ pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
 pub(crate) fn slope(fit: &Fit) -> String {
     let (slope, margin) = (fit.line.slope, fit.line.slope_margin());
     if fit.is_uncertain() {
-        rounded(slope, margin, (slope.abs() / 10.0).clamp(margin / 1000.0, margin / 3.0))
+        rounded(
+            slope,
+            margin,
+            (slope.abs() / 10.0).clamp(margin / 1000.0, margin / 3.0),
+        )
     } else {
         interval(slope, margin)
     }
@@ -92,7 +105,10 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
     let (step, decimals) = (10_f64.powi(exponent), (-exponent).max(0) as usize);
     let margin = (margin / step - 1e-9).ceil() * step + 0.0;
     // Adding zero turns -0 into 0.
-    format!("{:.decimals$} ± {margin:.decimals$}", (value / step).round() * step + 0.0)
+    format!(
+        "{:.decimals$} ± {margin:.decimals$}",
+        (value / step).round() * step + 0.0
+    )
 }
 
 /// Says where the lines of the median and the max hold, or else on which range they were fitted. The terminal, the plot
@@ -100,11 +116,16 @@ fn rounded(value: f64, margin: f64, max_step: f64) -> String {
 pub(crate) fn range_of_lines(curve: &Curve<'_>) -> Option<String> {
     let series = curve.series();
     let mut fits: Vec<(Quantile, &Fit)> = curve.lines().collect();
-    if fits.iter().any(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile)) {
+    if fits
+        .iter()
+        .any(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile))
+    {
         fits.retain(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile));
     }
     let (_, first) = fits.first()?;
-    let fitted = format!("fitted on {} {}", range(first), series.axis_unit()).trim_end().to_owned();
+    let fitted = format!("fitted on {} {}", range(first), series.axis_unit())
+        .trim_end()
+        .to_owned();
     Some(match caveat::where_lines_hold(series, &fits) {
         Some(linear) if first.left_out() > 0 => format!("{fitted}; {linear}"),
         Some(linear) => linear,
@@ -125,15 +146,16 @@ mod tests {
 
     #[test]
     fn an_uncertain_slope_is_not_rounded_to_zero() {
-        let records =
-            [(1, 3753), (2, 1213), (4, 722), (16, 416)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let records = [(1, 3753), (2, 1213), (4, 722), (16, 416)]
+            .map(|(timeout, ms)| with_max(timeout, 1, ms));
         let slope = slope(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
         assert!(slope.starts_with("-130 ± "), "{slope}");
     }
 
     #[test]
     fn an_uncertain_intercept_is_not_rounded_to_zero() {
-        let records = [(100, 900), (200, 1100), (400, 2000)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let records =
+            [(100, 900), (200, 1100), (400, 2000)].map(|(timeout, ms)| with_max(timeout, 1, ms));
         let intercept = intercept(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
         assert!(intercept.starts_with("450 ± "), "{intercept}");
     }

@@ -66,14 +66,20 @@ impl Topic {
         match self {
             Topic::Row => headline(rows),
             Topic::AsWritten => format!("{runs} of the source as it is written did not pass"),
-            Topic::Flaky => format!("{runs} failed, but not when repeated, which may be a rare bug"),
+            Topic::Flaky => {
+                format!("{runs} failed, but not when repeated, which may be a rare bug")
+            }
             Topic::Search => format!("{runs} of the search did not pass"),
             Topic::Partitions => format!("{runs} with partitions did not pass"),
             Topic::Confirm => format!("{runs} of confirm did not pass"),
             Topic::Inherited => format!("{runs} of this node in another folder did not pass"),
             Topic::Forecast => format!("{runs} of a forecast did not pass"),
             Topic::Replaced => {
-                format!("{} did not pass, and {} repeated", count(failed, "earlier attempt"), were(failed))
+                format!(
+                    "{} did not pass, and {} repeated",
+                    count(failed, "earlier attempt"),
+                    were(failed)
+                )
             }
         }
     }
@@ -83,14 +89,25 @@ impl Topic {
 pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
     let mut by_topic: BTreeMap<Topic, Vec<&'a RunRecord>> = BTreeMap::new();
     for failure in conclusions.failures() {
-        by_topic.entry(Topic::new(failure)).or_default().push(failure.attempt.record);
+        by_topic
+            .entry(Topic::new(failure))
+            .or_default()
+            .push(failure.attempt.record);
     }
     let rows = conclusions.records();
     let mut sections = Vec::new();
     for (topic, failed) in by_topic {
         // A forecast has other values or another topology than the rows.
-        let of_forecast = if topic == Topic::Forecast { &failed[..] } else { &[] };
-        let names = Names::among(rows.iter().chain(of_forecast.iter().copied()).map(|record| &record.run));
+        let of_forecast = if topic == Topic::Forecast {
+            &failed[..]
+        } else {
+            &[]
+        };
+        let names = Names::among(
+            rows.iter()
+                .chain(of_forecast.iter().copied())
+                .map(|record| &record.run),
+        );
         sections.push(Section {
             heading: topic.heading(failed.len(), rows),
             groups: by_reason(&failed, &names),
@@ -105,11 +122,22 @@ pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
     const MAX_NAMED: usize = 3;
     let gaps = &conclusions.runs().gaps;
     let mut problems = gaps.unreadable.clone();
-    let missing: Vec<String> = gaps.missing_files.iter().map(|file| file.display().to_string()).collect();
+    let missing: Vec<String> = gaps
+        .missing_files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
     if !missing.is_empty() {
-        problems.push(format!("{} {} missing", first_names(&missing, MAX_NAMED), are(missing.len())));
+        problems.push(format!(
+            "{} {} missing",
+            first_names(&missing, MAX_NAMED),
+            are(missing.len())
+        ));
     }
-    problems.iter().map(|problem| format!("some runs are left out: {problem}")).collect()
+    problems
+        .iter()
+        .map(|problem| format!("some runs are left out: {problem}"))
+        .collect()
 }
 
 /// Groups `failed` attempts by status and reason, in order of first appearance.
@@ -119,9 +147,16 @@ fn by_reason<'a>(failed: &[&'a RunRecord], names: &Names) -> Vec<FailureGroup<'a
         let status = record.measured.status;
         let reason = record.measured.reason.as_str();
         let run = (names.run(&record.run), record);
-        match groups.iter_mut().find(|group| (group.status, group.reason) == (status, reason)) {
+        match groups
+            .iter_mut()
+            .find(|group| (group.status, group.reason) == (status, reason))
+        {
             Some(group) => group.runs.push(run),
-            None => groups.push(FailureGroup { status, reason, runs: vec![run] }),
+            None => groups.push(FailureGroup {
+                status,
+                reason,
+                runs: vec![run],
+            }),
         }
     }
     groups
@@ -131,14 +166,20 @@ fn by_reason<'a>(failed: &[&'a RunRecord], names: &Names) -> Vec<FailureGroup<'a
 pub fn in_short(sweep: &str, folder: &Path, runs: &SweepRuns) -> Vec<String> {
     let mut by_topic: BTreeMap<Topic, Vec<&RunRecord>> = BTreeMap::new();
     for failure in runs.failures() {
-        by_topic.entry(Topic::new(&failure)).or_default().push(failure.attempt.record);
+        by_topic
+            .entry(Topic::new(&failure))
+            .or_default()
+            .push(failure.attempt.record);
     }
     let mut sentences = Vec::new();
     for (topic, failed) in by_topic {
         let heading = topic.heading(failed.len(), runs.grid());
         let mut first = failed[0].clone();
         first.measured.reason = brief_reason(failed[0]).to_owned();
-        sentences.push(format!("in {sweep}, {heading}: {}", first.reason_and_log(folder)));
+        sentences.push(format!(
+            "in {sweep}, {heading}: {}",
+            first.reason_and_log(folder)
+        ));
     }
     sentences
 }
@@ -149,11 +190,18 @@ pub fn by_configuration(sweep: &str, series: &[Series<'_>]) -> Option<String> {
     let mut failed = Vec::new();
     for one in series {
         let points = one.by_x().into_iter().filter(|point| point.ok < point.runs);
-        failed.extend(points.map(|Point { label, runs, ok, .. }| {
-            format!("{} of {runs} of {} at {label}", runs - ok, one.name)
-        }));
+        failed.extend(points.map(
+            |Point {
+                 label, runs, ok, ..
+             }| { format!("{} of {runs} of {} at {label}", runs - ok, one.name) },
+        ));
     }
-    (!failed.is_empty()).then(|| format!("failed runs in {sweep}: {}", first_names(&failed, MAX_NAMED)))
+    (!failed.is_empty()).then(|| {
+        format!(
+            "failed runs in {sweep}: {}",
+            first_names(&failed, MAX_NAMED)
+        )
+    })
 }
 
 /// Says how many runs failed, without final punctuation. Returns "" if none did.
@@ -171,25 +219,41 @@ impl FailureGroup<'_> {
     /// Formats the group as `<runs>: <status>: <reason>`, with the names of the first three runs.
     pub(crate) fn text(&self) -> String {
         let names: Vec<String> = self.runs.iter().map(|(name, _)| name.clone()).collect();
-        format!("{}: {}: {}", first_names(&names, 3), self.status, self.reason)
+        format!(
+            "{}: {}: {}",
+            first_names(&names, 3),
+            self.status,
+            self.reason
+        )
     }
 
     pub(crate) fn brief(&self) -> FailureGroup<'_> {
         let (_, first) = self.runs[0];
-        FailureGroup { reason: brief_reason(first), ..self.clone() }
+        FailureGroup {
+            reason: brief_reason(first),
+            ..self.clone()
+        }
     }
 }
 
 /// Leaves out which node lacks which values, if the reason also counts the lost ones.
 fn brief_reason(record: &RunRecord) -> &str {
     let reason = record.measured.reason.as_str();
-    let has_count = record.metrics().is_some_and(|metrics| metrics.lost_count > 0);
-    reason.split_once("; ").filter(|_| has_count).map_or(reason, |(first, _)| first)
+    let has_count = record
+        .metrics()
+        .is_some_and(|metrics| metrics.lost_count > 0);
+    reason
+        .split_once("; ")
+        .filter(|_| has_count)
+        .map_or(reason, |(first, _)| first)
 }
 
 /// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.
 pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
-    let all: Vec<&RunRecord> = series.iter().flat_map(|series| series.records.iter().copied()).collect();
+    let all: Vec<&RunRecord> = series
+        .iter()
+        .flat_map(|series| series.records.iter().copied())
+        .collect();
     if !all.iter().all(|record| record.has_verdict()) {
         return Vec::new();
     }
@@ -197,7 +261,10 @@ pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     for series in series {
         for Point { x, label, .. } in series.by_x() {
             let records: Vec<&RunRecord> = series.at(x).collect();
-            if !records.iter().all(|record| record.is_ok() && record.measured.attempts <= 1) {
+            if !records
+                .iter()
+                .all(|record| record.is_ok() && record.measured.attempts <= 1)
+            {
                 sentences.push(format!("{} {label}: {}", series.name, rate(&records)));
             }
         }
@@ -209,7 +276,10 @@ pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
 fn rate(records: &[&RunRecord]) -> String {
     let ok: Vec<&&RunRecord> = records.iter().filter(|record| record.is_ok()).collect();
     let mut text = format!("{} of {} correct", ok.len(), count(records.len(), "run"));
-    let again = ok.iter().filter(|record| record.measured.attempts > 1).count();
+    let again = ok
+        .iter()
+        .filter(|record| record.measured.attempts > 1)
+        .count();
     if again > 0 {
         text.push_str(&format!(", {again} of them after a retry"));
     }
@@ -245,9 +315,18 @@ mod tests {
             shown[0],
             "hub 50 ms #1, hub 50 ms #2, hub 50 ms #3 and 1 more: crashed: Node n1 crashed."
         );
-        assert!(shown[1].starts_with("hub 100 ms #2: timed-out") && shown.len() == 2, "{shown:?}");
-        assert_eq!(headline(&records), "5 of 6 runs did not pass and are left out of medians and fits");
-        assert_eq!(headline(&records[..2]), "1 of 2 runs did not pass and is left out of medians and fits");
+        assert!(
+            shown[1].starts_with("hub 100 ms #2: timed-out") && shown.len() == 2,
+            "{shown:?}"
+        );
+        assert_eq!(
+            headline(&records),
+            "5 of 6 runs did not pass and are left out of medians and fits"
+        );
+        assert_eq!(
+            headline(&records[..2]),
+            "1 of 2 runs did not pass and is left out of medians and fits"
+        );
         assert_eq!(headline(&records[1..2]), "");
     }
 
@@ -264,6 +343,9 @@ mod tests {
                 "hub 300 ms: 1 of 1 run correct, 1 of them after a retry",
             ]
         );
-        assert_eq!(ok_rates(&Series::group(&records[..2])), ["2 of 2 runs correct"]);
+        assert_eq!(
+            ok_rates(&Series::group(&records[..2])),
+            ["2 of 2 runs correct"]
+        );
     }
 }

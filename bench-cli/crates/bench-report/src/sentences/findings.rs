@@ -40,8 +40,13 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
         });
     }
     if let Some(last) = sections.last_mut() {
-        let lines = [answer::outlook_lines(conclusions), unfinished::lines(conclusions)].concat();
-        last.findings.extend(lines.iter().map(|line| line.text(conclusions)));
+        let lines = [
+            answer::outlook_lines(conclusions),
+            unfinished::lines(conclusions),
+        ]
+        .concat();
+        last.findings
+            .extend(lines.iter().map(|line| line.text(conclusions)));
     }
     sections
 }
@@ -49,7 +54,11 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
 fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
     let limits = decision.limits();
     let settings = decision.other_settings();
-    let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
+    let at = if settings.is_empty() {
+        String::new()
+    } else {
+        format!(" at {settings}")
+    };
     let disclaimer = limits
         .disclaimer([&scenario.run().settings])
         .map(|text| format!(" (this is {text})"))
@@ -60,10 +69,16 @@ fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
     format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}")
 }
 
-fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<String> {
+fn findings(
+    scenario: &Scenario<'_>,
+    decision: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+) -> Vec<String> {
     let lines = answer::lines(decision, conclusions);
-    let mut findings: Vec<String> =
-        lines.iter().map(|line| line.text(conclusions).trim().to_owned()).collect();
+    let mut findings: Vec<String> = lines
+        .iter()
+        .map(|line| line.text(conclusions).trim().to_owned())
+        .collect();
     if decision.as_it_is().is_some()
         || decision.unfitness().is_some()
         || conclusions.runs().batches == Some(false) && !decision.is_met()
@@ -74,16 +89,32 @@ fn findings(scenario: &Scenario<'_>, decision: &Decision<'_>, conclusions: &Conc
         for best in decision.advice().recommended() {
             let candidate = match decision.recommendation() {
                 Some(recommended) if best.aim == FEWEST_MESSAGES => Some(&recommended.best),
-                _ => decision.candidates().iter().find(|candidate| candidate.assessed == best.assessed),
+                _ => decision
+                    .candidates()
+                    .iter()
+                    .find(|candidate| candidate.assessed == best.assessed),
             };
-            findings.extend(candidate.map(|candidate| format!("{}: {}", best.aim, medians(candidate))));
+            findings
+                .extend(candidate.map(|candidate| format!("{}: {}", best.aim, medians(candidate))));
         }
     }
     if let Some(contender) = decision.contender() {
-        findings.push(format!("fewer messages, but undecided: {}", medians(contender)));
+        findings.push(format!(
+            "fewer messages, but undecided: {}",
+            medians(contender)
+        ));
     }
-    findings.extend(decision.crossing().map(|(name, crossing)| format!("{name}: {crossing}")));
-    findings.extend(scenario.series().iter().map(|series| verdict_ranges(decision, series)));
+    findings.extend(
+        decision
+            .crossing()
+            .map(|(name, crossing)| format!("{name}: {crossing}")),
+    );
+    findings.extend(
+        scenario
+            .series()
+            .iter()
+            .map(|series| verdict_ranges(decision, series)),
+    );
     findings
 }
 
@@ -94,14 +125,28 @@ fn medians(candidate: &Candidate<'_>) -> String {
 impl Answer {
     /// Describes the checks of a `tune` search, the latest first. Returns `None` if there are none.
     pub fn from_checks(checks: &[StoredCheck], limits: &Limits) -> Option<Answer> {
-        let finding = |StoredCheck { folder, configuration, is_confirmed }: &StoredCheck| {
-            let verdict = if *is_confirmed { "confirmed" } else { "not confirmed" };
+        let finding = |StoredCheck {
+                           folder,
+                           configuration,
+                           is_confirmed,
+                       }: &StoredCheck| {
+            let verdict = if *is_confirmed {
+                "confirmed"
+            } else {
+                "not confirmed"
+            };
             format!("{verdict} by {folder}: {}", describe(configuration))
         };
-        let others = "the table counts these fresh runs too; fits and plots have only those of the search";
+        let others =
+            "the table counts these fresh runs too; fits and plots have only those of the search";
         (!checks.is_empty()).then(|| Answer {
             question: format!("What tune checked with fresh runs, for {limits}"),
-            findings: checks.iter().rev().map(finding).chain([others.to_owned()]).collect(),
+            findings: checks
+                .iter()
+                .rev()
+                .map(finding)
+                .chain([others.to_owned()])
+                .collect(),
             is_met: checks.iter().any(|check| check.is_confirmed),
             next: Vec::new(),
         })
@@ -122,13 +167,21 @@ impl fmt::Display for Answer {
 }
 
 /// The words for the judgements, in the order in which they are listed.
-const VERDICTS: [&str; 5] = ["passed", "undecided", "misses the limits", "failed", "rejected"];
+const VERDICTS: [&str; 5] = [
+    "passed",
+    "undecided",
+    "misses the limits",
+    "failed",
+    "rejected",
+];
 
 fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str {
     match candidate.judgement {
         _ if decision.has_only_rejected(candidate) => VERDICTS[4],
         Judgement::Passed => VERDICTS[0],
-        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => VERDICTS[1],
+        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => {
+            VERDICTS[1]
+        }
         Judgement::Missed => VERDICTS[2],
         Judgement::Failed => VERDICTS[3],
     }
@@ -136,10 +189,13 @@ fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str 
 
 /// Lists the x values of a series for each verdict. Adjacent ones form a range.
 fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
-    let candidates =
-        decision.candidates().iter().filter(|candidate| candidate.assessed.series == series.name);
-    let verdicts: Vec<(f64, &str)> =
-        candidates.map(|candidate| (candidate.assessed.x, in_words(candidate, decision))).collect();
+    let candidates = decision
+        .candidates()
+        .iter()
+        .filter(|candidate| candidate.assessed.series == series.name);
+    let verdicts: Vec<(f64, &str)> = candidates
+        .map(|candidate| (candidate.assessed.x, in_words(candidate, decision)))
+        .collect();
     // "gossip: passed at fanout 2–3", but "hub: passed at 50–100 ms".
     let axis = match series.axis {
         Parameter::BatchTimeout => String::new(),
@@ -147,11 +203,18 @@ fn verdict_ranges(decision: &Decision<'_>, series: &Series<'_>) -> String {
     };
     let mut phrases = Vec::new();
     for verdict in VERDICTS {
-        let ranges = verdicts.chunk_by(|a, b| a.1 == b.1).filter(|range| range[0].1 == verdict);
-        let ranges: Vec<String> =
-            ranges.map(|range| cells::between(range[0].0, range[range.len() - 1].0)).collect();
+        let ranges = verdicts
+            .chunk_by(|a, b| a.1 == b.1)
+            .filter(|range| range[0].1 == verdict);
+        let ranges: Vec<String> = ranges
+            .map(|range| cells::between(range[0].0, range[range.len() - 1].0))
+            .collect();
         if !ranges.is_empty() {
-            let phrase = format!("{verdict} at {axis}{} {}", ranges.join(", "), series.axis_unit());
+            let phrase = format!(
+                "{verdict} at {axis}{} {}",
+                ranges.join(", "),
+                series.axis_unit()
+            );
             phrases.push(phrase.trim_end().to_owned());
         }
     }
@@ -171,15 +234,23 @@ mod tests {
     fn with_args(record: RunRecord) -> RunRecord {
         record.with(|record| {
             let timeout = format!("{}ms", record.batch_timeout_ms().unwrap());
-            record.run.args = ["--batch-timeout", &timeout, "--strategy", "hub"].map(str::to_owned).into();
+            record.run.args = ["--batch-timeout", &timeout, "--strategy", "hub"]
+                .map(str::to_owned)
+                .into();
         })
     }
 
     #[test]
     fn advice_names_timeouts_the_best_and_the_next_sweep() {
         let run = |timeout: u64, (repetition, percent): (u32, u64)| {
-            with_args(with_max(timeout, repetition, (200 + timeout) * percent / 100)).with(|record| {
-                record.metrics_mut().msgs_per_op = Some(300.0 / timeout as f64 * percent as f64 / 100.0);
+            with_args(with_max(
+                timeout,
+                repetition,
+                (200 + timeout) * percent / 100,
+            ))
+            .with(|record| {
+                record.metrics_mut().msgs_per_op =
+                    Some(300.0 / timeout as f64 * percent as f64 / 100.0);
             })
         };
         let records: Vec<RunRecord> = [100, 200, 300, 380, 800]
@@ -194,15 +265,27 @@ mod tests {
     #[test]
     fn tables_and_advice_have_the_same_verdict() {
         let runs = |timeout: u64| {
-            [98, 100, 102]
-                .map(|percent| with_max(timeout, percent, (200 + timeout) * u64::from(percent) / 100))
+            [98, 100, 102].map(|percent| {
+                with_max(timeout, percent, (200 + timeout) * u64::from(percent) / 100)
+            })
         };
         let records: Vec<RunRecord> = [100, 380, 800].into_iter().flat_map(runs).collect();
         let series = Series::group(&records);
-        let limits = [Limits { max: Some(Duration::from_millis(600)), ..Limits::default() }];
+        let limits = [Limits {
+            max: Some(Duration::from_millis(600)),
+            ..Limits::default()
+        }];
         let table = crate::summary::points(&series, &limits, crate::summary::spread);
-        assert_eq!(table.header.last().map(String::as_str), Some("max < 600 ms"));
-        let last: Vec<&str> = table.rows.iter().filter_map(|row| row.last()).map(String::as_str).collect();
+        assert_eq!(
+            table.header.last().map(String::as_str),
+            Some("max < 600 ms")
+        );
+        let last: Vec<&str> = table
+            .rows
+            .iter()
+            .filter_map(|row| row.last())
+            .map(String::as_str)
+            .collect();
         assert_eq!(last, ["passed ★", "undecided", "missed: max"]);
         let answer = &answers(&series, &limits, None)[0];
         assert_eq!(
@@ -217,11 +300,22 @@ mod tests {
         let records = [run(5, 1), run(5, 2), run(25, 1), run(25, 2)];
         let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
         assert_eq!(answers.len(), 2);
-        assert!(answers[1].question.contains("at 25 nodes, with 95 %"), "{}", answers[1]);
-        assert!(answers[1].findings.last().unwrap().starts_with("hub: "), "{}", answers[1]);
+        assert!(
+            answers[1].question.contains("at 25 nodes, with 95 %"),
+            "{}",
+            answers[1]
+        );
+        assert!(
+            answers[1].findings.last().unwrap().starts_with("hub: "),
+            "{}",
+            answers[1]
+        );
         assert!(!answers[0].next.is_empty());
         assert!(
-            answers[0].next.iter().all(|(_, command)| command.contains(" --node-count 5 ")),
+            answers[0]
+                .next
+                .iter()
+                .all(|(_, command)| command.contains(" --node-count 5 ")),
             "{}",
             answers[0]
         );

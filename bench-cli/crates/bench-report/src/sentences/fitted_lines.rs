@@ -24,8 +24,8 @@ impl<'a> Lines<'a> {
         let series = curve.series();
         let line = |quantile| match curve.fit(quantile) {
             Ok(fit) => {
-                let doubt =
-                    Caveat::of(series, quantile, fit).filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
+                let doubt = Caveat::of(series, quantile, fit)
+                    .filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
                 let mut clauses = vec![equation::equation(series, quantile, fit)];
                 clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
                 Some(clauses.join("; "))
@@ -33,8 +33,11 @@ impl<'a> Lines<'a> {
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
         };
-        let present =
-            |quantiles: [Quantile; 2]| quantiles.into_iter().filter(|quantile| !series.lacks(*quantile));
+        let present = |quantiles: [Quantile; 2]| {
+            quantiles
+                .into_iter()
+                .filter(|quantile| !series.lacks(*quantile))
+        };
         let mut quantiles: Vec<Quantile> = present([Quantile::P50, Quantile::Max]).collect();
         if quantiles.len() < 2 {
             quantiles.extend(present([Quantile::P95, Quantile::P99]));
@@ -49,25 +52,35 @@ impl<'a> Lines<'a> {
         if let Some((first, range)) = equations.first_mut().zip(equation::range_of_lines(curve)) {
             *first = format!("{first}; {range}");
         }
-        Lines { series: &series.name, equations, cause: curve.cause() }
+        Lines {
+            series: &series.name,
+            equations,
+            cause: curve.cause(),
+        }
     }
 }
 
 /// Returns whether any series has a line of its median, or of another quantile if its table lacks the median.
 pub(crate) fn has_lines(conclusions: &Conclusions<'_>) -> bool {
     conclusions.curves().iter().any(|curve| {
-        curve.lines().any(|(quantile, _)| quantile == Quantile::P50 || curve.series().lacks(Quantile::P50))
+        curve
+            .lines()
+            .any(|(quantile, _)| quantile == Quantile::P50 || curve.series().lacks(Quantile::P50))
     })
 }
 
 /// Describes the first few series. Also returns a sentence about the others, if there are any.
 pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Option<String>) {
     let has_lines = has_lines(conclusions);
-    let mut all: Vec<Lines<'a>> =
-        conclusions.curves().iter().map(|curve| Lines::new(curve, has_lines)).collect();
+    let mut all: Vec<Lines<'a>> = conclusions
+        .curves()
+        .iter()
+        .map(|curve| Lines::new(curve, has_lines))
+        .collect();
     all.retain(|lines| !lines.equations.is_empty() || lines.cause.is_some());
     let file = if has_lines { "fits.csv" } else { "summary.md" };
-    let more = (all.len() > MAX_SERIES).then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
+    let more = (all.len() > MAX_SERIES)
+        .then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
     all.truncate(MAX_SERIES);
     (all, more)
 }

@@ -27,30 +27,48 @@ pub(super) fn all(
 ) -> Vec<(String, String)> {
     let mut steps = Vec::new();
     // Only a new sweep can settle a failure that did not repeat, and the gate names that command.
-    if conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky) {
+    if conclusions
+        .failures()
+        .iter()
+        .any(|failure| failure.kind == FailureKind::Flaky)
+    {
         return steps;
     }
     // The forecast is the next step. Once the node has changed, a new sweep is.
     if conclusions.with_batcher().is_some() || !conclusions.runs().changed_files.is_empty() {
         return steps;
     }
-    if let Some(command) =
-        sweep.filter(|_| conclusions.on_tree().is_none()).and_then(|sweep| topology_command(decision, sweep))
+    if let Some(command) = sweep
+        .filter(|_| conclusions.on_tree().is_none())
+        .and_then(|sweep| topology_command(decision, sweep))
     {
         steps.push(("To see what a tree would give".to_owned(), command));
     }
     if sweep.is_some() || is_repeatable(scenario) {
         let limits = limits_to_name(conclusions, sweep);
-        let too_close = if decision.advice().next.is_empty() { decision.too_close() } else { None };
+        let too_close = if decision.advice().next.is_empty() {
+            decision.too_close()
+        } else {
+            None
+        };
         if let Some(contender) = decision.contender().or(too_close)
             && let Some(command) = deciding_command(contender, sweep, limits)
         {
-            steps.push((format!("To decide {}", contender.assessed.configuration()), command));
+            steps.push((
+                format!("To decide {}", contender.assessed.configuration()),
+                command,
+            ));
         }
         for next in &decision.advice().next {
-            let series = scenario.series().iter().find(|series| series.name == next.series);
+            let series = scenario
+                .series()
+                .iter()
+                .find(|series| series.name == next.series);
             if let Some(command) = series.and_then(|series| command(next, series, sweep, limits)) {
-                steps.push((format!("To narrow down the result for {}", next.series), command));
+                steps.push((
+                    format!("To narrow down the result for {}", next.series),
+                    command,
+                ));
             }
         }
     }
@@ -66,20 +84,32 @@ pub(super) fn all(
 /// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
-    let is_flaky = conclusions.failures().iter().any(|failure| failure.kind == FailureKind::Flaky);
-    let is_too_close = conclusions.decisions().any(|(_, decision)| decision.too_close().is_some());
-    let is_unfit = conclusions.decisions().any(|(_, decision)| decision.unfitness().is_some());
-    let has_other_way =
-        conclusions.with_batcher().is_some() || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
+    let is_flaky = conclusions
+        .failures()
+        .iter()
+        .any(|failure| failure.kind == FailureKind::Flaky);
+    let is_too_close = conclusions
+        .decisions()
+        .any(|(_, decision)| decision.too_close().is_some());
+    let is_unfit = conclusions
+        .decisions()
+        .any(|(_, decision)| decision.unfitness().is_some());
+    let has_other_way = conclusions.with_batcher().is_some()
+        || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
     let is_outdated = !conclusions.runs().changed_files.is_empty();
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
     }
-    let is_any_met = conclusions.decisions().any(|(_, decision)| decision.is_met());
+    let is_any_met = conclusions
+        .decisions()
+        .any(|(_, decision)| decision.is_met());
     for (scenario, decision) in conclusions.decisions() {
-        let is_open = decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
+        let is_open =
+            decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
         if (is_open || !is_any_met)
-            && let Some((_, command)) = all(scenario, decision, conclusions, sweep).into_iter().next()
+            && let Some((_, command)) = all(scenario, decision, conclusions, sweep)
+                .into_iter()
+                .next()
         {
             return Some(command);
         }
@@ -87,7 +117,10 @@ pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) 
     if conclusions.scenarios().len() > 1 {
         return None;
     }
-    conclusions.decisions().filter_map(|(_, decision)| tune_command(decision, sweep?)).last()
+    conclusions
+        .decisions()
+        .filter_map(|(_, decision)| tune_command(decision, sweep?))
+        .last()
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.
@@ -97,25 +130,47 @@ fn is_repeatable(scenario: &Scenario<'_>) -> bool {
 }
 
 /// Returns the limits that commands must name. Those of the challenges apply by default to runs with their settings.
-fn limits_to_name<'c>(conclusions: &'c Conclusions<'_>, sweep: Option<Described<'_>>) -> &'c [Limits] {
+fn limits_to_name<'c>(
+    conclusions: &'c Conclusions<'_>,
+    sweep: Option<Described<'_>>,
+) -> &'c [Limits] {
     let is_implied = sweep.is_none_or(|sweep| sweep.spec.limits.is_empty())
         && conclusions.limits() == Series::challenges(conclusions.series());
-    if is_implied { &[] } else { conclusions.limits() }
+    if is_implied {
+        &[]
+    } else {
+        conclusions.limits()
+    }
 }
 
 pub(super) fn limit_flags(limits: &[Limits]) -> Vec<String> {
-    Limits::flags(limits).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]).collect()
+    Limits::flags(limits)
+        .into_iter()
+        .flat_map(|(name, value)| [format!("--{name}"), value])
+        .collect()
 }
 
 /// Returns the sweep that gives fewer hops to a node that follows the suggested topology.
 fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
-    decision.remedy().filter(|remedy| remedy.needs_other_topology)?;
-    let is_named = decision.start_of_tree().is_some_and(|start| !start.is_simulated());
+    decision
+        .remedy()
+        .filter(|remedy| remedy.needs_other_topology)?;
+    let is_named = decision
+        .start_of_tree()
+        .is_some_and(|start| !start.is_simulated());
     if decision.is_too_short() || decision.needs_batching() || is_named {
         return None;
     }
-    let mut words =
-        [PROGRAM, "sweep", "--spec", sweep.folder?, "--topology", "tree4,total"].map(str::to_owned).to_vec();
+    let mut words = [
+        PROGRAM,
+        "sweep",
+        "--spec",
+        sweep.folder?,
+        "--topology",
+        "tree4,total",
+    ]
+    .map(str::to_owned)
+    .to_vec();
     words.extend(limit_flags(&[*decision.limits()]));
     Some(shell::join(&words))
 }
@@ -124,15 +179,24 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Str
 /// `None` if little is to be gained.
 fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
     const MIN_GAIN: f64 = 1.1;
-    let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else { return None };
+    let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else {
+        return None;
+    };
     let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
     let has_timeouts = sweep.spec.grid.values(&Parameter::BatchTimeout).len() > 1;
-    let crossing = decision.crossing().map(|(_, crossing)| (crossing.timeout_ms, crossing.is_inside));
+    let crossing = decision
+        .crossing()
+        .map(|(_, crossing)| (crossing.timeout_ms, crossing.is_inside));
     let (reach_ms, is_inside) =
         crossing.or_else(|| beyond_reach().filter(|_| has_timeouts && decision.is_at_edge()))?;
     // If messages have stopped falling, a longer timeout is of no use.
-    let is_last = decision.advice().meeting().all(|one| one.series != best.series || one.x <= best.x);
-    let mut words = [PROGRAM, "tune", "--spec", sweep.folder?].map(str::to_owned).to_vec();
+    let is_last = decision
+        .advice()
+        .meeting()
+        .all(|one| one.series != best.series || one.x <= best.x);
+    let mut words = [PROGRAM, "tune", "--spec", sweep.folder?]
+        .map(str::to_owned)
+        .to_vec();
     if !is_inside {
         let beyond = (MIN_GAIN * reach_ms).round();
         words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);
@@ -152,11 +216,19 @@ fn command(
     let runs: Vec<&RunSpec> = series.records.iter().map(|record| &record.run).collect();
     let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)?;
     // Ask for more runs than already exist, or the verdict would stay unclear.
-    let existing =
-        next.timeouts_ms.iter().map(|&timeout| series.at(timeout as f64).count()).max().unwrap_or(0);
-    let repetitions =
-        if existing < next.repetitions { next.repetitions } else { existing + next.repetitions };
-    like.grid.set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
+    let existing = next
+        .timeouts_ms
+        .iter()
+        .map(|&timeout| series.at(timeout as f64).count())
+        .max()
+        .unwrap_or(0);
+    let repetitions = if existing < next.repetitions {
+        next.repetitions
+    } else {
+        existing + next.repetitions
+    };
+    like.grid
+        .set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
     like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
     Some(in_folder(like, sweep, limits))
 }
@@ -168,8 +240,8 @@ fn deciding_command(
     limits: &[Limits],
 ) -> Option<String> {
     let runs: Vec<&RunSpec> = unclear.runs.iter().map(|record| &record.run).collect();
-    let mut like =
-        SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs).or_else(|| runs.first()?.as_fixed_sweep())?;
+    let mut like = SweepSpec::like(sweep.map(|sweep| sweep.spec), &runs)
+        .or_else(|| runs.first()?.as_fixed_sweep())?;
     like.grid.repetitions = PROOF as u32;
     Some(in_folder(like, sweep, limits))
 }
@@ -178,9 +250,10 @@ fn deciding_command(
 fn in_folder(mut like: SweepSpec, sweep: Option<Described<'_>>, limits: &[Limits]) -> String {
     like.limits = limits.to_vec();
     match sweep {
-        Some(Described { spec, folder: Some(folder) }) if spec.grid.has_same_settings(&like.grid) => {
-            like.command(Some((spec, folder)))
-        }
+        Some(Described {
+            spec,
+            folder: Some(folder),
+        }) if spec.grid.has_same_settings(&like.grid) => like.command(Some((spec, folder))),
         _ => like.command(None),
     }
 }

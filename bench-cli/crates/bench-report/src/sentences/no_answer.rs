@@ -9,7 +9,8 @@ use bench_sweep::analysis::conclusions::{
 };
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
-pub(crate) const NO_RECOMMENDATION: &str = "no batch timeout is recommended, since it has no effect";
+pub(crate) const NO_RECOMMENDATION: &str =
+    "no batch timeout is recommended, since it has no effect";
 
 /// Says why nothing is recommended.
 pub(super) fn no_answer(decision: &Decision<'_>) -> String {
@@ -30,21 +31,38 @@ pub(super) fn no_answer(decision: &Decision<'_>) -> String {
         }
         (Choice::None, None) => "no measured configuration passes".to_owned(),
     };
-    [state].into_iter().chain(remedy).collect::<Vec<_>>().join("; ")
+    [state]
+        .into_iter()
+        .chain(remedy)
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 /// Lists the timeouts that a search without an answer has tried, since no table has its short runs.
 pub(super) fn timeouts_tried(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> String {
     let mut attempts = conclusions.runs().attempts();
     attempts.retain(|attempt| attempt.design == conclusions.runs().design);
-    let timeouts: BTreeSet<u64> =
-        attempts.iter().filter_map(|attempt| attempt.record.batch_timeout_ms()).collect();
+    let timeouts: BTreeSet<u64> = attempts
+        .iter()
+        .filter_map(|attempt| attempt.record.batch_timeout_ms())
+        .collect();
     let is_shortest_slow = decision.remedy().is_some_and(|remedy| {
         remedy.shortfall == Shortfall::Latency
             && remedy.witness.run().batch_timeout_ms().as_ref() == timeouts.first()
     });
-    let remark = if is_shortest_slow { "; even the shortest is too slow" } else { "" };
-    format!("It tried {} ms{remark}.", timeouts.iter().map(u64::to_string).collect::<Vec<_>>().join(", "))
+    let remark = if is_shortest_slow {
+        "; even the shortest is too slow"
+    } else {
+        ""
+    };
+    format!(
+        "It tried {} ms{remark}.",
+        timeouts
+            .iter()
+            .map(u64::to_string)
+            .collect::<Vec<_>>()
+            .join(", ")
+    )
 }
 
 /// Says what the runs miss.
@@ -56,20 +74,45 @@ fn remedy(remedy: &Remedy<'_>, decision: &Decision<'_>) -> String {
         Some(match spread.median < goal.bound(metric)? {
             true => format!("{} up to {}", metric.label, metric.show(spread.max)),
             false => {
-                format!("{} {} (limit {})", metric.label, metric.show(spread.median), goal.bound(metric)?)
+                format!(
+                    "{} {} (limit {})",
+                    metric.label,
+                    metric.show(spread.median),
+                    goal.bound(metric)?
+                )
             }
         })
     };
     let missed = goal.missed_by(&witness.runs);
-    let figures = missed.iter().filter_map(|metric| figure(metric)).collect::<Vec<_>>().join(", ");
-    let network = if decision.is_too_short() { String::new() } else { network(remedy) };
-    format!("{} has {figures}{network}", witness.assessed.configuration())
+    let figures = missed
+        .iter()
+        .filter_map(|metric| figure(metric))
+        .collect::<Vec<_>>()
+        .join(", ");
+    let network = if decision.is_too_short() {
+        String::new()
+    } else {
+        network(remedy)
+    };
+    format!(
+        "{} has {figures}{network}",
+        witness.assessed.configuration()
+    )
 }
 
 /// Says how many hops a value with a missed latency takes, as the end of a sentence. If the runs would be too slow without any
 /// waiting, further sentences say what must change.
-pub(super) fn network(Remedy { shortfall, route, needs_other_topology, .. }: &Remedy<'_>) -> String {
-    let Some(route) = route else { return String::new() };
+pub(super) fn network(
+    Remedy {
+        shortfall,
+        route,
+        needs_other_topology,
+        ..
+    }: &Remedy<'_>,
+) -> String {
+    let Some(route) = route else {
+        return String::new();
+    };
     let figures = format!(", over {}", count(route.hops as usize, "hop"));
     let need = match route.hops {
         _ if *shortfall != Shortfall::Network => return figures,

@@ -2,20 +2,36 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{Candidate, Decision, Objection, Recommendation, Rejection};
+use bench_sweep::analysis::conclusions::{
+    Candidate, Decision, Objection, Recommendation, Rejection,
+};
 use bench_sweep::analysis::runs::{Cuts, FailureKind};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 
 use super::answer::values;
 
-pub(super) fn rejection(Rejection { candidate, fresh_runs, objection }: &Rejection<'_>) -> String {
+pub(super) fn rejection(
+    Rejection {
+        candidate,
+        fresh_runs,
+        objection,
+    }: &Rejection<'_>,
+) -> String {
     let fresh = count(*fresh_runs, "fresh run");
     let why = match *objection {
         Objection::Failed(runs) => format!("{runs} of {fresh} failed"),
-        Objection::Missed { runs, metric, highest } => {
+        Objection::Missed {
+            runs,
+            metric,
+            highest,
+        } => {
             let up_to = if runs > 1 { "up to " } else { "" };
-            format!("{runs} of {fresh} had a {} of {up_to}{}", metric.label, metric.show(highest))
+            format!(
+                "{runs} of {fresh} had a {} of {up_to}{}",
+                metric.label,
+                metric.show(highest)
+            )
         }
         Objection::TooClose => format!("its {fresh} came too close to a limit"),
     };
@@ -23,10 +39,19 @@ pub(super) fn rejection(Rejection { candidate, fresh_runs, objection }: &Rejecti
 }
 
 /// Names the values that fail with partitions, where the source as it is written does not.
-pub(super) fn broken_by_patch(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
-    let failed = conclusions.runs().failures_of_patches(decision.candidates().first()?.run());
+pub(super) fn broken_by_patch(
+    decision: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+) -> Option<String> {
+    let failed = conclusions
+        .runs()
+        .failures_of_patches(decision.candidates().first()?.run());
     let places = distinct(failed.iter().map(|record| values(&record.run))).join(" and ");
-    let what = if failed.first()?.has_lost_values() { "lose values" } else { "fail" };
+    let what = if failed.first()?.has_lost_values() {
+        "lose values"
+    } else {
+        "fail"
+    };
     let cuts = Cuts::describe(&failed[0].run);
     Some(format!(
         "Rejected: {places}, which would make the node {what} with {cuts}. As it is written, it does not."
@@ -51,12 +76,16 @@ pub(super) fn failures_of_search(
         .failures()
         .iter()
         .filter(|failure| {
-            failure.kind == FailureKind::Explored && failure.attempt.design == conclusions.runs().design
+            failure.kind == FailureKind::Explored
+                && failure.attempt.design == conclusions.runs().design
         })
         .map(|failure| failure.attempt.record)
         .filter(|record| *record.settings() == recommended.run().settings)
         .filter(|record| {
-            decision.candidates().iter().any(|other| other.run().values() == record.run.values())
+            decision
+                .candidates()
+                .iter()
+                .any(|other| other.run().values() == record.run.values())
         })
         .collect();
     failures_at(&failed)
@@ -65,6 +94,10 @@ pub(super) fn failures_of_search(
 /// Says at which values the node fails, if any run has `failed`.
 pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
     let places = distinct(failed.iter().map(|record| values(&record.run)));
-    let what = if failed.iter().any(|record| record.has_lost_values()) { "loses values" } else { "fails" };
+    let what = if failed.iter().any(|record| record.has_lost_values()) {
+        "loses values"
+    } else {
+        "fails"
+    };
     (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
 }

@@ -14,11 +14,15 @@ pub fn section(
     [(first, before), (other, after)]: [(&str, &Conclusions<'_>); 2],
 ) -> Option<(String, Vec<String>)> {
     let mut lines = Vec::new();
-    for (one, counterpart) in
-        pairs(before.series(), after.series()).into_iter().filter(|(one, other)| one.axis == other.axis)
+    for (one, counterpart) in pairs(before.series(), after.series())
+        .into_iter()
+        .filter(|(one, other)| one.axis == other.axis)
     {
-        let both = [(before, one), (after, counterpart)]
-            .map(|(all, own)| all.curves().iter().find(|curve| curve.series().name == own.name));
+        let both = [(before, one), (after, counterpart)].map(|(all, own)| {
+            all.curves()
+                .iter()
+                .find(|curve| curve.series().name == own.name)
+        });
         let ranges = both.map(|curve| equation::range_of_lines(curve?));
         let has_bend = both
             .iter()
@@ -26,23 +30,37 @@ pub fn section(
             .flat_map(|curve| curve.lines())
             .any(|(_, fit)| fit.is_linear() == Some(false));
         // Slopes of different ranges can differ although the nodes do not.
-        let shows_ranges = has_bend || matches!(&ranges, [Some(before), Some(after)] if before != after);
+        let shows_ranges =
+            has_bend || matches!(&ranges, [Some(before), Some(after)] if before != after);
         for quantile in [Quantile::P50, Quantile::Max] {
-            let slopes = [0, 1]
-                .map(|side| slope(both[side]?, quantile, ranges[side].as_deref().filter(|_| shows_ranges)));
+            let slopes = [0, 1].map(|side| {
+                slope(
+                    both[side]?,
+                    quantile,
+                    ranges[side].as_deref().filter(|_| shows_ranges),
+                )
+            });
             if slopes.iter().any(Option::is_some) {
                 let [from, to] = slopes.map(|slope| slope.unwrap_or_else(|| "no line".to_owned()));
-                lines.push(format!("{}, {}: {from} → {to}", name(one, counterpart), quantile.label()));
+                lines.push(format!(
+                    "{}, {}: {from} → {to}",
+                    name(one, counterpart),
+                    quantile.label()
+                ));
             }
         }
     }
-    let heading = format!("Slope of latency against {}, {first} → {other}", axis_title(before.series()));
+    let heading = format!(
+        "Slope of latency against {}, {first} → {other}",
+        axis_title(before.series())
+    );
     (!lines.is_empty()).then_some((heading, lines))
 }
 
 fn slope(curve: &Curve<'_>, quantile: Quantile, range: Option<&str>) -> Option<String> {
     let Ok(fit) = curve.fit(quantile) else {
-        return caveat::constant(curve.series(), quantile).map(|ms| format!("0 ({ms} ms in every run)"));
+        return caveat::constant(curve.series(), quantile)
+            .map(|ms| format!("0 ({ms} ms in every run)"));
     };
     let range = range.map(|range| format!(" ({range})")).unwrap_or_default();
     Some(format!("{}{range}", equation::slope(fit)))

@@ -21,7 +21,10 @@ pub struct Unfinished {
 
 impl Unfinished {
     pub(crate) fn sentence(&self) -> String {
-        format!("{} is unfinished: {} of {} runs are done.", self.sweep, self.done, self.planned)
+        format!(
+            "{} is unfinished: {} of {} runs are done.",
+            self.sweep, self.done, self.planned
+        )
     }
 }
 
@@ -53,20 +56,39 @@ impl Overview<'_> {
                 )
             }
         };
-        self.comparisons.iter().zip(self.standings).map(verdict).collect()
+        self.comparisons
+            .iter()
+            .zip(self.standings)
+            .map(verdict)
+            .collect()
     }
 
     /// Returns a section, as a heading and lines of text, for each `Standing` (the results of two sweeps
     /// against one set of limits).
     pub(crate) fn sections(&self) -> Vec<(String, Vec<String>)> {
         let mut sections = Vec::new();
-        for (Comparison { first, other, .. }, standings) in self.comparisons.iter().zip(self.standings) {
-            for Standing { limits, settings, best, changes } in standings {
-                let at = if settings.is_empty() { String::new() } else { format!(" at {settings}") };
-                let best = [first, other].into_iter().zip(best).map(|(sweep, best)| match best {
-                    Some(best) => format!("{sweep}: {}", describe(best)),
-                    None => format!("{sweep}: no configuration reliably meets the limits"),
-                });
+        for (Comparison { first, other, .. }, standings) in
+            self.comparisons.iter().zip(self.standings)
+        {
+            for Standing {
+                limits,
+                settings,
+                best,
+                changes,
+            } in standings
+            {
+                let at = if settings.is_empty() {
+                    String::new()
+                } else {
+                    format!(" at {settings}")
+                };
+                let best = [first, other]
+                    .into_iter()
+                    .zip(best)
+                    .map(|(sweep, best)| match best {
+                        Some(best) => format!("{sweep}: {}", describe(best)),
+                        None => format!("{sweep}: no configuration reliably meets the limits"),
+                    });
                 let changed = changes.iter().map(|VerdictChange { configuration, before, after }| {
                     let [before, after] = [*before, *after].map(in_words);
                     format!("verdict changed: {configuration}: {before} in {first}, {after} in {other}")
@@ -82,5 +104,9 @@ impl Overview<'_> {
 
 /// Words a verdict that does not tell a missed limit from a run that was not correct.
 fn in_words(verdict: Verdict) -> &'static str {
-    if verdict == Verdict::Fail { "did not pass" } else { verdict.label() }
+    if verdict == Verdict::Fail {
+        "did not pass"
+    } else {
+        verdict.label()
+    }
 }

@@ -20,13 +20,23 @@ pub fn lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
         return Vec::new();
     }
     let flags = Limits::flags(conclusions.limits());
-    let is_stored = conclusions.runs().spec.as_ref().is_some_and(|spec| Limits::flags(&spec.limits) == flags);
+    let is_stored = conclusions
+        .runs()
+        .spec
+        .as_ref()
+        .is_some_and(|spec| Limits::flags(&spec.limits) == flags);
     let command = match missing {
         [Missing::Confirm(_)] => Line::Confirm,
         _ if is_stored => Line::Resume(Vec::new()),
         _ => Line::Resume(limit_flags(conclusions.limits())),
     };
-    vec![Line::Prose(format!("This answer is unfinished. Missing: {}. To resume:", names(missing))), command]
+    vec![
+        Line::Prose(format!(
+            "This answer is unfinished. Missing: {}. To resume:",
+            names(missing)
+        )),
+        command,
+    ]
 }
 
 /// Says in one sentence what the sweep with this `label` lacks, for a comparison.
@@ -40,7 +50,11 @@ pub fn confirm_command(folder: &Path) -> String {
 }
 
 fn names(missing: &[Missing]) -> String {
-    missing.iter().map(|step| name(*step)).collect::<Vec<_>>().join(", ")
+    missing
+        .iter()
+        .map(|step| name(*step))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 fn name(step: Missing) -> String {

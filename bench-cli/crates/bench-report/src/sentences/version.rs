@@ -44,7 +44,11 @@ fn configuration(side: &Side<'_>) -> String {
 }
 
 fn failure(record: &RunRecord) -> String {
-    if record.has_lost_values() { "loses values".to_owned() } else { record.measured.status.to_string() }
+    if record.has_lost_values() {
+        "loses values".to_owned()
+    } else {
+        record.measured.status.to_string()
+    }
 }
 
 fn why_no_answer(lack: NoAnswer) -> String {

@@ -41,16 +41,21 @@ impl Comparison<'_> {
     }
 
     pub(crate) fn worse(&self) -> usize {
-        self.primary().filter(|difference| difference.is_regression()).count()
+        self.primary()
+            .filter(|difference| difference.is_regression())
+            .count()
     }
 
     pub(crate) fn primary(&self) -> impl Iterator<Item = &Difference> {
-        self.differences.iter().filter(|difference| difference.is_primary())
+        self.differences
+            .iter()
+            .filter(|difference| difference.is_primary())
     }
 
     pub(crate) fn shown(&self, shown: Shown) -> impl Iterator<Item = &Difference> {
         let is_shown = move |one: &&Difference| {
-            let is_important = one.x.is_none() && CompareOptions::default().figures.contains(&one.figure);
+            let is_important =
+                one.x.is_none() && CompareOptions::default().figures.contains(&one.figure);
             shown == Shown::All
                 || one.is_primary()
                 || is_important
@@ -61,8 +66,10 @@ impl Comparison<'_> {
 
     /// Returns whether `one` is at a single x, and the difference over all x has the same conclusion.
     fn is_implied(&self, one: &Difference) -> bool {
-        let mut pooled =
-            self.differences.iter().filter(|other| other.x.is_none() && other.series == one.series);
+        let mut pooled = self
+            .differences
+            .iter()
+            .filter(|other| other.x.is_none() && other.series == one.series);
         one.x.is_some()
             && pooled.any(|other| other.figure == one.figure && other.conclusion == one.conclusion)
     }
@@ -84,7 +91,16 @@ impl Comparison<'_> {
     }
 
     pub(crate) fn columns(&self) -> [&str; COLUMNS] {
-        ["series", self.axis, "", self.first, self.other, "difference", "p", "verdict"]
+        [
+            "series",
+            self.axis,
+            "",
+            self.first,
+            self.other,
+            "difference",
+            "p",
+            "verdict",
+        ]
     }
 }
 
@@ -107,21 +123,40 @@ pub(crate) fn cells(difference: &Difference) -> [String; COLUMNS] {
         ..MAX_SHOWN_CHANGE => format!("{:+.decimals$}", change * 100.0),
         _ => "∞".to_owned(),
     };
-    let interval =
-        interval.map(|(low, high)| format!(" ({} to {})", percent(low), percent(high))).unwrap_or_default();
-    let role = if difference.is_primary() { "" } else { " (not gated)" };
+    let interval = interval
+        .map(|(low, high)| format!(" ({} to {})", percent(low), percent(high)))
+        .unwrap_or_default();
+    let role = if difference.is_primary() {
+        ""
+    } else {
+        " (not gated)"
+    };
     [
         difference.series.clone(),
-        difference.x.map_or_else(|| "all".to_owned(), |x| x.to_string()),
+        difference
+            .x
+            .map_or_else(|| "all".to_owned(), |x| x.to_string()),
         difference.figure.label().to_owned(),
-        difference.means.map(|(first, _)| shown(first)).unwrap_or_default(),
-        difference.means.map(|(_, second)| shown(second)).unwrap_or_default(),
+        difference
+            .means
+            .map(|(first, _)| shown(first))
+            .unwrap_or_default(),
+        difference
+            .means
+            .map(|(_, second)| shown(second))
+            .unwrap_or_default(),
         format!("{:+.decimals$} %{interval}", difference.relative * 100.0),
         difference.p.map_or_else(|| "–".to_owned(), format_p_value),
         match difference.conclusion {
-            Conclusion::NotSignificant if is_negligible(difference) => format!("within the threshold{role}"),
+            Conclusion::NotSignificant if is_negligible(difference) => {
+                format!("within the threshold{role}")
+            }
             Conclusion::NotSignificant if difference.is_primary() => {
-                format!("{} ({})", verdict(difference), sample_sizes(difference.runs))
+                format!(
+                    "{} ({})",
+                    verdict(difference),
+                    sample_sizes(difference.runs)
+                )
             }
             _ => format!("{}{role}", verdict(difference)),
         },
@@ -129,7 +164,11 @@ pub(crate) fn cells(difference: &Difference) -> [String; COLUMNS] {
 }
 
 fn format_p_value(p: f64) -> String {
-    if p < 0.001 { "< 0.001".to_owned() } else { format!("{p:.3}") }
+    if p < 0.001 {
+        "< 0.001".to_owned()
+    } else {
+        format!("{p:.3}")
+    }
 }
 
 #[cfg(test)]

@@ -21,7 +21,11 @@ pub struct Confirmation<'a> {
 impl<'a> Confirmation<'a> {
     /// Pairs a recommendation with the runs in `series` that have its configuration.
     pub fn new(recommended: &'a BestConfiguration, series: &[Series<'a>]) -> Confirmation<'a> {
-        Confirmation { recommended, runs: recommended.assessed.runs(series), earlier: &[] }
+        Confirmation {
+            recommended,
+            runs: recommended.assessed.runs(series),
+            earlier: &[],
+        }
     }
 
     /// Pairs a recommendation with those of the `fresh` runs that have the configuration of its `earlier` ones.
@@ -35,13 +39,19 @@ impl<'a> Confirmation<'a> {
         Confirmation {
             recommended,
             earlier,
-            runs: fresh.iter().filter(|one| one.run.configuration() == id).collect(),
+            runs: fresh
+                .iter()
+                .filter(|one| one.run.configuration() == id)
+                .collect(),
         }
     }
 
     /// Counts the runs that are ok and meet every limit.
     fn runs_within_limits(&self) -> usize {
-        self.runs.iter().filter(|record| self.recommended.limits.are_met_by(record)).count()
+        self.runs
+            .iter()
+            .filter(|record| self.recommended.limits.are_met_by(record))
+            .count()
     }
 
     /// Returns whether there is at least one run, and all runs meet every limit.
@@ -81,26 +91,51 @@ pub fn verdict(confirmations: &[Confirmation<'_>]) -> &'static str {
 pub fn sheet(confirmations: &[Confirmation<'_>]) -> Sheet {
     let mut sheet = Sheet::new(&["recommended", "figure", "predicted", "measured"]);
     for confirmation in confirmations {
-        let BestConfiguration { limits, aim, assessed } = confirmation.recommended;
+        let BestConfiguration {
+            limits,
+            aim,
+            assessed,
+        } = confirmation.recommended;
         let runs = count(confirmation.runs.len(), "run");
-        let below = format!("{} of {runs} below limits", confirmation.runs_within_limits());
-        let titles = [format!("{}, {}:", limits.short(), aim), assessed.configuration(), below];
-        sheet.rows.extend(titles.into_iter().zip(Metric::LIMITED).map(|(title, metric)| {
-            let decimals = metric.decimals();
-            let predicted = assessed.predicted(metric).map(|Predicted { mean, margin }| {
-                let margin = margin.map(|margin| format!(" ± {margin:.decimals$}")).unwrap_or_default();
-                format!("{mean:.decimals$}{margin}")
-            });
-            let earlier = metric.def().spread(confirmation.earlier.iter().copied());
-            let predicted = earlier.map(|_| spread(earlier, decimals)).or(predicted);
-            let measured = Spread::of(confirmation.runs.iter().filter_map(|record| metric.of(record)));
-            vec![
-                title,
-                metric.label().to_owned(),
-                predicted.unwrap_or_else(|| "–".to_owned()),
-                spread(measured, decimals),
-            ]
-        }));
+        let below = format!(
+            "{} of {runs} below limits",
+            confirmation.runs_within_limits()
+        );
+        let titles = [
+            format!("{}, {}:", limits.short(), aim),
+            assessed.configuration(),
+            below,
+        ];
+        sheet.rows.extend(
+            titles
+                .into_iter()
+                .zip(Metric::LIMITED)
+                .map(|(title, metric)| {
+                    let decimals = metric.decimals();
+                    let predicted = assessed
+                        .predicted(metric)
+                        .map(|Predicted { mean, margin }| {
+                            let margin = margin
+                                .map(|margin| format!(" ± {margin:.decimals$}"))
+                                .unwrap_or_default();
+                            format!("{mean:.decimals$}{margin}")
+                        });
+                    let earlier = metric.def().spread(confirmation.earlier.iter().copied());
+                    let predicted = earlier.map(|_| spread(earlier, decimals)).or(predicted);
+                    let measured = Spread::of(
+                        confirmation
+                            .runs
+                            .iter()
+                            .filter_map(|record| metric.of(record)),
+                    );
+                    vec![
+                        title,
+                        metric.label().to_owned(),
+                        predicted.unwrap_or_else(|| "–".to_owned()),
+                        spread(measured, decimals),
+                    ]
+                }),
+        );
     }
     sheet
 }
@@ -120,20 +155,31 @@ mod tests {
     use crate::confirm::markdown;
 
     fn recommended() -> Vec<BestConfiguration> {
-        let records = [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| example(timeout, run));
+        let records =
+            [(100, 1), (100, 2), (200, 1), (200, 2)].map(|(timeout, run)| example(timeout, run));
         Advice::on(&Series::group(&records), Limits::CHALLENGES[0]).recommended()
     }
 
     #[test]
     fn every_run_of_the_setting_has_to_stay_below_every_limit() {
         let fastest = &recommended()[1];
-        assert_eq!((fastest.aim, fastest.assessed.timeout_ms()), ("lowest latency", 100));
+        assert_eq!(
+            (fastest.aim, fastest.assessed.timeout_ms()),
+            ("lowest latency", 100)
+        );
         let confirmed = |records: &[RunRecord]| {
             let one = Confirmation::new(fastest, &Series::group(records));
             (one.runs_within_limits(), one.runs.len(), one.is_confirmed())
         };
-        assert_eq!(confirmed(&[example(100, 1), example(100, 2), example(800, 1)]), (2, 2, true));
-        let bad = [example(100, 1), with_max(100, 2, 600), failed(100, 3, Status::Crashed)];
+        assert_eq!(
+            confirmed(&[example(100, 1), example(100, 2), example(800, 1)]),
+            (2, 2, true)
+        );
+        let bad = [
+            example(100, 1),
+            with_max(100, 2, 600),
+            failed(100, 3, Status::Crashed),
+        ];
         assert_eq!(confirmed(&bad), (1, 3, false));
         assert_eq!(confirmed(&[example(200, 1)]), (0, 0, false));
     }
@@ -147,7 +193,10 @@ mod tests {
                 record.measured.status = status;
             });
             let records = [example(100, 1), late];
-            verdict(&[Confirmation::new(fastest, &Series::group(&records))]).split(':').next().unwrap()
+            verdict(&[Confirmation::new(fastest, &Series::group(&records))])
+                .split(':')
+                .next()
+                .unwrap()
         };
         assert_eq!(
             [599, 610, 700].map(|max| said(max, Status::Ok)),
@@ -160,8 +209,10 @@ mod tests {
     fn the_table_is_narrow_and_names_each_limit_and_warning_once() {
         let (recommended, further) = (recommended(), [example(100, 1), example(100, 2)]);
         let series = Series::group(&further);
-        let confirmations: Vec<Confirmation<'_>> =
-            recommended.iter().map(|one| Confirmation::new(one, &series)).collect();
+        let confirmations: Vec<Confirmation<'_>> = recommended
+            .iter()
+            .map(|one| Confirmation::new(one, &series))
+            .collect();
         assert_eq!(confirmations.len(), 2);
         let narrow = sheet(&confirmations).text(0, 80);
         assert!(
@@ -170,10 +221,16 @@ mod tests {
         );
         // Equal values are shown as one number, not as a range.
         assert!(!narrow.contains('–'), "{narrow}");
-        assert!(narrow.lines().all(|line| line.chars().count() <= 80), "{narrow}");
+        assert!(
+            narrow.lines().all(|line| line.chars().count() <= 80),
+            "{narrow}"
+        );
         let warnings = Warning::lateness(&Series::group(&[bench_sweep::examples::late(100, 1)]));
         let said = markdown(&confirmations, &warnings, "bench-cli confirm x");
-        for line in ["- 3d (", "- Warning: hub: in 1 of 1 run this machine was too busy"] {
+        for line in [
+            "- 3d (",
+            "- Warning: hub: in 1 of 1 run this machine was too busy",
+        ] {
             assert_eq!(said.matches(line).count(), 1, "{said}");
         }
     }

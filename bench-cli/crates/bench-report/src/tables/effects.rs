@@ -15,18 +15,35 @@ pub(crate) fn effects_table(conclusions: &Conclusions<'_>) -> Option<Sheet> {
     let effects = conclusions.effects();
     let first = effects.first()?;
     let mut sheet = Sheet::new(&["parameter"]);
-    sheet.header.extend(effects.iter().map(|effects| effects.figure.label().to_owned()));
+    sheet.header.extend(
+        effects
+            .iter()
+            .map(|effects| effects.figure.label().to_owned()),
+    );
     // All metrics come from the same runs, so they have the same terms.
-    sheet.rows = first.terms.iter().map(|term| vec![first.name(term)]).collect();
+    sheet.rows = first
+        .terms
+        .iter()
+        .map(|term| vec![first.name(term)])
+        .collect();
     for effects in effects {
-        let cells = effects.terms.iter().map(|term| term.explained(&percent(term.share)));
-        sheet.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
+        let cells = effects
+            .terms
+            .iter()
+            .map(|term| term.explained(&percent(term.share)));
+        sheet
+            .rows
+            .iter_mut()
+            .zip(cells)
+            .for_each(|(row, cell)| row.push(cell));
     }
     let percent = |share: Option<f64>| share.map_or_else(|| "–".to_owned(), percent);
     let mut rest = |name: &str, share: fn(&Effects) -> Option<f64>| {
         if effects.iter().any(|effects| share(effects).is_some()) {
             let cells = effects.iter().map(|effects| percent(share(effects)));
-            sheet.rows.push([name.to_owned()].into_iter().chain(cells).collect());
+            sheet
+                .rows
+                .push([name.to_owned()].into_iter().chain(cells).collect());
         }
     };
     rest("three or more together", |effects| effects.others);
@@ -36,5 +53,9 @@ pub(crate) fn effects_table(conclusions: &Conclusions<'_>) -> Option<Sheet> {
 
 /// Formats a share of the variance. A tiny share is not rounded to 0, which would claim no effect at all.
 fn percent(share: f64) -> String {
-    if share < 0.0005 { "less than 0.1 %".to_owned() } else { format!("{:.1} %", 100.0 * share) }
+    if share < 0.0005 {
+        "less than 0.1 %".to_owned()
+    } else {
+        format!("{:.1} %", 100.0 * share)
+    }
 }

@@ -23,13 +23,19 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
         "runs",
     ];
     let mut sheet = Sheet::new(&header);
-    if let Some(series) = conclusions.series().first().filter(|series| !series.axis_unit().is_empty()) {
+    if let Some(series) = conclusions
+        .series()
+        .first()
+        .filter(|series| !series.axis_unit().is_empty())
+    {
         sheet.header[9] = format!("fitted on ({})", series.axis_unit());
     }
     for curve in conclusions.curves() {
         for (quantile, fit) in curve.lines() {
             let names = [curve.series().name.clone(), quantile.label().to_owned()];
-            sheet.rows.push(names.into_iter().chain(fit_cells(fit)).collect());
+            sheet
+                .rows
+                .push(names.into_iter().chain(fit_cells(fit)).collect());
         }
     }
     if sheet.rows.iter().all(|row| row[3].is_empty()) {
@@ -41,7 +47,12 @@ pub(crate) fn fit_table(conclusions: &Conclusions<'_>) -> Sheet {
 }
 
 fn fit_cells(fit: &Fit) -> [String; 10] {
-    let Fit { line, robust, model, .. } = fit;
+    let Fit {
+        line,
+        robust,
+        model,
+        ..
+    } = fit;
     let model = model.as_ref();
     [
         equation::slope(fit),
@@ -52,14 +63,20 @@ fn fit_cells(fit: &Fit) -> [String; 10] {
         format!("{:.3}", robust.slope),
         format!("{:.0}", robust.intercept),
         equation::range(fit),
-        fit.is_linear().map_or("–", |is_linear| if is_linear { "yes" } else { "no" }).to_owned(),
+        fit.is_linear()
+            .map_or("–", |is_linear| if is_linear { "yes" } else { "no" })
+            .to_owned(),
         line.count.to_string(),
     ]
 }
 
 /// Returns the legend of the table of fits.
 pub fn fits_legend(series: &[Series<'_>]) -> String {
-    let axis = series.first().map_or_else(String::new, |series| series.axis.words());
+    let axis = series
+        .first()
+        .map_or_else(String::new, |series| series.axis.words());
     let latency = Series::latency_name(series);
-    format!("{latency} = slope · {axis} + intercept (least squares, 95 % intervals; robust: Theil–Sen)")
+    format!(
+        "{latency} = slope · {axis} + intercept (least squares, 95 % intervals; robust: Theil–Sen)"
+    )
 }

@@ -18,35 +18,66 @@ pub(super) fn front(conclusions: &Conclusions<'_>) -> Option<Part> {
         return None;
     }
     let legend = front_legend(standings);
-    let is_on_a_front = |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
-    let mut front: Vec<Standing<'_>> =
-        standings.iter().filter(|standing| is_on_a_front(standing)).cloned().collect();
+    let is_on_a_front =
+        |one: &Standing<'_>| one.fronts.is_some_and(|fronts| fronts.median || fronts.max);
+    let mut front: Vec<Standing<'_>> = standings
+        .iter()
+        .filter(|standing| is_on_a_front(standing))
+        .cloned()
+        .collect();
     let title = FRONT;
     if front.len() == compared {
-        let has_others =
-            conclusions.curves().iter().flat_map(|curve| curve.table_rows()).any(|row| !row.is_listed);
+        let has_others = conclusions
+            .curves()
+            .iter()
+            .flat_map(|curve| curve.table_rows())
+            .any(|row| !row.is_listed);
         let listed = if has_others { "listed " } else { "" };
         let remark = format!(
             "All {compared} {listed}configurations with results are on the Pareto front of messages against median or \
              max latency."
         );
-        return Some(Part { title, sheet: Sheet::new(&[]), legend, remarks: vec![remark] });
+        return Some(Part {
+            title,
+            sheet: Sheet::new(&[]),
+            legend,
+            remarks: vec![remark],
+        });
     }
     let messages = |one: &Standing<'_>| one.point.msgs_per_op.map_or(0.0, |spread| spread.median);
     front.sort_by(|a, b| messages(a).total_cmp(&messages(b)));
-    let mut sheet = Sheet::new(&["series", &axis_title(series), "msgs/op", "median", "max", "front of"]);
-    sheet.rows.extend(front.iter().map(|Standing { series, point, fronts, .. }| {
-        let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
-        vec![
-            series.clone(),
-            point.x.to_string(),
-            spread(point.msgs_per_op, 2),
-            latency(Quantile::P50),
-            latency(Quantile::Max),
-            fronts.map_or("", pareto::Fronts::name).to_owned(),
-        ]
-    }));
-    Some(Part { title, sheet, legend, remarks: Vec::new() })
+    let mut sheet = Sheet::new(&[
+        "series",
+        &axis_title(series),
+        "msgs/op",
+        "median",
+        "max",
+        "front of",
+    ]);
+    sheet.rows.extend(front.iter().map(
+        |Standing {
+             series,
+             point,
+             fronts,
+             ..
+         }| {
+            let latency = |quantile: Quantile| spread(point.latency(quantile), 0);
+            vec![
+                series.clone(),
+                point.x.to_string(),
+                spread(point.msgs_per_op, 2),
+                latency(Quantile::P50),
+                latency(Quantile::Max),
+                fronts.map_or("", pareto::Fronts::name).to_owned(),
+            ]
+        },
+    ));
+    Some(Part {
+        title,
+        sheet,
+        legend,
+        remarks: Vec::new(),
+    })
 }
 
 fn front_legend(standings: &[Standing<'_>]) -> String {
@@ -55,7 +86,11 @@ fn front_legend(standings: &[Standing<'_>]) -> String {
     } else {
         "as measured; with single runs, noise is unknown"
     };
-    let repetitions = standings.iter().map(|one| one.point.runs).min().unwrap_or_default();
+    let repetitions = standings
+        .iter()
+        .map(|one| one.point.runs)
+        .min()
+        .unwrap_or_default();
     let kept = match standings.iter().filter(|one| one.is_kept_by_noise).count() {
         0 => String::new(),
         kept => format!(

@@ -30,23 +30,44 @@ pub(crate) fn medians(
     let series = conclusions.series();
     let metrics = measured_metrics(series);
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
-    sheet.header.extend(metrics.iter().map(|metric| metric.label.to_owned()));
+    sheet
+        .header
+        .extend(metrics.iter().map(|metric| metric.label.to_owned()));
     let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
-    sheet.header.extend(conclusions.limits().iter().map(Limits::short));
+    sheet
+        .header
+        .extend(conclusions.limits().iter().map(Limits::short));
     for curve in conclusions.curves() {
         for row in curve.table_rows() {
-            let is_unbatched = conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
-            let x = if is_unbatched { NO_BATCHING.to_owned() } else { row.point.x.to_string() };
+            let is_unbatched =
+                conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
+            let x = if is_unbatched {
+                NO_BATCHING.to_owned()
+            } else {
+                row.point.x.to_string()
+            };
             let mut cells = vec![curve.series().name.clone(), x];
             for metric in &metrics {
-                cells.push(format_metric(metric.spread(row.runs.iter().copied()), metric.decimals));
+                cells.push(format_metric(
+                    metric.spread(row.runs.iter().copied()),
+                    metric.decimals,
+                ));
             }
-            cells.insert(model_column, above_model(curve.series(), row).unwrap_or_else(|| "–".to_owned()));
-            cells.push(format!("{}/{}", row.point.ok, row.point.runs + row.other_failures));
+            cells.insert(
+                model_column,
+                above_model(curve.series(), row).unwrap_or_else(|| "–".to_owned()),
+            );
+            cells.push(format!(
+                "{}/{}",
+                row.point.ok,
+                row.point.runs + row.other_failures
+            ));
             cells.extend(
-                row.verdicts.iter().map(|verdict| marked_verdict(verdict, curve.series().is_forecast())),
+                row.verdicts
+                    .iter()
+                    .map(|verdict| marked_verdict(verdict, curve.series().is_forecast())),
             );
             sheet.rows.push(cells);
         }
@@ -54,12 +75,20 @@ pub(crate) fn medians(
     if series.iter().all(|series| series.message_model().is_none()) {
         sheet.remove(ABOVE_MODEL);
     }
-    if series.iter().flat_map(|series| &series.records).any(|record| !record.has_verdict()) {
+    if series
+        .iter()
+        .flat_map(|series| &series.records)
+        .any(|record| !record.has_verdict())
+    {
         sheet.remove(CORRECT);
     }
     // Without a batch timeout, the axis of alternatives is an arbitrary setting.
     let has_one_value = Series::are_alternatives(series) || series.iter().all(Series::is_as_it_is);
-    if has_one_value && series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
+    if has_one_value
+        && series
+            .iter()
+            .any(|series| series.axis != Parameter::BatchTimeout)
+    {
         sheet.remove(&axis_title(series));
     }
     sheet
@@ -67,8 +96,11 @@ pub(crate) fn medians(
 
 /// Returns the metrics that a correct run has. Without any such run, returns Maelstrom's.
 fn measured_metrics(series: &[Series<'_>]) -> Vec<&'static MetricDef> {
-    let correct: Vec<_> =
-        series.iter().flat_map(|series| &series.records).filter(|run| run.is_ok()).collect();
+    let correct: Vec<_> = series
+        .iter()
+        .flat_map(|series| &series.records)
+        .filter(|run| run.is_ok())
+        .collect();
     let mut metrics = MetricDef::ALL.to_vec();
     if correct.is_empty() {
         metrics.retain(|metric| metric.is_maelstroms());
@@ -76,12 +108,16 @@ fn measured_metrics(series: &[Series<'_>]) -> Vec<&'static MetricDef> {
         metrics.retain(|metric| correct.iter().any(|run| metric.of(run).is_some()));
     }
     // A batcher changes no body, so its bytes are not those of a node that batches.
-    metrics.retain(|metric| *metric != MetricDef::BYTES_PER_OP || !series.iter().all(Series::is_forecast));
+    metrics.retain(|metric| {
+        *metric != MetricDef::BYTES_PER_OP || !series.iter().all(Series::is_forecast)
+    });
     metrics
 }
 
 fn above_model(series: &Series<'_>, row: &Row<'_>) -> Option<String> {
-    let modelled = series.message_model()?.msgs_per_op(Duration::from_secs_f64(row.point.x / 1e3));
+    let modelled = series
+        .message_model()?
+        .msgs_per_op(Duration::from_secs_f64(row.point.x / 1e3));
     let percent = 100.0 * (row.point.msgs_per_op?.median / modelled - 1.0);
     (modelled > 0.0).then(|| format!("{:+} %", percent.round_ties_even() as i64))
 }
@@ -121,7 +157,10 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
 pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
-    } else if row.judgement == Judgement::WithinSoFar && row.is_single_reference && !row.has_unfit_design {
+    } else if row.judgement == Judgement::WithinSoFar
+        && row.is_single_reference
+        && !row.has_unfit_design
+    {
         Some("1 run within")
     } else {
         None
@@ -129,9 +168,13 @@ pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
 }
 
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
-    let verdict =
-        instead_of_undecided(row).map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
-    if has_star(row) { format!("{verdict} {STAR}") } else { verdict }
+    let verdict = instead_of_undecided(row)
+        .map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
+    if has_star(row) {
+        format!("{verdict} {STAR}")
+    } else {
+        verdict
+    }
 }
 
 fn has_star(verdict: &RowVerdict) -> bool {
@@ -141,7 +184,8 @@ fn has_star(verdict: &RowVerdict) -> bool {
 /// Explains the star, if a row has one.
 pub(crate) fn explain_marks(conclusions: &Conclusions<'_>) -> Option<String> {
     let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
-    rows.any(|row| row.verdicts.iter().any(has_star)).then(|| format!("{STAR}: recommended."))
+    rows.any(|row| row.verdicts.iter().any(has_star))
+        .then(|| format!("{STAR}: recommended."))
 }
 
 /// Returns the legend of [`medians`]. If there are limits, the legend ends in a colon, because the caller
@@ -149,7 +193,10 @@ pub(crate) fn explain_marks(conclusions: &Conclusions<'_>) -> Option<String> {
 pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     let series = conclusions.series();
     let limits = conclusions.limits();
-    let is_typed = series.iter().flat_map(|one| &one.records).any(|record| !record.has_verdict());
+    let is_typed = series
+        .iter()
+        .flat_map(|one| &one.records)
+        .any(|record| !record.has_verdict());
     let runs = if is_typed { "rows" } else { "correct runs" };
     let mut legend = format!("Latencies in ms; medians over the {runs}, and their range");
     if series.iter().any(|series| series.message_model().is_some()) {
@@ -159,8 +206,14 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
              timeouts beat it",
         );
     }
-    if series.iter().flat_map(|one| &one.records).any(|record| record.busiest_share().is_some()) {
-        legend.push_str("; busiest: the largest share of the messages that one node sends or receives");
+    if series
+        .iter()
+        .flat_map(|one| &one.records)
+        .any(|record| record.busiest_share().is_some())
+    {
+        legend.push_str(
+            "; busiest: the largest share of the messages that one node sends or receives",
+        );
     }
     legend.push('.');
     if let Some(marks) = explain_marks(conclusions) {

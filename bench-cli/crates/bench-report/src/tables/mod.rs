@@ -57,9 +57,12 @@ pub(crate) fn all(conclusions: &Conclusions<'_>) -> Vec<Part> {
         let notes = batched.pop_if(|part| part.title == NOTES);
         parts.splice(1..1, batched);
         match (parts.last_mut().filter(|part| part.title == NOTES), notes) {
-            (Some(own), Some(notes)) => {
-                own.remarks.extend(notes.remarks.iter().map(|note| format!("{FORECAST}: {note}")))
-            }
+            (Some(own), Some(notes)) => own.remarks.extend(
+                notes
+                    .remarks
+                    .iter()
+                    .map(|note| format!("{FORECAST}: {note}")),
+            ),
             (_, notes) => parts.extend(notes),
         }
     }
@@ -122,13 +125,27 @@ mod tests {
 
     #[test]
     fn a_summary_shows_points_fits_and_failures() {
-        let slow = with_max(400, 2, 700).with(|record| record.stable_mut().p99 = Duration::from_millis(650));
-        let crashed = failed(100, 2, Status::Crashed)
-            .with(|record| record.measured.reason = "Node n1 crashed with exit status 3.".to_owned());
-        let records = [example(100, 1), crashed, example(200, 1), example(200, 2), example(400, 1), slow];
+        let slow = with_max(400, 2, 700)
+            .with(|record| record.stable_mut().p99 = Duration::from_millis(650));
+        let crashed = failed(100, 2, Status::Crashed).with(|record| {
+            record.measured.reason = "Node n1 crashed with exit status 3.".to_owned()
+        });
+        let records = [
+            example(100, 1),
+            crashed,
+            example(200, 1),
+            example(200, 2),
+            example(400, 1),
+            slow,
+        ];
         let limits = Limits::CHALLENGES;
         insta::assert_snapshot!(text(
-            Sweep { records: &records, spec: None, axis: None, limits: &limits },
+            Sweep {
+                records: &records,
+                spec: None,
+                axis: None,
+                limits: &limits
+            },
             Path::new("results/x"),
             usize::MAX
         ));
@@ -136,28 +153,43 @@ mod tests {
 
     #[test]
     fn without_limits_there_are_no_verdicts() {
-        let records =
-            [with_nodes(5, 100, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
+        let records = [with_nodes(5, 100, 1)
+            .with(|record| record.run.settings.time_limit = Duration::from_secs(1))];
         let sheet = points(&Series::group(&records), &[], spread);
         assert_eq!(sheet.header.last().map(String::as_str), Some("correct"));
         assert_eq!(sheet.rows[0].len(), sheet.header.len());
         let text = text(
-            Sweep { records: &records, spec: None, axis: None, limits: &[] },
+            Sweep {
+                records: &records,
+                spec: None,
+                axis: None,
+                limits: &[],
+            },
             Path::new("x"),
             usize::MAX,
         );
-        assert!(!text.contains("3d") && !text.contains("challenge"), "{text}");
+        assert!(
+            !text.contains("3d") && !text.contains("challenge"),
+            "{text}"
+        );
     }
 
     #[test]
     fn a_sweep_too_small_for_a_fit_says_so() {
         let text = text(
-            Sweep { records: &[example(100, 1)], spec: None, axis: None, limits: &[] },
+            Sweep {
+                records: &[example(100, 1)],
+                spec: None,
+                axis: None,
+                limits: &[],
+            },
             Path::new("x"),
             usize::MAX,
         );
         assert!(
-            text.contains("- Warning: no line for hub: a fit needs at least 3 usable runs; there is 1.\n"),
+            text.contains(
+                "- Warning: no line for hub: a fit needs at least 3 usable runs; there is 1.\n"
+            ),
             "{text}"
         );
     }

@@ -26,11 +26,19 @@ pub(crate) fn heading(ranking: &Ranking<'_>) -> String {
 pub(crate) fn sheet(Ranking { entries, .. }: &Ranking<'_>) -> Sheet {
     let mut metrics = [COSTS, &[MetricDef::MEDIAN, MetricDef::MAX]].concat();
     metrics.retain(|metric| {
-        entries.iter().any(|entry| entry.median(metric).is_some() || figure(entry, metric).is_some())
+        entries
+            .iter()
+            .any(|entry| entry.median(metric).is_some() || figure(entry, metric).is_some())
     });
     let labels: Vec<&str> = metrics.iter().map(|metric| metric.label).collect();
-    let mut sheet =
-        Sheet::new(&[&["sweep", CONFIGURATION], labels.as_slice(), &[VERDICT, PARTITIONS]].concat());
+    let mut sheet = Sheet::new(
+        &[
+            &["sweep", CONFIGURATION],
+            labels.as_slice(),
+            &[VERDICT, PARTITIONS],
+        ]
+        .concat(),
+    );
     sheet.numbers = 2..2 + metrics.len();
     for entry in entries {
         let mut row = vec![entry.sweep.to_owned(), entry.name.clone()];
@@ -54,21 +62,32 @@ fn figure(entry: &Entry<'_>, metric: &'static MetricDef) -> Option<String> {
     match entry.median(metric) {
         Some(_) if metric == MetricDef::BYTES_PER_OP && is_forecast(entry) => None,
         Some(median) => Some(metric.show(median)),
-        None if metric == MetricDef::MSGS_PER_OP => {
-            Some(format!("≥ {}", entry.runs.iter().find_map(|run| run.min_msgs_per_op())?.floor()))
-        }
+        None if metric == MetricDef::MSGS_PER_OP => Some(format!(
+            "≥ {}",
+            entry
+                .runs
+                .iter()
+                .find_map(|run| run.min_msgs_per_op())?
+                .floor()
+        )),
         None => None,
     }
 }
 
 /// Puts all `rankings` into one narrow table, which `plot` can read back. If they have titles, a column tells them apart.
 pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
-    let entries: Vec<Entry<'_>> =
-        rankings.iter().flat_map(|ranking| ranking.entries.iter().cloned()).collect();
-    let mut sheet = sheet(&Ranking { title: String::new(), entries: entries.clone() });
+    let entries: Vec<Entry<'_>> = rankings
+        .iter()
+        .flat_map(|ranking| ranking.entries.iter().cloned())
+        .collect();
+    let mut sheet = sheet(&Ranking {
+        title: String::new(),
+        entries: entries.clone(),
+    });
     if rankings.iter().any(|ranking| !ranking.title.is_empty()) {
-        let titles =
-            rankings.iter().flat_map(|ranking| ranking.entries.iter().map(|_| ranking.title.clone()));
+        let titles = rankings
+            .iter()
+            .flat_map(|ranking| ranking.entries.iter().map(|_| ranking.title.clone()));
         insert_column(&mut sheet, "limits", titles);
     }
     "design".clone_into(&mut sheet.header[0]);
@@ -82,7 +101,11 @@ pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
             figures = figures.start - 1..figures.end - 1;
         }
     }
-    if entries.iter().filter_map(|entry| entry.partitioned).all(RunRecord::is_ok) {
+    if entries
+        .iter()
+        .filter_map(|entry| entry.partitioned)
+        .all(RunRecord::is_ok)
+    {
         sheet.remove(PARTITIONS);
     }
     sheet.numbers = figures;
@@ -93,7 +116,11 @@ pub(crate) fn joined(rankings: &[Ranking<'_>]) -> Sheet {
 fn insert_column(sheet: &mut Sheet, title: &str, cells: impl IntoIterator<Item = String>) {
     let index = sheet.numbers.end;
     sheet.header.insert(index, title.to_owned());
-    sheet.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.insert(index, cell));
+    sheet
+        .rows
+        .iter_mut()
+        .zip(cells)
+        .for_each(|(row, cell)| row.insert(index, cell));
 }
 
 /// Returns `None` for a node that has other parameters in place of a timeout.
@@ -108,7 +135,10 @@ fn timeout(entry: &Entry<'_>) -> Option<String> {
 
 /// Returns whether the timeouts alone would hide a strategy, a parameter, a batcher or a topology.
 fn needs_configurations(entries: &[Entry<'_>]) -> bool {
-    let runs: Vec<&RunSpec> = entries.iter().filter_map(|entry| Some(&entry.runs.first()?.run)).collect();
+    let runs: Vec<&RunSpec> = entries
+        .iter()
+        .filter_map(|entry| Some(&entry.runs.first()?.run))
+        .collect();
     runs.iter().any(|run| {
         run.strategy.is_some()
             || !run.parameters.is_empty()
@@ -144,16 +174,29 @@ fn outcome(record: &RunRecord) -> &'static str {
 
 /// Names the cheapest configuration by each cost.
 pub(crate) fn winners(ranking: &Ranking<'_>) -> Vec<String> {
-    COSTS.iter().filter_map(|cost| winner(ranking, cost)).collect()
+    COSTS
+        .iter()
+        .filter_map(|cost| winner(ranking, cost))
+        .collect()
 }
 
 /// A cost that some sweep has not measured has no winner.
 fn winner(ranking: &Ranking<'_>, cost: &MetricDef) -> Option<String> {
-    if ranking.entries.iter().any(|entry| entry.is_eligible() && entry.median(cost).is_none()) {
+    if ranking
+        .entries
+        .iter()
+        .any(|entry| entry.is_eligible() && entry.median(cost).is_none())
+    {
         return None;
     }
     let best = ranking.winner(cost)?;
-    let is_undecided = best.verdict.as_ref().is_some_and(|verdict| verdict.verdict() == Verdict::Unclear);
+    let is_undecided = best
+        .verdict
+        .as_ref()
+        .is_some_and(|verdict| verdict.verdict() == Verdict::Unclear);
     let doubt = if is_undecided { ", but undecided" } else { "" };
-    Some(format!("fewest {}: {} ({}){doubt}", cost.label, best.sweep, best.name))
+    Some(format!(
+        "fewest {}: {} ({}){doubt}",
+        cost.label, best.sweep, best.name
+    ))
 }

@@ -56,7 +56,8 @@ pub(super) struct Request<'a> {
 impl Request<'_> {
     /// Returns whether it repeats a request that had been answered, and so is no retry.
     pub(super) fn ignores_reply(&self) -> bool {
-        self.first_answered.is_some_and(|at| at + REACTION < self.sent)
+        self.first_answered
+            .is_some_and(|at| at + REACTION < self.sent)
     }
 }
 
@@ -101,22 +102,34 @@ impl<'a> Exchanges<'a> {
         for (message, dest) in between_nodes(journal) {
             let link = (message.src, dest);
             let is_batched = journal.has_batches() && dest != message.src;
-            let joins_batch = is_batched && last_batch.insert(link, message.sent) == Some(message.sent);
+            let joins_batch =
+                is_batched && last_batch.insert(link, message.sent) == Some(message.sent);
             exchanges.message_count += 1;
             exchanges.network_count += usize::from(!joins_batch);
             exchanges.to_self_count += usize::from(dest == message.src);
             delays.extend(message.delivered.map(|at| at.saturating_sub(message.sent)));
-            let Ok(head) = serde_json::from_str::<Head<'_>>(&message.body) else { continue };
+            let Ok(head) = serde_json::from_str::<Head<'_>>(&message.body) else {
+                continue;
+            };
             // Some libraries write 0 where they mean none.
-            let request =
-                head.in_reply_to.and_then(|id| open.get_mut(&((dest, message.src), id))?.pop_front());
+            let request = head
+                .in_reply_to
+                .and_then(|id| open.get_mut(&((dest, message.src), id))?.pop_front());
             if request.is_some() || head.in_reply_to.is_some_and(|id| id != 0) {
-                exchanges.replies.entry(dest).or_default().extend(message.delivered);
-                request.into_iter().for_each(|index| exchanges.requests[index].answered = message.delivered);
+                exchanges
+                    .replies
+                    .entry(dest)
+                    .or_default()
+                    .extend(message.delivered);
+                request
+                    .into_iter()
+                    .for_each(|index| exchanges.requests[index].answered = message.delivered);
                 continue;
             }
             if let Some(id) = head.msg_id.filter(|_| message.delivered.is_some()) {
-                open.entry((link, id)).or_default().push_back(exchanges.requests.len());
+                open.entry((link, id))
+                    .or_default()
+                    .push_back(exchanges.requests.len());
             }
             exchanges.add_request(message, link, head);
         }
@@ -134,14 +147,21 @@ impl<'a> Exchanges<'a> {
         exchanges.link_requests();
         exchanges.sends_at_once = exchanges.are_first_requests_reactions(journal);
         // A batcher holds a confirmation until its next batch.
-        exchanges.find_confirmations(if journal.has_batches() { u64::MAX } else { REACTION });
+        exchanges.find_confirmations(if journal.has_batches() {
+            u64::MAX
+        } else {
+            REACTION
+        });
         exchanges.follow_copies();
         exchanges
     }
 
     fn add_request(&mut self, message: &Message, link: Link, head: Head<'a>) {
         let content = message.content_hash();
-        self.arrivals.entry((link.1, content)).or_default().extend(message.delivered);
+        self.arrivals
+            .entry((link.1, content))
+            .or_default()
+            .extend(message.delivered);
         self.requests.push(Request {
             link,
             kind: head.r#type,
@@ -196,23 +216,39 @@ impl<'a> Exchanges<'a> {
 
     fn are_first_requests_reactions(&self, journal: &Journal) -> bool {
         let mut first_broadcast = FxHashMap::default();
-        for message in journal.others().iter().filter(|message| matches!(message.src, Address::Client(_))) {
+        for message in journal
+            .others()
+            .iter()
+            .filter(|message| matches!(message.src, Address::Client(_)))
+        {
             if message.body.contains("\"broadcast\"") {
-                first_broadcast.entry(message.dest).or_insert(message.delivered);
+                first_broadcast
+                    .entry(message.dest)
+                    .or_insert(message.delivered);
             }
         }
         let mut first_from_peer = FxHashMap::default();
         for request in &self.requests {
-            first_from_peer.entry(request.link.1).or_insert(request.arrived);
+            first_from_peer
+                .entry(request.link.1)
+                .or_insert(request.arrived);
         }
         let mut nodes = 0;
         let mut reacting = 0;
-        for first in self.requests.iter().filter(|request| request.last_of_node.is_none()) {
+        for first in self
+            .requests
+            .iter()
+            .filter(|request| request.last_of_node.is_none())
+        {
             let node = first.link.0;
-            let arrivals = [first_broadcast.get(&Address::Node(node)), first_from_peer.get(&node)];
+            let arrivals = [
+                first_broadcast.get(&Address::Node(node)),
+                first_from_peer.get(&node),
+            ];
             let mut arrivals = arrivals.into_iter().flatten().flatten();
             nodes += 1;
-            reacting += usize::from(arrivals.any(|&at| (at..=at + self.reaction).contains(&first.sent)));
+            reacting +=
+                usize::from(arrivals.any(|&at| (at..=at + self.reaction).contains(&first.sent)));
         }
         2 * reacting > nodes
     }
@@ -221,9 +257,18 @@ impl<'a> Exchanges<'a> {
     fn find_confirmations(&mut self, within: u64) {
         let mut open: FxHashMap<Link, VecDeque<(usize, u64)>> = FxHashMap::default();
         for index in 0..self.requests.len() {
-            let Request { link: (src, dest), sent, arrived, answered, .. } = self.requests[index];
+            let Request {
+                link: (src, dest),
+                sent,
+                arrived,
+                answered,
+                ..
+            } = self.requests[index];
             let received = open.entry((dest, src)).or_default();
-            while received.front().is_some_and(|(_, at)| sent.saturating_sub(*at) > within) {
+            while received
+                .front()
+                .is_some_and(|(_, at)| sent.saturating_sub(*at) > within)
+            {
                 received.pop_front();
             }
             match received.front() {
@@ -234,9 +279,10 @@ impl<'a> Exchanges<'a> {
                     self.requests[index].is_confirmation = true;
                     received.pop_front();
                 }
-                _ if answered.is_none() => {
-                    open.entry((src, dest)).or_default().extend(arrived.map(|at| (index, at)))
-                }
+                _ if answered.is_none() => open
+                    .entry((src, dest))
+                    .or_default()
+                    .extend(arrived.map(|at| (index, at))),
                 _ => {}
             }
         }
@@ -244,7 +290,10 @@ impl<'a> Exchanges<'a> {
 
     /// Lists the requests that were sent before, each with its last copy.
     pub(super) fn repeats(&self) -> impl Iterator<Item = (&Request<'a>, &Request<'a>)> {
-        let requests = self.requests.iter().filter(|request| !request.is_confirmation);
+        let requests = self
+            .requests
+            .iter()
+            .filter(|request| !request.is_confirmation);
         requests.filter_map(|request| Some((request, &self.requests[request.last_copy?])))
     }
 
@@ -254,8 +303,10 @@ impl<'a> Exchanges<'a> {
         let end = self.requests.last().map_or(0, |last| last.sent);
         let mut spans: FxHashMap<(Link, u64), Range<u64>> = FxHashMap::default();
         for request in &self.requests {
-            spans.entry((request.link, request.content)).or_insert(request.sent..request.sent).end =
-                request.sent;
+            spans
+                .entry((request.link, request.content))
+                .or_insert(request.sent..request.sent)
+                .end = request.sent;
         }
         let mut repeats = Vec::new();
         for (request, _) in self.repeats() {
@@ -272,13 +323,18 @@ impl<'a> Exchanges<'a> {
     /// Returns whether the sender of `request` had received a copy for each time that it has repeated it, however long ago.
     pub(super) fn has_copy_for_each_repeat(&self, request: &Request<'_>) -> bool {
         let arrivals = self.arrivals.get(&(request.link.0, request.content));
-        arrivals
-            .is_some_and(|times| times.partition_point(|at| *at <= request.sent) >= request.earlier_copies)
+        arrivals.is_some_and(|times| {
+            times.partition_point(|at| *at <= request.sent) >= request.earlier_copies
+        })
     }
 
     /// Returns whether the sender of `request` had received the same content `within` this time before.
     pub(super) fn follows_copy(&self, request: &Request<'_>, within: u64) -> bool {
-        has_time_before(self.arrivals.get(&(request.link.0, request.content)), request.sent, within)
+        has_time_before(
+            self.arrivals.get(&(request.link.0, request.content)),
+            request.sent,
+            within,
+        )
     }
 
     /// Returns whether `node` has received a reply `within` this time before `time`.
@@ -288,9 +344,12 @@ impl<'a> Exchanges<'a> {
 
     /// Returns the share of all messages, in per cent, that `requests` and their replies make up.
     pub(super) fn percent<'r>(&self, requests: impl IntoIterator<Item = &'r Request<'r>>) -> f64 {
-        let requests = requests.into_iter().filter(|request| !request.is_confirmation);
-        let messages: usize =
-            requests.map(|request| 1 + usize::from(request.answered.or(request.confirmed).is_some())).sum();
+        let requests = requests
+            .into_iter()
+            .filter(|request| !request.is_confirmation);
+        let messages: usize = requests
+            .map(|request| 1 + usize::from(request.answered.or(request.confirmed).is_some()))
+            .sum();
         100.0 * messages as f64 / self.message_count.max(1) as f64
     }
 }
@@ -302,11 +361,19 @@ fn has_time_before(times: Option<&Vec<u64>>, time: u64, within: u64) -> bool {
 
 fn between_nodes(journal: &Journal) -> impl Iterator<Item = (&Message, NodeId)> {
     let mut bytes = 0;
-    let first = journal.messages().iter().take(MAX_MESSAGES).take_while(move |message| {
-        bytes += message.body.len();
-        bytes <= MAX_BYTES
-    });
-    first.filter_map(
-        |message| if let Address::Node(dest) = message.dest { Some((message, dest)) } else { None },
-    )
+    let first = journal
+        .messages()
+        .iter()
+        .take(MAX_MESSAGES)
+        .take_while(move |message| {
+            bytes += message.body.len();
+            bytes <= MAX_BYTES
+        });
+    first.filter_map(|message| {
+        if let Address::Node(dest) = message.dest {
+            Some((message, dest))
+        } else {
+            None
+        }
+    })
 }

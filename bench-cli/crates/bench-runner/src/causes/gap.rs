@@ -23,15 +23,22 @@ impl Gap {
             match op.value {
                 OpValue::Element(value) => broadcasts.push((value, node()?)),
                 OpValue::Read(read) if history.event(op.invocation).is_final => {
-                    final_reads.insert(node()?, history.values(read).iter().collect::<FxHashSet<_>>());
+                    final_reads.insert(
+                        node()?,
+                        history.values(read).iter().collect::<FxHashSet<_>>(),
+                    );
                 }
                 _ => {}
             }
         }
-        let &(_, origin) =
-            broadcasts.iter().find(|(value, _)| final_reads.values().any(|read| !read.contains(value)))?;
+        let &(_, origin) = broadcasts
+            .iter()
+            .find(|(value, _)| final_reads.values().any(|read| !read.contains(value)))?;
         broadcasts.retain(|(_, node)| *node == origin);
         final_reads.retain(|_, read| !broadcasts.iter().any(|(value, _)| read.contains(value)));
-        Some(Gap { origin, unreached: final_reads.into_keys().collect() })
+        Some(Gap {
+            origin,
+            unreached: final_reads.into_keys().collect(),
+        })
     }
 }

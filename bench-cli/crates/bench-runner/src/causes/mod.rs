@@ -68,7 +68,10 @@ pub struct Miss {
 impl Habit {
     /// Returns whether the habit is a mistake under any limit, and not a design that costs something.
     pub fn is_bug(self) -> bool {
-        matches!(self, Habit::ForwardsKnown | Habit::NeverAnswers | Habit::RepeatsEarly)
+        matches!(
+            self,
+            Habit::ForwardsKnown | Habit::NeverAnswers | Habit::RepeatsEarly
+        )
     }
 
     /// Returns whether the timeline of a lost value says the same.
@@ -78,7 +81,10 @@ impl Habit {
 
     fn explains_failure(self) -> bool {
         self.is_in_timeline()
-            || matches!(self, Habit::ClientWaits | Habit::SendsOneWay | Habit::WaitsForReplies)
+            || matches!(
+                self,
+                Habit::ClientWaits | Habit::SendsOneWay | Habit::WaitsForReplies
+            )
     }
 }
 
@@ -93,9 +99,18 @@ impl Causes {
         if !routes::exist_in(history) {
             return Causes::default();
         }
-        let loss = anomalies.iter().find(|anomaly| !anomaly.lacking.is_empty() && journal.is_complete());
+        let loss = anomalies
+            .iter()
+            .find(|anomaly| !anomaly.lacking.is_empty() && journal.is_complete());
         let gap = Gap::find(history).filter(|_| journal.is_complete());
-        let run = Run { history, journal, exchanges: Exchanges::new(journal), routes, loss, gap };
+        let run = Run {
+            history,
+            journal,
+            exchanges: Exchanges::new(journal),
+            routes,
+            loss,
+            gap,
+        };
         Causes(TABLE.iter().filter_map(|row| row.explain(&run)).collect())
     }
 
@@ -117,13 +132,18 @@ impl Causes {
     /// Returns the habit that deserves a warning even in a run that passes.
     #[doc(hidden)]
     pub fn waste(&self) -> Option<&Explanation> {
-        self.0.iter().find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)
+        self.0
+            .iter()
+            .find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)
     }
 
     /// Returns the one cause that explains most of `miss`, if any is proven.
     pub fn lead(&self, miss: Miss) -> Option<&Explanation> {
         if miss.has_failed {
-            return self.0.iter().find(|explanation| explanation.habit.explains_failure());
+            return self
+                .0
+                .iter()
+                .find(|explanation| explanation.habit.explains_failure());
         }
         let of_latency = self.of(Habit::WaitsForReplies).filter(|_| miss.is_too_slow);
         of_latency.or_else(|| self.of_messages(miss.load_of_messages))
@@ -132,8 +152,12 @@ impl Causes {
     /// Finds the costliest habit, if it is a bug or accounts for half of the messages above the limit.
     fn of_messages(&self, load: f64) -> Option<&Explanation> {
         let excess_percent = 100.0 * (1.0 - load.recip());
-        let costly = self.0.iter().filter(|explanation| load >= 1.0 && explanation.percent > 0);
-        let enough = costly.filter(|it| it.habit.is_bug() || f64::from(it.percent) >= excess_percent / 2.0);
+        let costly = self
+            .0
+            .iter()
+            .filter(|explanation| load >= 1.0 && explanation.percent > 0);
+        let enough =
+            costly.filter(|it| it.habit.is_bug() || f64::from(it.percent) >= excess_percent / 2.0);
         enough.rev().max_by_key(|explanation| explanation.percent)
     }
 }

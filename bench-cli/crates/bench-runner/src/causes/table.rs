@@ -39,22 +39,72 @@ pub(super) struct Row {
 
 /// A failure takes the first row that explains it.
 pub(super) const TABLE: [Row; 11] = [
-    Row { habit: Habit::ClientWaits, count: client_waits, min_percent: MOST, costs_messages: false },
-    Row { habit: Habit::SendsNothing, count: sends_nothing, min_percent: ALL, costs_messages: false },
-    Row { habit: Habit::SendsOneWay, count: sends_one_way, min_percent: ALL, costs_messages: false },
-    Row { habit: Habit::WaitsForReplies, count: waits_for_replies, min_percent: MOST, costs_messages: false },
-    Row { habit: Habit::OmitsValue, count: omits_value, min_percent: ALL, costs_messages: false },
-    Row { habit: Habit::ForwardsKnown, count: forwards_known, min_percent: MANY, costs_messages: true },
-    Row { habit: Habit::NeverAnswers, count: never_answers, min_percent: MANY, costs_messages: true },
-    Row { habit: Habit::RepeatsEarly, count: repeats_early, min_percent: MANY, costs_messages: true },
+    Row {
+        habit: Habit::ClientWaits,
+        count: client_waits,
+        min_percent: MOST,
+        costs_messages: false,
+    },
+    Row {
+        habit: Habit::SendsNothing,
+        count: sends_nothing,
+        min_percent: ALL,
+        costs_messages: false,
+    },
+    Row {
+        habit: Habit::SendsOneWay,
+        count: sends_one_way,
+        min_percent: ALL,
+        costs_messages: false,
+    },
+    Row {
+        habit: Habit::WaitsForReplies,
+        count: waits_for_replies,
+        min_percent: MOST,
+        costs_messages: false,
+    },
+    Row {
+        habit: Habit::OmitsValue,
+        count: omits_value,
+        min_percent: ALL,
+        costs_messages: false,
+    },
+    Row {
+        habit: Habit::ForwardsKnown,
+        count: forwards_known,
+        min_percent: MANY,
+        costs_messages: true,
+    },
+    Row {
+        habit: Habit::NeverAnswers,
+        count: never_answers,
+        min_percent: MANY,
+        costs_messages: true,
+    },
+    Row {
+        habit: Habit::RepeatsEarly,
+        count: repeats_early,
+        min_percent: MANY,
+        costs_messages: true,
+    },
     Row {
         habit: Habit::RepeatsBehindBatcher,
         count: repeats_behind_batcher,
         min_percent: MANY,
         costs_messages: false,
     },
-    Row { habit: Habit::SendsOneByOne, count: sends_one_by_one, min_percent: MANY, costs_messages: true },
-    Row { habit: Habit::SendsToItself, count: sends_to_itself, min_percent: SOME, costs_messages: true },
+    Row {
+        habit: Habit::SendsOneByOne,
+        count: sends_one_by_one,
+        min_percent: MANY,
+        costs_messages: true,
+    },
+    Row {
+        habit: Habit::SendsToItself,
+        count: sends_to_itself,
+        min_percent: SOME,
+        costs_messages: true,
+    },
 ];
 
 pub(super) struct Run<'a> {
@@ -75,14 +125,27 @@ struct Count {
 
 impl Row {
     pub(super) fn explain(&self, run: &Run<'_>) -> Option<Explanation> {
-        let Count { percent, text } = (self.count)(run).filter(|count| count.percent >= self.min_percent)?;
-        let percent = if self.costs_messages { percent.round() as u8 } else { 0 };
-        Some(Explanation { habit: self.habit, percent, text })
+        let Count { percent, text } =
+            (self.count)(run).filter(|count| count.percent >= self.min_percent)?;
+        let percent = if self.costs_messages {
+            percent.round() as u8
+        } else {
+            0
+        };
+        Some(Explanation {
+            habit: self.habit,
+            percent,
+            text,
+        })
     }
 }
 
 fn percent(part: usize, whole: usize) -> f64 {
-    if whole < MIN_REQUESTS { 0.0 } else { 100.0 * part as f64 / whole as f64 }
+    if whole < MIN_REQUESTS {
+        0.0
+    } else {
+        100.0 * part as f64 / whole as f64
+    }
 }
 
 fn median_ms(mut nanos: Vec<u64>) -> Option<u64> {
@@ -91,17 +154,29 @@ fn median_ms(mut nanos: Vec<u64>) -> Option<u64> {
 }
 
 /// Counts the broadcasts that are acknowledged after a round trip or more, just as a peer's reply arrives.
-fn client_waits(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+fn client_waits(
+    Run {
+        journal, exchanges, ..
+    }: &Run<'_>,
+) -> Option<Count> {
     let mut asked = FxHashMap::default();
     let mut broadcasts = 0;
     let mut waits = Vec::new();
     // The exchanges may end before the journal.
     let end = exchanges.requests.last()?.sent;
-    for message in journal.others().iter().take_while(|message| message.sent <= end) {
+    for message in journal
+        .others()
+        .iter()
+        .take_while(|message| message.sent <= end)
+    {
         match (message.src, message.dest) {
             (Address::Client(client), _) => drop(asked.insert(client, message.delivered)),
-            (Address::Node(node), Address::Client(client)) if message.body.contains("broadcast_ok") => {
-                let Some(since) = asked.remove(&client).flatten() else { continue };
+            (Address::Node(node), Address::Client(client))
+                if message.body.contains("broadcast_ok") =>
+            {
+                let Some(since) = asked.remove(&client).flatten() else {
+                    continue;
+                };
                 let waited = message.sent.saturating_sub(since);
                 broadcasts += 1;
                 if waited >= exchanges.round_trip.max(REACTION)
@@ -128,16 +203,34 @@ fn sends_nothing(run: &Run<'_>) -> Option<Count> {
 }
 
 /// Finds a node that has none of another's values, and to which no chain of links leads from there.
-fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Option<Count> {
-    let Gap { origin, unreached } =
-        gap.as_ref().filter(|_| exchanges.message_count == journal.messages().len())?;
-    let links: BTreeSet<(NodeId, NodeId)> = exchanges.requests.iter().map(|request| request.link).collect();
-    if links.is_empty() || links.iter().any(|&(src, dest)| src != dest && links.contains(&(dest, src))) {
+fn sends_one_way(
+    Run {
+        history,
+        journal,
+        exchanges,
+        gap,
+        ..
+    }: &Run<'_>,
+) -> Option<Count> {
+    let Gap { origin, unreached } = gap
+        .as_ref()
+        .filter(|_| exchanges.message_count == journal.messages().len())?;
+    let links: BTreeSet<(NodeId, NodeId)> = exchanges
+        .requests
+        .iter()
+        .map(|request| request.link)
+        .collect();
+    if links.is_empty()
+        || links
+            .iter()
+            .any(|&(src, dest)| src != dest && links.contains(&(dest, src)))
+    {
         return None;
     }
     let mut reached = BTreeSet::from([*origin]);
-    while let Some(&(_, dest)) =
-        links.iter().find(|(src, dest)| reached.contains(src) && !reached.contains(dest))
+    while let Some(&(_, dest)) = links
+        .iter()
+        .find(|(src, dest)| reached.contains(src) && !reached.contains(dest))
     {
         reached.insert(dest);
     }
@@ -152,7 +245,15 @@ fn sends_one_way(Run { history, journal, exchanges, gap, .. }: &Run<'_>) -> Opti
 
 /// Counts the new requests that leave just as the reply to the one before arrives. A ticker of one round trip does so
 /// too, so the node must send at once while it is idle, and its values must queue.
-fn waits_for_replies(Run { journal, exchanges, routes, gap, .. }: &Run<'_>) -> Option<Count> {
+fn waits_for_replies(
+    Run {
+        journal,
+        exchanges,
+        routes,
+        gap,
+        ..
+    }: &Run<'_>,
+) -> Option<Count> {
     if !exchanges.sends_at_once {
         return None;
     }
@@ -165,9 +266,12 @@ fn waits_for_replies(Run { journal, exchanges, routes, gap, .. }: &Run<'_>) -> O
         follows(request, request.last_of_node) || follows(request, request.last_on_link)
     };
     let chained: Vec<&Request<'_>> = requests.iter().filter(is_chained).collect();
-    let round_trip_ms = Some(exchanges.round_trip / MS).filter(|ms| *ms > 0 && !journal.has_batches())?;
+    let round_trip_ms =
+        Some(exchanges.round_trip / MS).filter(|ms| *ms > 0 && !journal.has_batches())?;
     let effect = match routes {
-        Some(Routes { median, .. }) if median.waited_ms > round_trip_ms * u64::from(median.hops) => {
+        Some(Routes { median, .. })
+            if median.waited_ms > round_trip_ms * u64::from(median.hops) =>
+        {
             format!("a value waits {} ms in nodes", median.waited_ms)
         }
         _ if gap.is_some() && is_sending_at_end(&chained, journal, exchanges.round_trip) => {
@@ -195,8 +299,19 @@ fn omits_value(run: &Run<'_>) -> Option<Count> {
     Some(Count { percent: ALL, text })
 }
 
-fn skips_node(Run { history, journal, gap, .. }: &Run<'_>) -> Option<String> {
-    let skipped = gap.as_ref()?.unreached.iter().find(|node| spread::is_skipped(history, journal, **node))?;
+fn skips_node(
+    Run {
+        history,
+        journal,
+        gap,
+        ..
+    }: &Run<'_>,
+) -> Option<String> {
+    let skipped = gap
+        .as_ref()?
+        .unreached
+        .iter()
+        .find(|node| spread::is_skipped(history, journal, **node))?;
     let name = &history.nodes()[skipped.index()];
     Some(format!(
         "No node sent a value to {name} in the whole run. Check that {name} is among the peers of some node."
@@ -205,11 +320,16 @@ fn skips_node(Run { history, journal, gap, .. }: &Run<'_>) -> Option<String> {
 
 /// Counts the repeats that follow the arrival of a copy. Timers that are a multiple of the latency seem to do so too, so
 /// the repeats must also multiply or never end.
-fn forwards_known(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+fn forwards_known(
+    Run {
+        journal, exchanges, ..
+    }: &Run<'_>,
+) -> Option<Count> {
     if journal.has_batches() {
         return None;
     }
-    let percent = exchanges.percent(multiplying_copies(exchanges).or_else(|| circulating_copies(exchanges))?);
+    let percent =
+        exchanges.percent(multiplying_copies(exchanges).or_else(|| circulating_copies(exchanges))?);
     let text = format!(
         "{percent:.0} % of the messages forward a value that the node already had. Forward a value only when it is new."
     );
@@ -224,7 +344,9 @@ fn multiplying_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Reques
     let together = exchanges
         .repeats()
         .filter(|(request, copy)| request.is_overtaken && request.sent - copy.sent <= REACTION);
-    let passed_on = repeats.iter().filter(|request| exchanges.has_copy_for_each_repeat(request));
+    let passed_on = repeats
+        .iter()
+        .filter(|request| exchanges.has_copy_for_each_repeat(request));
     let is_proven = percent(together.count(), repeats.len()) >= MANY
         && percent(passed_on.count(), repeats.len()) >= NEARLY_ALL;
     is_proven.then_some(repeats)
@@ -234,8 +356,10 @@ fn multiplying_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Reques
 fn circulating_copies<'e>(exchanges: &'e Exchanges<'_>) -> Option<Vec<&'e Request<'e>>> {
     let mut repeats = exchanges.endless_repeats();
     repeats.retain(|request| !request.has_msg_id || request.ignores_reply());
-    let prompted =
-        repeats.iter().filter(|request| exchanges.follows_copy(request, exchanges.reaction)).count();
+    let prompted = repeats
+        .iter()
+        .filter(|request| exchanges.follows_copy(request, exchanges.reaction))
+        .count();
     (exchanges.sends_at_once && percent(prompted, repeats.len()) >= NEARLY_ALL).then_some(repeats)
 }
 
@@ -245,16 +369,27 @@ fn has_retry_timer(exchanges: &Exchanges<'_>) -> bool {
         .repeats()
         .filter(|(request, _)| !exchanges.follows_copy(request, REACTION + exchanges.reaction))
         .count();
-    percent(unprompted, exchanges.repeats().count()) >= SOME && multiplying_copies(exchanges).is_none()
+    percent(unprompted, exchanges.repeats().count()) >= SOME
+        && multiplying_copies(exchanges).is_none()
 }
 
 /// Counts the endless repeats of requests that never get a reply. Many nodes forget it only for a value that they know.
-fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+fn never_answers(
+    Run {
+        journal, exchanges, ..
+    }: &Run<'_>,
+) -> Option<Count> {
     if journal.has_batches() || !has_retry_timer(exchanges) {
         return None;
     }
-    let answered = exchanges.requests.iter().filter(|request| request.answered.is_some());
-    let with_reply: FxHashSet<_> = answered.clone().map(|request| (request.link, request.content)).collect();
+    let answered = exchanges
+        .requests
+        .iter()
+        .filter(|request| request.answered.is_some());
+    let with_reply: FxHashSet<_> = answered
+        .clone()
+        .map(|request| (request.link, request.content))
+        .collect();
     let mut by_kind: BTreeMap<&str, Vec<&Request<'_>>> = BTreeMap::new();
     for request in exchanges.endless_repeats() {
         if request.has_msg_id
@@ -264,15 +399,24 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
             by_kind.entry(&request.kind).or_default().push(request);
         }
     }
-    let (kind, repeats) = by_kind.into_iter().max_by_key(|(_, repeats)| repeats.len())?;
+    let (kind, repeats) = by_kind
+        .into_iter()
+        .max_by_key(|(_, repeats)| repeats.len())?;
     let is_ever_answered = answered.into_iter().any(|request| request.kind == kind);
     // Gossip of the whole state, in pages, expects no reply.
     if !is_ever_answered && repeats.iter().any(|request| request.has_list) {
         return None;
     }
-    let kind: String = kind.chars().filter(|c| c.is_alphanumeric() || "_-".contains(*c)).take(40).collect();
+    let kind: String = kind
+        .chars()
+        .filter(|c| c.is_alphanumeric() || "_-".contains(*c))
+        .take(40)
+        .collect();
     let (name, requests) = match kind.as_str() {
-        "" => ("A request without a `type`".to_owned(), "requests".to_owned()),
+        "" => (
+            "A request without a `type`".to_owned(),
+            "requests".to_owned(),
+        ),
         kind => (format!("`{kind}`"), format!("`{kind}` requests")),
     };
     let percent = exchanges.percent(repeats);
@@ -294,7 +438,10 @@ fn never_answers(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
 /// too soon.
 fn never_waits_for_reply(exchanges: &Exchanges<'_>) -> bool {
     let repeats = exchanges.repeats().count();
-    let ignoring = exchanges.repeats().filter(|(request, _)| request.ignores_reply()).count();
+    let ignoring = exchanges
+        .repeats()
+        .filter(|(request, _)| request.ignores_reply())
+        .count();
     let waiting = exchanges.repeats().filter(|(request, copy)| {
         request.has_list || !copy.has_msg_id || copy.answered.is_some_and(|at| at < request.sent)
     });
@@ -307,20 +454,34 @@ fn never_waits_for_reply(exchanges: &Exchanges<'_>) -> bool {
 fn early_repeats<'e>(exchanges: &'e Exchanges<'_>) -> (Vec<&'e Request<'e>>, Vec<u64>) {
     let early = exchanges.repeats().filter(|(request, copy)| {
         // Without a `msg_id`, nothing shows that the sender waits for an answer.
-        copy.has_msg_id && copy.answered.or(copy.confirmed).is_some_and(|at| request.sent <= at)
+        copy.has_msg_id
+            && copy
+                .answered
+                .or(copy.confirmed)
+                .is_some_and(|at| request.sent <= at)
     });
-    let (early, delays): (Vec<&Request<'_>>, Vec<u64>) =
-        early.map(|(request, copy)| (request, request.sent - copy.sent)).unzip();
-    let ignoring = exchanges.repeats().filter(|(request, _)| request.ignores_reply()).count();
+    let (early, delays): (Vec<&Request<'_>>, Vec<u64>) = early
+        .map(|(request, copy)| (request, request.sent - copy.sent))
+        .unzip();
+    let ignoring = exchanges
+        .repeats()
+        .filter(|(request, _)| request.ignores_reply())
+        .count();
     let overtaken = early.iter().filter(|request| request.is_overtaken).count();
     let ends_with_reply = percent(ignoring, exchanges.repeats().count()) < MOST;
-    let are_retries =
-        (ends_with_reply || never_waits_for_reply(exchanges)) && percent(overtaken, early.len()) >= MANY;
-    if are_retries { (early, delays) } else { Default::default() }
+    let are_retries = (ends_with_reply || never_waits_for_reply(exchanges))
+        && percent(overtaken, early.len()) >= MANY;
+    if are_retries {
+        (early, delays)
+    } else {
+        Default::default()
+    }
 }
 
 fn repeats_early(run: &Run<'_>) -> Option<Count> {
-    let Run { journal, exchanges, .. } = run;
+    let Run {
+        journal, exchanges, ..
+    } = run;
     // A longer wait would not end the repeats of a node that overlooks its confirmations.
     if never_answers(run).is_some_and(|count| count.percent >= MANY) {
         return None;
@@ -331,8 +492,11 @@ fn repeats_early(run: &Run<'_>) -> Option<Count> {
     // A later repeat has met a slow peer, and one at once is no timeout.
     let after_ms = median_ms(delays).filter(|ms| (1..=round_trip_ms).contains(ms))?;
     let percent = exchanges.percent(repeats);
-    let and_stop =
-        if never_waits_for_reply(exchanges) { ", and stop once an answer has arrived" } else { "" };
+    let and_stop = if never_waits_for_reply(exchanges) {
+        ", and stop once an answer has arrived"
+    } else {
+        ""
+    };
     let text = format!(
         "Requests are sent again after {after_ms} ms, before the answer could arrive: a round trip takes {round_trip_ms} ms. That causes \
          {percent:.0} % of the messages. Wait longer before sending again{and_stop}."
@@ -340,9 +504,16 @@ fn repeats_early(run: &Run<'_>) -> Option<Count> {
     (!journal.has_batches() && has_retry_timer(exchanges)).then_some(Count { percent, text })
 }
 
-fn repeats_behind_batcher(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Count> {
+fn repeats_behind_batcher(
+    Run {
+        journal, exchanges, ..
+    }: &Run<'_>,
+) -> Option<Count> {
     // Gossip of the whole state, in pages, goes on after its reply.
-    if exchanges.repeats().any(|(request, _)| request.has_list && request.ignores_reply()) {
+    if exchanges
+        .repeats()
+        .any(|(request, _)| request.has_list && request.ignores_reply())
+    {
         return None;
     }
     let (repeats, _) = early_repeats(exchanges);
@@ -354,7 +525,15 @@ fn repeats_behind_batcher(Run { journal, exchanges, .. }: &Run<'_>) -> Option<Co
 }
 
 /// Counts the requests that leave together with another on their link, if values wait in nodes and travel alone.
-fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -> Option<Count> {
+fn sends_one_by_one(
+    Run {
+        history,
+        journal,
+        exchanges,
+        routes,
+        ..
+    }: &Run<'_>,
+) -> Option<Count> {
     const MAX_VALUES_PER_MESSAGE: f64 = 1.1;
     let routes = (*routes)?;
     routes.wait_in_each_node_ms()?;
@@ -372,11 +551,15 @@ fn sends_one_by_one(Run { history, journal, exchanges, routes, .. }: &Run<'_>) -
     let follows_another = |request: &&Request<'_>| {
         let before = request.last_on_link.map(|index| &requests[index]);
         before.is_some_and(|before| {
-            before.kind == request.kind && !before.has_list && request.sent - before.sent <= REACTION
+            before.kind == request.kind
+                && !before.has_list
+                && request.sent - before.sent <= REACTION
         })
     };
     // Batches would only hide the repeats, which have rows of their own.
-    let new = requests.iter().filter(|request| request.last_copy.is_none());
+    let new = requests
+        .iter()
+        .filter(|request| request.last_copy.is_none());
     let percent = exchanges.percent(new.filter(follows_another));
     let text = format!(
         "On each tick, the node sends one value in each message. Send each peer all its values in one message, which saves {percent:.0} %."

@@ -61,19 +61,43 @@ impl EfficiencyLimits {
 impl fmt::Display for EfficiencyLimits {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [median, max] = [self.median_latency, self.max_latency].map(|limit| limit.as_millis());
-        write!(f, "msgs/op < {:.2}, median < {median} ms, max < {max} ms", self.msgs_per_op)
+        write!(
+            f,
+            "msgs/op < {:.2}, median < {median} ms, max < {max} ms",
+            self.msgs_per_op
+        )
     }
 }
 
-const EFFICIENT_BROADCAST: Stage = Stage { latency_ms: 100, ..Stage::new(WorkloadKind::Broadcast, 25, 100) };
-const LOG: Stage = Stage { clients_per_node: 2, ..Stage::new(WorkloadKind::Kafka, 2, 1000) };
-const TRANSACTIONS: Stage =
-    Stage { workload: WorkloadKind::TxnRwRegister, consistency_model: Some("read-uncommitted"), ..LOG };
-const AVAILABLE_TRANSACTIONS: Stage = Stage { total_availability: true, partitions: true, ..TRANSACTIONS };
+const EFFICIENT_BROADCAST: Stage = Stage {
+    latency_ms: 100,
+    ..Stage::new(WorkloadKind::Broadcast, 25, 100)
+};
+const LOG: Stage = Stage {
+    clients_per_node: 2,
+    ..Stage::new(WorkloadKind::Kafka, 2, 1000)
+};
+const TRANSACTIONS: Stage = Stage {
+    workload: WorkloadKind::TxnRwRegister,
+    consistency_model: Some("read-uncommitted"),
+    ..LOG
+};
+const AVAILABLE_TRANSACTIONS: Stage = Stage {
+    total_availability: true,
+    partitions: true,
+    ..TRANSACTIONS
+};
 
 impl Challenge {
     pub const ALL: &[Challenge] = &[
-        Challenge::new("1", &[Stage { seconds: 10, rate: None, ..Stage::new(WorkloadKind::Echo, 1, 0) }]),
+        Challenge::new(
+            "1",
+            &[Stage {
+                seconds: 10,
+                rate: None,
+                ..Stage::new(WorkloadKind::Echo, 1, 0)
+            }],
+        ),
         Challenge::new(
             "2",
             &[Stage {
@@ -85,7 +109,13 @@ impl Challenge {
         ),
         Challenge::new("3a", &[Stage::new(WorkloadKind::Broadcast, 1, 10)]),
         Challenge::new("3b", &[Stage::new(WorkloadKind::Broadcast, 5, 10)]),
-        Challenge::new("3c", &[Stage { partitions: true, ..Stage::new(WorkloadKind::Broadcast, 5, 10) }]),
+        Challenge::new(
+            "3c",
+            &[Stage {
+                partitions: true,
+                ..Stage::new(WorkloadKind::Broadcast, 5, 10)
+            }],
+        ),
         Challenge {
             name: "3d",
             stages: &[EFFICIENT_BROADCAST],
@@ -96,20 +126,40 @@ impl Challenge {
             stages: &[EFFICIENT_BROADCAST],
             limits: Some(EfficiencyLimits::CHALLENGE_3E),
         },
-        Challenge::new("4", &[Stage { partitions: true, ..Stage::new(WorkloadKind::GCounter, 3, 100) }]),
+        Challenge::new(
+            "4",
+            &[Stage {
+                partitions: true,
+                ..Stage::new(WorkloadKind::GCounter, 3, 100)
+            }],
+        ),
         Challenge::new("5a", &[Stage { nodes: 1, ..LOG }]),
         Challenge::new("5b", &[LOG]),
         Challenge::new("5c", &[LOG]),
-        Challenge::new("6a", &[Stage { nodes: 1, total_availability: true, ..TRANSACTIONS }]),
+        Challenge::new(
+            "6a",
+            &[Stage {
+                nodes: 1,
+                total_availability: true,
+                ..TRANSACTIONS
+            }],
+        ),
         Challenge::new("6b", &[TRANSACTIONS, AVAILABLE_TRANSACTIONS]),
         Challenge::new(
             "6c",
-            &[Stage { consistency_model: Some("read-committed"), ..AVAILABLE_TRANSACTIONS }],
+            &[Stage {
+                consistency_model: Some("read-committed"),
+                ..AVAILABLE_TRANSACTIONS
+            }],
         ),
     ];
 
     const fn new(name: &'static str, stages: &'static [Stage]) -> Challenge {
-        Challenge { name, stages, limits: None }
+        Challenge {
+            name,
+            stages,
+            limits: None,
+        }
     }
 
     /// Looks up a challenge, ignoring case. The error lists all challenges.
@@ -126,7 +176,9 @@ impl Challenge {
     /// Like [`Challenge::from_name`], for a name that need not be that of a challenge.
     #[doc(hidden)]
     pub fn find(name: &str) -> Option<&'static Challenge> {
-        Challenge::ALL.iter().find(|challenge| challenge.name.eq_ignore_ascii_case(name))
+        Challenge::ALL
+            .iter()
+            .find(|challenge| challenge.name.eq_ignore_ascii_case(name))
     }
 
     /// Looks up a list of challenges, such as `3b,3c`, and drops duplicates.
@@ -144,7 +196,10 @@ impl Challenge {
     /// Returns one line per stage: the name of its challenge, and its flags.
     pub fn list() -> String {
         let lines = |challenge: &'static Challenge| {
-            challenge.stages.iter().map(|stage| format!("{:3} {}\n", challenge.name, stage.flags()))
+            challenge
+                .stages
+                .iter()
+                .map(|stage| format!("{:3} {}\n", challenge.name, stage.flags()))
         };
         Challenge::ALL.iter().flat_map(lines).collect()
     }
@@ -178,18 +233,30 @@ impl Stage {
 
     pub fn settings(&self) -> Settings {
         let defaults = maelstrom_defaults();
-        let faults = if self.partitions { Faults::partition() } else { Faults::NONE };
+        let faults = if self.partitions {
+            Faults::partition()
+        } else {
+            Faults::NONE
+        };
         Settings {
             workload: self.workload,
             node_count: self.nodes,
             concurrency: Concurrency::PerNode(self.clients_per_node),
             time_limit: Duration::from_secs(self.seconds),
             rate: self.rate.map_or(defaults.rate, f64::from),
-            latency: Latency { mean: Duration::from_millis(self.latency_ms), ..defaults.latency },
+            latency: Latency {
+                mean: Duration::from_millis(self.latency_ms),
+                ..defaults.latency
+            },
             availability: self.total_availability.then_some(Availability::Total),
             consistency_models: (self.consistency_model)
-                .map_or_else(ConsistencyModels::default, |name| name.parse().expect("a known model")),
-            nemesis: Nemesis { faults, ..defaults.nemesis },
+                .map_or_else(ConsistencyModels::default, |name| {
+                    name.parse().expect("a known model")
+                }),
+            nemesis: Nemesis {
+                faults,
+                ..defaults.nemesis
+            },
             ..defaults
         }
     }
@@ -199,15 +266,29 @@ impl Stage {
         let all = [
             ("workload", Some(self.workload.to_string())),
             ("node_count", Some(self.nodes.to_string())),
-            ("concurrency", (self.clients_per_node > 1).then(|| format!("{}n", self.clients_per_node))),
+            (
+                "concurrency",
+                (self.clients_per_node > 1).then(|| format!("{}n", self.clients_per_node)),
+            ),
             ("time_limit", Some(self.seconds.to_string())),
             ("rate", self.rate.map(|rate| rate.to_string())),
-            ("latency", (self.latency_ms > 0).then(|| self.latency_ms.to_string())),
-            ("availability", self.total_availability.then(|| "total".to_owned())),
-            ("consistency_models", self.consistency_model.map(str::to_owned)),
+            (
+                "latency",
+                (self.latency_ms > 0).then(|| self.latency_ms.to_string()),
+            ),
+            (
+                "availability",
+                self.total_availability.then(|| "total".to_owned()),
+            ),
+            (
+                "consistency_models",
+                self.consistency_model.map(str::to_owned),
+            ),
             ("nemesis", self.partitions.then(|| "partition".to_owned())),
         ];
-        all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+        all.into_iter()
+            .filter_map(|(name, value)| Some((name, value?)))
+            .collect()
     }
 
     /// Returns the flags of `maelstrom test` for this stage.
@@ -216,20 +297,33 @@ impl Stage {
             "workload" => format!("-w {value}"),
             _ => format!("--{} {value}", name.replace('_', "-")),
         };
-        self.explicit_settings().into_iter().map(flag).collect::<Vec<_>>().join(" ")
+        self.explicit_settings()
+            .into_iter()
+            .map(flag)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// Iterates over the settings in which a run differs from this stage. A different time limit does not count.
-    pub fn differences(&self, settings: &Settings) -> impl Iterator<Item = &'static SettingDef> + use<> {
+    pub fn differences(
+        &self,
+        settings: &Settings,
+    ) -> impl Iterator<Item = &'static SettingDef> + use<> {
         let official = self.settings();
-        let actual = Settings { time_limit: official.time_limit, ..settings.clone() };
-        SettingDef::ALL.iter().filter(move |setting| (setting.get)(&official) != (setting.get)(&actual))
+        let actual = Settings {
+            time_limit: official.time_limit,
+            ..settings.clone()
+        };
+        SettingDef::ALL
+            .iter()
+            .filter(move |setting| (setting.get)(&official) != (setting.get)(&actual))
     }
 
     /// Returns the flags of this stage that a run overrode.
     pub fn deviations(&self, settings: &Settings, max_operations: Option<u64>) -> String {
         let official = self.settings();
-        let flag = |setting: &SettingDef| format!("--{} {}", setting.flag(), setting.text_of(&official));
+        let flag =
+            |setting: &SettingDef| format!("--{} {}", setting.flag(), setting.text_of(&official));
         let mut flags: Vec<String> = self.differences(settings).map(flag).collect();
         flags.extend(max_operations.map(|_| "no --max-operations".to_owned()));
         flags.join(" ")
@@ -244,7 +338,11 @@ pub fn maelstrom_defaults() -> Settings {
 
 /// Returns the error for a command line with neither a challenge nor a workload.
 pub fn nothing_to_test() -> UsageError {
-    let workloads = WorkloadKind::ALL.iter().map(|workload| workload.name()).collect::<Vec<_>>().join(", ");
+    let workloads = WorkloadKind::ALL
+        .iter()
+        .map(|workload| workload.name())
+        .collect::<Vec<_>>()
+        .join(", ");
     UsageError::new(format!(
         "say what to test: a challenge, such as --challenge 3b, or a workload: -w {workloads}"
     ))
@@ -260,10 +358,18 @@ pub fn workload_settings(workload: WorkloadKind) -> Settings {
         workload => workload,
     };
     let mut settings = maelstrom_defaults();
-    let stages = Challenge::ALL.iter().flat_map(|challenge| challenge.stages).map(|stage| stage.settings());
+    let stages = Challenge::ALL
+        .iter()
+        .flat_map(|challenge| challenge.stages)
+        .map(|stage| stage.settings());
     for stage in stages.filter(|stage| stage.workload == similar) {
-        settings.nemesis.faults =
-            Faults::of(settings.nemesis.faults.kinds().chain(stage.nemesis.faults.kinds()));
+        settings.nemesis.faults = Faults::of(
+            settings
+                .nemesis
+                .faults
+                .kinds()
+                .chain(stage.nemesis.faults.kinds()),
+        );
         settings.consistency_models = stage.consistency_models;
     }
     settings
@@ -276,23 +382,35 @@ mod tests {
     #[test]
     fn names_ignore_case_and_an_unknown_name_lists_all() {
         assert_eq!(Challenge::from_name("5B").expect("a challenge").name, "5b");
-        assert!(Challenge::from_name("9").unwrap_err().to_string().contains("g-counter"));
+        assert!(
+            Challenge::from_name("9")
+                .unwrap_err()
+                .to_string()
+                .contains("g-counter")
+        );
     }
 
     #[test]
     fn overridden_flags_are_deviations_except_the_time_limit() {
-        let stage = Challenge::from_name("3c").expect("a challenge").last_stage();
+        let stage = Challenge::from_name("3c")
+            .expect("a challenge")
+            .last_stage();
         let deviations = |changes: &[(&str, &str)], max_operations| {
             let mut settings = stage.settings();
             for (name, text) in changes {
                 let setting = SettingDef::named(name).unwrap();
-                setting.apply(&mut settings, &setting.parse_list(text).unwrap()[0]).unwrap();
+                setting
+                    .apply(&mut settings, &setting.parse_list(text).unwrap()[0])
+                    .unwrap();
             }
             stage.deviations(&settings, max_operations)
         };
         assert_eq!(deviations(&[("time_limit", "2")], None), "");
         assert_eq!(deviations(&[], Some(20)), "no --max-operations");
-        assert_eq!(deviations(&[("nemesis", "none"), ("rate", "1")], None), "--rate 10 --nemesis partition");
+        assert_eq!(
+            deviations(&[("nemesis", "none"), ("rate", "1")], None),
+            "--rate 10 --nemesis partition"
+        );
         assert_eq!(deviations(&[("recovery", "1s")], None), "--recovery 10s");
     }
 }

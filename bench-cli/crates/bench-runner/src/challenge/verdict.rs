@@ -58,7 +58,9 @@ impl ChallengeVerdict {
         let outcome = match outcome {
             failed if !failed.is_passed() => failed,
             _ if !deviations.is_empty() => ChallengeOutcome::Deviates(deviations),
-            _ if measured.never_communicated(&config.settings) => ChallengeOutcome::PassedWithoutMessages,
+            _ if measured.never_communicated(&config.settings) => {
+                ChallengeOutcome::PassedWithoutMessages
+            }
             passed => passed,
         };
         ChallengeVerdict { challenge, outcome }
@@ -83,12 +85,23 @@ impl ChallengeOutcome {
     /// Lists the metrics that exceed their limits, or all if none does.
     fn shown_metrics(&self) -> String {
         let metrics = self.limited_metrics();
-        let shown = metrics.iter().filter(|metric| self.is_passed() || !metric.is_within_limit());
-        shown.map(ToString::to_string).collect::<Vec<_>>().join(", ")
+        let shown = metrics
+            .iter()
+            .filter(|metric| self.is_passed() || !metric.is_within_limit());
+        shown
+            .map(ToString::to_string)
+            .collect::<Vec<_>>()
+            .join(", ")
     }
 
     fn limited_metrics(&self) -> Vec<Metric> {
-        let ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms } = *self else {
+        let ChallengeOutcome::Efficiency {
+            limits,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+        } = *self
+        else {
             return Vec::new();
         };
         RunLimits::from(limits).metrics([msgs_per_op, median_ms, max_ms])
@@ -104,8 +117,18 @@ pub struct RunLimits {
 }
 
 impl From<EfficiencyLimits> for RunLimits {
-    fn from(EfficiencyLimits { msgs_per_op, median_latency, max_latency }: EfficiencyLimits) -> RunLimits {
-        RunLimits { msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
+    fn from(
+        EfficiencyLimits {
+            msgs_per_op,
+            median_latency,
+            max_latency,
+        }: EfficiencyLimits,
+    ) -> RunLimits {
+        RunLimits {
+            msgs_per_op: Some(msgs_per_op),
+            median: Some(median_latency),
+            max: Some(max_latency),
+        }
     }
 }
 
@@ -114,7 +137,11 @@ impl RunLimits {
     #[doc(hidden)]
     pub fn and(self, other: RunLimits) -> RunLimits {
         RunLimits {
-            msgs_per_op: self.msgs_per_op.into_iter().chain(other.msgs_per_op).reduce(f64::min),
+            msgs_per_op: self
+                .msgs_per_op
+                .into_iter()
+                .chain(other.msgs_per_op)
+                .reduce(f64::min),
             median: self.median.into_iter().chain(other.median).min(),
             max: self.max.into_iter().chain(other.max).min(),
         }
@@ -123,17 +150,25 @@ impl RunLimits {
     /// Returns the flags that set these limits, with their values.
     pub fn flags(self) -> impl Iterator<Item = (&'static str, String)> {
         let flags = [
-            ("max-msgs-per-op", self.msgs_per_op.map(|limit| limit.to_string())),
+            (
+                "max-msgs-per-op",
+                self.msgs_per_op.map(|limit| limit.to_string()),
+            ),
             ("max-median", self.median.map(durations::typed)),
             ("max-latency", self.max.map(durations::typed)),
         ];
-        flags.into_iter().filter_map(|(name, value)| Some((name, value?)))
+        flags
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, value?)))
     }
 
     /// Returns the finding of a run that misses a limit.
     #[doc(hidden)]
     pub fn finding(self, measured: &Measurements) -> Option<Finding> {
-        let missed = self.metrics(figures(measured)).into_iter().filter(|metric| !metric.is_within_limit());
+        let missed = self
+            .metrics(figures(measured))
+            .into_iter()
+            .filter(|metric| !metric.is_within_limit());
         let missed: Vec<String> = missed.map(|metric| metric.to_string()).collect();
         (!missed.is_empty()).then(|| Finding::new(Cause::Limits, missed.join(", ")))
     }
@@ -147,7 +182,12 @@ impl RunLimits {
         };
         let text = format!("{msgs_per_op:.2} msgs/op");
         let metrics = [
-            self.msgs_per_op.map(|limit| Metric { name: "msgs/op", value: msgs_per_op, text, limit }),
+            self.msgs_per_op.map(|limit| Metric {
+                name: "msgs/op",
+                value: msgs_per_op,
+                text,
+                limit,
+            }),
             self.median.map(|limit| latency("median", median_ms, limit)),
             self.max.map(|limit| latency("max", max_ms, limit)),
         ];
@@ -172,7 +212,12 @@ impl Metric {
 
 impl fmt::Display for Metric {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Metric { name, value, text, limit } = self;
+        let Metric {
+            name,
+            value,
+            text,
+            limit,
+        } = self;
         match value {
             value if value.is_infinite() => write!(f, "{name} not measured (limit {limit})"),
             value if value == limit => write!(f, "{text} (must be below {limit})"),
@@ -184,21 +229,38 @@ impl fmt::Display for Metric {
 /// Returns a run's msgs/op, and its median and max latency in ms. A missing measurement is treated as infinite,
 /// and so exceeds its limit.
 fn figures(measured: &Measurements) -> [f64; 3] {
-    let [median_ms, max_ms] =
-        measured.stable_latencies.map_or([f64::INFINITY; 2], |ms| [ms.median as f64, ms.max as f64]);
-    [measured.msgs_per_op().unwrap_or(f64::INFINITY), median_ms, max_ms]
+    let [median_ms, max_ms] = measured
+        .stable_latencies
+        .map_or([f64::INFINITY; 2], |ms| [ms.median as f64, ms.max as f64]);
+    [
+        measured.msgs_per_op().unwrap_or(f64::INFINITY),
+        median_ms,
+        max_ms,
+    ]
 }
 
 fn efficiency(limits: EfficiencyLimits, measured: &Measurements) -> ChallengeOutcome {
     let [msgs_per_op, median_ms, max_ms] = figures(measured);
-    ChallengeOutcome::Efficiency { limits, msgs_per_op, median_ms, max_ms }
+    ChallengeOutcome::Efficiency {
+        limits,
+        msgs_per_op,
+        median_ms,
+        max_ms,
+    }
 }
 
 fn log_cost(result: &TestResult, measured: &Measurements) -> ChallengeOutcome {
     let lin_kv = Address::Service(Service::LinKv);
-    let to_lin_kv = result.journal.messages().iter().filter(|message| message.dest == lin_kv).count();
+    let to_lin_kv = result
+        .journal
+        .messages()
+        .iter()
+        .filter(|message| message.dest == lin_kv)
+        .count();
     let [median_ms, p95_ms] = checker::operation_latencies(&result.history)
-        .map_or([0.0; 2], |all| [all.median, all.p95].map(|ns| ns as f64 / 1e6));
+        .map_or([0.0; 2], |all| {
+            [all.median, all.p95].map(|ns| ns as f64 / 1e6)
+        });
     ChallengeOutcome::LogCost {
         msgs_per_op: measured.msgs_per_op().unwrap_or_default(),
         lin_kv_per_op: to_lin_kv as f64 / measured.operations.max(1) as f64,
@@ -213,16 +275,35 @@ impl fmt::Display for ChallengeVerdict {
         match &self.outcome {
             ChallengeOutcome::Passed => write!(f, "Challenge {name} is passed."),
             ChallengeOutcome::PassedWithoutMessages => {
-                write!(f, "Challenge {name} is passed, although no node sent a message to another one.")
+                write!(
+                    f,
+                    "Challenge {name} is passed, although no node sent a message to another one."
+                )
             }
             ChallengeOutcome::Deviates(flags) => {
-                write!(f, "This run is valid, but it is not challenge {name}, which has {flags}.")
+                write!(
+                    f,
+                    "This run is valid, but it is not challenge {name}, which has {flags}."
+                )
             }
             ChallengeOutcome::Efficiency { .. } => {
-                let verb = if self.is_passed() { "is passed" } else { "failed" };
-                write!(f, "Challenge {name} {verb}: {}", self.outcome.shown_metrics())
+                let verb = if self.is_passed() {
+                    "is passed"
+                } else {
+                    "failed"
+                };
+                write!(
+                    f,
+                    "Challenge {name} {verb}: {}",
+                    self.outcome.shown_metrics()
+                )
             }
-            ChallengeOutcome::LogCost { msgs_per_op, lin_kv_per_op, median_ms, p95_ms } => write!(
+            ChallengeOutcome::LogCost {
+                msgs_per_op,
+                lin_kv_per_op,
+                median_ms,
+                p95_ms,
+            } => write!(
                 f,
                 "Challenge {name} is passed: {msgs_per_op:.2} msgs/op, {lin_kv_per_op:.2} of them requests to \
                  lin-kv; median latency {median_ms:.1} ms, 95th percentile {p95_ms:.1} ms"
@@ -239,9 +320,22 @@ mod tests {
 
     fn verdict(name: &str, server_messages: u64, max: Option<u64>) -> ChallengeVerdict {
         let challenge = Challenge::from_name(name).expect("a challenge");
-        let stable_latencies = max.map(|max| Quantiles { min: 0, median: 300, p95: 300, p99: 300, max });
-        let measured = Measurements { operations: 10, server_messages, stable_latencies };
-        ChallengeVerdict { challenge, outcome: efficiency(challenge.limits.expect("limits"), &measured) }
+        let stable_latencies = max.map(|max| Quantiles {
+            min: 0,
+            median: 300,
+            p95: 300,
+            p99: 300,
+            max,
+        });
+        let measured = Measurements {
+            operations: 10,
+            server_messages,
+            stable_latencies,
+        };
+        ChallengeVerdict {
+            challenge,
+            outcome: efficiency(challenge.limits.expect("limits"), &measured),
+        }
     }
 
     #[test]
@@ -263,8 +357,14 @@ mod tests {
     #[test]
     fn a_failure_names_only_the_missed_limits() {
         let sentence = |messages, max| verdict("3d", messages, max).to_string();
-        assert_eq!(sentence(40, Some(1220)), "Challenge 3d failed: max 1220 ms (limit 600)");
-        assert_eq!(sentence(300, Some(500)), "Challenge 3d failed: 30.00 msgs/op (must be below 30)");
+        assert_eq!(
+            sentence(40, Some(1220)),
+            "Challenge 3d failed: max 1220 ms (limit 600)"
+        );
+        assert_eq!(
+            sentence(300, Some(500)),
+            "Challenge 3d failed: 30.00 msgs/op (must be below 30)"
+        );
         assert!(sentence(40, None).ends_with("max not measured (limit 600)"));
     }
 }

@@ -24,9 +24,14 @@ impl FromStr for CrashPoint {
     type Err = String;
 
     fn from_str(text: &str) -> Result<CrashPoint, String> {
-        let parts = text.rsplit_once(':').and_then(|(node, outputs)| Some((node, outputs.parse().ok()?)));
+        let parts = text
+            .rsplit_once(':')
+            .and_then(|(node, outputs)| Some((node, outputs.parse().ok()?)));
         let (node, outputs) = parts.ok_or("give a node and a number of outputs, such as n1:57")?;
-        Ok(CrashPoint { node: node.to_owned(), outputs })
+        Ok(CrashPoint {
+            node: node.to_owned(),
+            outputs,
+        })
     }
 }
 
@@ -36,10 +41,19 @@ mod tests {
 
     #[test]
     fn display_and_parse_round_trip() {
-        let kill = CrashPoint { node: "n1".to_owned(), outputs: 57 };
-        assert_eq!((kill.to_string().as_str(), "n1:57".parse()), ("n1:57", Ok(kill.clone())));
+        let kill = CrashPoint {
+            node: "n1".to_owned(),
+            outputs: 57,
+        };
+        assert_eq!(
+            (kill.to_string().as_str(), "n1:57".parse()),
+            ("n1:57", Ok(kill.clone()))
+        );
         for text in ["n1", "57", "n1:", "n1:-1"] {
-            assert!(text.parse::<CrashPoint>().unwrap_err().contains("n1:57"), "{text}");
+            assert!(
+                text.parse::<CrashPoint>().unwrap_err().contains("n1:57"),
+                "{text}"
+            );
         }
     }
 }

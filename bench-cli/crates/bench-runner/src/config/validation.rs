@@ -23,10 +23,12 @@ impl TestConfig {
             ));
         }
         match &self.output_kill {
-            Some(CrashPoint { node, .. }) if !self.names.contains(node) => Err(InvalidSetting(format!(
-                "--kill-after-output: there is no node {node:?}; nodes: {}",
-                self.names.join(", ")
-            ))),
+            Some(CrashPoint { node, .. }) if !self.names.contains(node) => {
+                Err(InvalidSetting(format!(
+                    "--kill-after-output: there is no node {node:?}; nodes: {}",
+                    self.names.join(", ")
+                )))
+            }
             _ => Ok(()),
         }
     }

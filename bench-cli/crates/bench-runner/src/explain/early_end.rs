@@ -19,25 +19,45 @@ const TOO_SLOW: &str = "spreads-too-slowly";
 
 /// Relabels a counterexample if its value was still propagating when the run ended: as [`TOO_SHORT`], unless the run had
 /// the whole recovery. Returns any other counterexample unchanged.
-pub fn explain(history: &History, journal: &Journal, counterexample: Counterexample) -> Counterexample {
+pub fn explain(
+    history: &History,
+    journal: &Journal,
+    counterexample: Counterexample,
+) -> Counterexample {
     if !is_propagating(history, journal, &counterexample) {
         return counterexample;
     }
     let name = |event: u32| history.node_at(event);
     let lacking = list(counterexample.lacking.iter().map(|&read| name(read)));
-    let (node, value) = (name(counterexample.moments[0].operation), &counterexample.subjects[0]);
+    let (node, value) = (
+        name(counterexample.moments[0].operation),
+        &counterexample.subjects[0],
+    );
     let words = Counterexample::new(
-        if has_whole_recovery(history) { TOO_SLOW } else { TOO_SHORT },
+        if has_whole_recovery(history) {
+            TOO_SLOW
+        } else {
+            TOO_SHORT
+        },
         &[("node", &node), ("value", value), ("lacking", &lacking)],
         Vec::new(),
     );
-    Counterexample { kind: words.kind, headline: words.headline, advice: words.advice, ..counterexample }
+    Counterexample {
+        kind: words.kind,
+        headline: words.headline,
+        advice: words.advice,
+        ..counterexample
+    }
 }
 
 fn has_whole_recovery(history: &History) -> bool {
     let events = history.events();
-    let Some(first_final) = events.iter().position(|event| event.is_final) else { return false };
-    let last_before = events[..first_final].iter().rfind(|event| event.kind == OpType::Invoke);
+    let Some(first_final) = events.iter().position(|event| event.is_final) else {
+        return false;
+    };
+    let last_before = events[..first_final]
+        .iter()
+        .rfind(|event| event.kind == OpType::Invoke);
     let recovery = Settings::default().recovery.as_nanos() as u64;
     last_before.is_some_and(|last| events[first_final].time.saturating_sub(last.time) >= recovery)
 }
@@ -45,24 +65,35 @@ fn has_whole_recovery(history: &History) -> bool {
 /// Returns whether a set's value was still propagating at the final reads of the nodes that lack it.
 fn is_propagating(history: &History, journal: &Journal, counterexample: &Counterexample) -> bool {
     let last_reads: BTreeMap<NodeId, u64> = counterexample.lacking_nodes(history).collect();
-    if counterexample.lacking.iter().any(|&read| !history.event(read).is_final) {
+    if counterexample
+        .lacking
+        .iter()
+        .any(|&read| !history.event(read).is_final)
+    {
         // One of these nodes answered no final read, so more time would not have helped.
         return false;
     }
-    let (Some(&end), Some(added)) = (last_reads.values().min(), counterexample.moments.first()) else {
+    let (Some(&end), Some(added)) = (last_reads.values().min(), counterexample.moments.first())
+    else {
         return false;
     };
     let added = history.began(added.operation);
     // The time at which the value first reached each node.
     let mut arrivals: BTreeMap<NodeId, u64> = BTreeMap::new();
     for message in journal.about(&counterexample.subjects) {
-        let in_flight = message.lost.filter(|(_, why)| *why == Loss::Ended).map(|(at, _)| at);
+        let in_flight = message
+            .lost
+            .filter(|(_, why)| *why == Loss::Ended)
+            .map(|(at, _)| at);
         if let (Address::Node(dest), Some(at)) = (message.dest, message.delivered.or(in_flight)) {
             let first = arrivals.entry(dest).or_insert(at);
             *first = at.min(*first);
         }
     }
-    if last_reads.iter().any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read)) {
+    if last_reads
+        .iter()
+        .any(|(node, read)| arrivals.get(node).is_some_and(|at| at < read))
+    {
         // A node received the value before its final read and then lost it, so more time would not have
         // helped.
         return false;
@@ -70,7 +101,12 @@ fn is_propagating(history: &History, journal: &Journal, counterexample: &Counter
     let is_late = last_reads.keys().any(|node| arrivals.contains_key(node));
     // The value counts as still propagating if it reached a new node recently: in the last third of the time
     // between its addition and the first of these final reads.
-    let progress = arrivals.values().filter(|at| **at < end).max().copied().unwrap_or(added);
+    let progress = arrivals
+        .values()
+        .filter(|at| **at < end)
+        .max()
+        .copied()
+        .unwrap_or(added);
     is_late || 3 * end.saturating_sub(progress) < end.saturating_sub(added)
 }
 
@@ -99,16 +135,32 @@ mod tests {
         let text: String = [
             (1000, ":type :invoke, :process 0, :f :broadcast, :value 7"),
             (1000, ":type :ok, :process 0, :f :broadcast, :value 7"),
-            (end_ms, ":type :invoke, :process 0, :f :read, :value nil, :final? true"),
-            (end_ms, ":type :ok, :process 0, :f :read, :value [7], :final? true"),
-            (end_ms, ":type :invoke, :process 2, :f :read, :value nil, :final? true"),
-            (end_ms, ":type :ok, :process 2, :f :read, :value [], :final? true"),
+            (
+                end_ms,
+                ":type :invoke, :process 0, :f :read, :value nil, :final? true",
+            ),
+            (
+                end_ms,
+                ":type :ok, :process 0, :f :read, :value [7], :final? true",
+            ),
+            (
+                end_ms,
+                ":type :invoke, :process 2, :f :read, :value nil, :final? true",
+            ),
+            (
+                end_ms,
+                ":type :ok, :process 2, :f :read, :value [], :final? true",
+            ),
         ]
         .iter()
         .enumerate()
         .map(line)
         .collect();
-        let text = if is_final { text } else { text.replace(", :final? true", "") };
+        let text = if is_final {
+            text
+        } else {
+            text.replace(", :final? true", "")
+        };
         let mut history = history::file::read_edn(&text).expect("a history");
         history.set_nodes(&["n0", "n1", "n2"].map(str::to_owned), 3);
         let mut journal = Journal::default();
@@ -124,8 +176,12 @@ mod tests {
                 );
             }
         }
-        let mut counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
-        explain(&history, &journal, counterexamples.remove(0)).name().to_owned()
+        let mut counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
+        explain(&history, &journal, counterexamples.remove(0))
+            .name()
+            .to_owned()
     }
 
     #[test]
@@ -138,7 +194,10 @@ mod tests {
             (&[(1, 1000, Some(1100))], "Lost value"),
             (&[], "Lost value"),
             (&[(2, 1000, None)], "Lost value"),
-            (&[(2, 1000, Some(1100)), (1, 2700, Some(2800))], "Lost value"),
+            (
+                &[(2, 1000, Some(1100)), (1, 2700, Some(2800))],
+                "Lost value",
+            ),
         ] {
             assert_eq!(anomaly(messages, true), expected, "{messages:?}");
         }
@@ -151,7 +210,13 @@ mod tests {
 
     #[test]
     fn after_the_whole_recovery_the_node_is_to_blame() {
-        assert_eq!(anomaly_at(10_900, &[(1, 10_000, Some(10_100))], true), "Run too short");
-        assert_eq!(anomaly_at(11_000, &[(1, 10_000, Some(10_100))], true), "Slow repair");
+        assert_eq!(
+            anomaly_at(10_900, &[(1, 10_000, Some(10_100))], true),
+            "Run too short"
+        );
+        assert_eq!(
+            anomaly_at(11_000, &[(1, 10_000, Some(10_100))], true),
+            "Slow repair"
+        );
     }
 }

@@ -27,14 +27,23 @@ pub(crate) struct Failures {
 pub fn unanswered(history: &History) -> Vec<String> {
     let failures = failures(history);
     let first = never_succeeded(history).into_iter();
-    let first = first.filter_map(|function| failures.iter().find(|failures| failures.function == function));
-    first.map(|first| format!("{}: it {}", first.function.name(), first.error)).collect()
+    let first = first.filter_map(|function| {
+        failures
+            .iter()
+            .find(|failures| failures.function == function)
+    });
+    first
+        .map(|first| format!("{}: it {}", first.function.name(), first.error))
+        .collect()
 }
 
 /// Returns the functions, such as `read`, that never succeeded.
 fn never_succeeded(history: &History) -> Vec<Function> {
     let stats = Stats::of(history);
-    let never = stats.by_function.iter().filter(|(_, outcomes)| outcomes.validity() == Validity::Invalid);
+    let never = stats
+        .by_function
+        .iter()
+        .filter(|(_, outcomes)| outcomes.validity() == Validity::Invalid);
     never.map(|(function, _)| *function).collect()
 }
 
@@ -42,8 +51,14 @@ fn never_succeeded(history: &History) -> Vec<Function> {
 pub(crate) fn failures(history: &History) -> Vec<Failures> {
     let mut failures: BTreeMap<(Function, String), Failures> = BTreeMap::new();
     let (faults, never_succeeded) = (timeline::periods(history), never_succeeded(history));
-    for event in history.events().iter().filter(|event| matches!(event.kind, OpType::Fail | OpType::Info)) {
-        let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else { continue };
+    for event in history
+        .events()
+        .iter()
+        .filter(|event| matches!(event.kind, OpType::Fail | OpType::Info))
+    {
+        let (Some(failure), Process::Client(_)) = (&event.failure, event.process) else {
+            continue;
+        };
         let name = error_name(failure.cause());
         if name.is_some_and(|name| is_expected(history.workload(), name))
             && !never_succeeded.contains(&event.function)
@@ -64,8 +79,17 @@ pub(crate) fn failures(history: &History) -> Vec<Failures> {
         } else {
             (format!("crashed its client: {}", problem(event)), None)
         };
-        let kind = name.or_else(|| error.split('"').next()).unwrap_or_default().to_owned();
-        let new = Failures { function: event.function, count: 0, first: event.process, error, misunderstood };
+        let kind = name
+            .or_else(|| error.split('"').next())
+            .unwrap_or_default()
+            .to_owned();
+        let new = Failures {
+            function: event.function,
+            count: 0,
+            first: event.process,
+            error,
+            misunderstood,
+        };
         failures.entry((event.function, kind)).or_insert(new).count += 1;
     }
     failures.into_values().collect()
@@ -73,13 +97,20 @@ pub(crate) fn failures(history: &History) -> Vec<Failures> {
 
 /// Returns the name of an error reply such as `[:abort "text"]`.
 fn error_name(error: &Value) -> Option<&str> {
-    let Value::Vector(parts) = error else { return None };
-    if let Value::Keyword(name) = parts.first()? { Some(name) } else { None }
+    let Value::Vector(parts) = error else {
+        return None;
+    };
+    if let Value::Keyword(name) = parts.first()? {
+        Some(name)
+    } else {
+        None
+    }
 }
 
 /// Returns whether a correct node may reply with this error in the normal course of the workload.
 fn is_expected(workload: WorkloadKind, error: &str) -> bool {
-    workload == WorkloadKind::LinKv && ["key-does-not-exist", "precondition-failed"].contains(&error)
+    workload == WorkloadKind::LinKv
+        && ["key-does-not-exist", "precondition-failed"].contains(&error)
 }
 
 /// Returns whether the nemesis kept `node` paused at any time at or after `since`, which is in nanoseconds on
@@ -93,8 +124,9 @@ pub fn was_stopped(history: &History, node: &str, since: u64) -> bool {
 /// Returns the first fault that affected the node during the operation whose completion is `end`.
 pub(super) fn fault_during(faults: &[FaultPeriod], history: &History, end: &Op) -> Option<Fault> {
     let (began, node) = (history.began(end.invocation), history.node_of(end.process));
-    let meets =
-        |period: &&FaultPeriod| began <= period.ended && period.began <= end.time && period.hits(&node);
+    let meets = |period: &&FaultPeriod| {
+        began <= period.ended && period.began <= end.time && period.hits(&node)
+    };
     faults.iter().find(meets).map(|period| period.fault)
 }
 
@@ -143,7 +175,16 @@ mod tests {
                 (resumed, &format!("{resume} {{}}")),
                 (7, SILENT),
             ]);
-            let [Failures { error, misunderstood, .. }] = &*failures(&history) else { panic!("one failure") };
+            let [
+                Failures {
+                    error,
+                    misunderstood,
+                    ..
+                },
+            ] = &*failures(&history)
+            else {
+                panic!("one failure")
+            };
             (error.clone(), misunderstood.is_some())
         };
         let silent = "did not answer in time";
@@ -152,7 +193,11 @@ mod tests {
             (format!("{silent}, because --nemesis had stopped it"), false)
         );
         assert_eq!(failed("{\"n1\" :paused}", 6), (silent.to_owned(), true));
-        assert_eq!(failed("{\"n0\" :paused}", 1), (silent.to_owned(), true), "it ran again");
+        assert_eq!(
+            failed("{\"n0\" :paused}", 1),
+            (silent.to_owned(), true),
+            "it ran again"
+        );
     }
 
     #[test]
@@ -160,22 +205,39 @@ mod tests {
         let pause = ":type :info, :process :nemesis, :f :pause, :value";
         let resume = ":type :info, :process :nemesis, :f :resume, :value";
         let (begin, end) = (format!("{pause} :one"), format!("{resume} :all"));
-        let (began, ended) = (format!("{pause} {{\"n0\" :paused}}"), format!("{resume} {{}}"));
+        let (began, ended) = (
+            format!("{pause} {{\"n0\" :paused}}"),
+            format!("{resume} {{}}"),
+        );
         let history = history(&[(1, &begin), (1, &began), (9, &end), (9, &ended)]);
         assert!(was_stopped(&history, "n0", 4_000_000_000));
-        assert!(!was_stopped(&history, "n0", 10_000_000_000) && !was_stopped(&history, "n1", 4_000_000_000));
+        assert!(
+            !was_stopped(&history, "n0", 10_000_000_000)
+                && !was_stopped(&history, "n1", 4_000_000_000)
+        );
     }
 
     #[test]
     fn a_node_that_answers_nothing_more_is_found() {
-        let events = [(1, ASKED), (2, ANSWERED), (3, ASKED), (8, SILENT), (9, ASKED), (14, SILENT)];
+        let events = [
+            (1, ASKED),
+            (2, ANSWERED),
+            (3, ASKED),
+            (8, SILENT),
+            (9, ASKED),
+            (14, SILENT),
+        ];
         let counterexample =
             counterexample(&history(&events), &silenced(&history(&events))).expect("a silent node");
         assert_eq!(
             counterexample.headline,
             "Node stuck: n0 stopped answering; no client got a reply after 2.000 s."
         );
-        assert_eq!(silenced(&history(&events[..4])), [], "one answer may be lost");
+        assert_eq!(
+            silenced(&history(&events[..4])),
+            [],
+            "one answer may be lost"
+        );
         assert_eq!(silenced(&history(&events[2..])), [], "it never answered");
         let recovered = [&events[..], &[(15, ASKED), (16, ANSWERED)]].concat();
         assert_eq!(silenced(&history(&recovered)), []);
@@ -197,7 +259,8 @@ mod tests {
                  {{:index 1, :time 1, :type :info, :process 0, :f :add, :value 1, \
                  :exception {{:data {{{data}}}}}, :error \"indeterminate: any words\"}}"
             );
-            let history = history::file::read_edn_of(&events, WorkloadKind::GCounter).expect("a history");
+            let history =
+                history::file::read_edn_of(&events, WorkloadKind::GCounter).expect("a history");
             assert_eq!(unanswered(&history), [format!("add: it {expected}")]);
         }
     }

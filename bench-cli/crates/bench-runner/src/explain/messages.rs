@@ -20,13 +20,19 @@ use crate::store::journal::{Journal, Message, plain};
 const MAX_EXCERPT_CHARS: usize = 100;
 
 /// Returns advice on a counterexample, including what the journal reveals about its cause.
-pub fn advice(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> String {
+pub fn advice(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: Option<&Journal>,
+) -> String {
     let Some(journal) = journal.filter(|_| counterexample.claim() != Claim::Stuck) else {
         return counterexample.advice.clone();
     };
     let cause = match history.workload() {
         _ if !journal.is_complete() => None,
-        WorkloadKind::Broadcast | WorkloadKind::GSet => spread::in_words(history, counterexample, journal),
+        WorkloadKind::Broadcast | WorkloadKind::GSet => {
+            spread::in_words(history, counterexample, journal)
+        }
         WorkloadKind::LinKv => performer::in_words(history, counterexample, journal),
         WorkloadKind::GCounter | WorkloadKind::PnCounter => {
             StaleRead::behind(history, counterexample, journal).map(|stale| stale.advice(history))
@@ -35,13 +41,19 @@ pub fn advice(history: &History, counterexample: &Counterexample, journal: Optio
     };
     cause.unwrap_or_else(|| {
         let sent = in_words(history, counterexample, journal).unwrap_or_default();
-        format!("{sent} {}", counterexample.advice).trim().to_owned()
+        format!("{sent} {}", counterexample.advice)
+            .trim()
+            .to_owned()
     })
 }
 
 /// Describes which nodes received the counterexample's value, and from whom. Claims that a message was never
 /// sent only if the journal is complete.
-fn in_words(history: &History, counterexample: &Counterexample, journal: &Journal) -> Option<String> {
+fn in_words(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Option<String> {
     let names = history.nodes();
     let what = match (history.workload(), &*counterexample.subjects) {
         _ if names.len() < 2 || counterexample.claim() == Claim::Propagating => return None,
@@ -64,17 +76,29 @@ fn in_words(history: &History, counterexample: &Counterexample, journal: &Journa
         return journal.messages().is_empty().then(|| words.to_owned());
     }
     if what.is_empty() {
-        let lost = all.iter().filter(|message| message.delivered.is_none()).count();
+        let lost = all
+            .iter()
+            .filter(|message| message.delivered.is_none())
+            .count();
         return (lost > 0).then(|| {
-            format!("{lost} of {} between nodes {} not delivered.", count(all.len(), "message"), were(lost))
+            format!(
+                "{lost} of {} between nodes {} not delivered.",
+                count(all.len(), "message"),
+                were(lost)
+            )
         });
     }
     // For each node, find the first message that delivered the value to it. If none did, keep a message that
     // contained the value but was not delivered.
     let mut first: BTreeMap<NodeId, &Message> = BTreeMap::new();
     let time = |message: &Message| message.delivered.unwrap_or(u64::MAX);
-    for message in journal.of_counterexample(history, counterexample).filter(is_between_nodes) {
-        let Address::Node(dest) = message.dest else { continue };
+    for message in journal
+        .of_counterexample(history, counterexample)
+        .filter(is_between_nodes)
+    {
+        let Address::Node(dest) = message.dest else {
+            continue;
+        };
         let earliest = first.entry(dest).or_insert(message);
         *earliest = std::cmp::min_by_key(*earliest, message, |message| time(message));
     }
@@ -88,7 +112,9 @@ fn in_words(history: &History, counterexample: &Counterexample, journal: &Journa
     for (&dest, message) in &first {
         let (src, dest) = (name(message.src), name(dest));
         match message.delivered {
-            Some(at) => arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9))),
+            Some(at) => {
+                arrived.push((at, format!("{dest} at {:.3} s from {src}", at as f64 / 1e9)))
+            }
             None if journal
                 .about(&counterexample.subjects)
                 .any(|it| it.dest == message.dest && it.delivered.is_some()) => {}
@@ -100,15 +126,24 @@ fn in_words(history: &History, counterexample: &Counterexample, journal: &Journa
     // To say that a node never saw the value, check the whole run, including the messages that were sent
     // after the counterexample.
     let all: Vec<&Message> = journal.about(&counterexample.subjects).collect();
-    let is_involved = |node: NodeId| all.iter().any(|it| it.src == node || it.dest == Address::Node(node));
+    let is_involved = |node: NodeId| {
+        all.iter()
+            .any(|it| it.src == node || it.dest == Address::Node(node))
+    };
     let never = never.filter(|node| !is_involved(*node));
     let never: Vec<&str> = never.filter(|_| journal.is_complete()).map(name).collect();
     let mut sentences = Vec::new();
     if !arrived.is_empty() {
-        sentences.push(format!("Nodes that got {what}: {}.", list(arrived.iter().map(|(_, text)| text))));
+        sentences.push(format!(
+            "Nodes that got {what}: {}.",
+            list(arrived.iter().map(|(_, text)| text))
+        ));
     }
     if !lost.is_empty() {
-        sentences.push(format!("Sent and not delivered: {what} {}.", list(lost.iter())));
+        sentences.push(format!(
+            "Sent and not delivered: {what} {}.",
+            list(lost.iter())
+        ));
     }
     if !never.is_empty() {
         sentences.push(format!("Nobody sent {what} to {}.", list(never.iter())));
@@ -119,10 +154,18 @@ fn in_words(history: &History, counterexample: &Counterexample, journal: &Journa
 /// Advises the user to retry rejected `cas` requests. Applies only if fewer `cas` requests succeeded than the
 /// nodes acknowledged additions, which suggests that rejected updates were dropped.
 fn refused_changes(history: &History, journal: &Journal) -> Option<String> {
-    let changes = journal.messages().iter().filter(|message| message.body.contains("\"cas\""));
+    let changes = journal
+        .messages()
+        .iter()
+        .filter(|message| message.body.contains("\"cas\""));
     let (done, refused): (Vec<&Message>, Vec<&Message>) = changes
         .filter(|message| message.reply.is_some())
-        .partition(|message| message.reply.as_ref().is_some_and(|reply| reply.contains("cas_ok")));
+        .partition(|message| {
+            message
+                .reply
+                .as_ref()
+                .is_some_and(|reply| reply.contains("cas_ok"))
+        });
     let is_addition = |event: &&Op| event.function == Function::Add && event.kind == OpType::Ok;
     let additions = history.events().iter().filter(is_addition).count();
     (!refused.is_empty() && done.len() < additions).then(|| {
@@ -144,12 +187,12 @@ pub(crate) fn last_ones(
 ) -> Vec<TimelineRow> {
     /// The maximum number of nodes to show. A counterexample has at most this many reads that lack the value.
     const MAX_NODES: usize = 2;
-    let last =
-        spread::last_messages(history, counterexample, journal).into_iter().take(MAX_NODES).map(|last| {
-            TimelineRow {
-                remark: last.remark(counterexample),
-                ..row(history.nodes(), &counterexample.subjects, last.message)
-            }
+    let last = spread::last_messages(history, counterexample, journal)
+        .into_iter()
+        .take(MAX_NODES)
+        .map(|last| TimelineRow {
+            remark: last.remark(counterexample),
+            ..row(history.nodes(), &counterexample.subjects, last.message)
         });
     let (subjects, overwritten) = match (history.workload(), &*counterexample.subjects) {
         _ if counterexample.claim() == Claim::Stuck => return Vec::new(),
@@ -159,10 +202,18 @@ pub(crate) fn last_ones(
             (all, journal.overwritten(all))
         }
         (WorkloadKind::GCounter | WorkloadKind::PnCounter, _) => {
-            if let Some(StaleRead { change, read }) = StaleRead::behind(history, counterexample, journal) {
-                let read = TimelineRow { remark: "stale".to_owned(), ..row(history.nodes(), &[], read) };
+            if let Some(StaleRead { change, read }) =
+                StaleRead::behind(history, counterexample, journal)
+            {
+                let read = TimelineRow {
+                    remark: "stale".to_owned(),
+                    ..row(history.nodes(), &[], read)
+                };
                 return vec![
-                    TimelineRow { answer: String::new(), ..row(history.nodes(), &[], change) },
+                    TimelineRow {
+                        answer: String::new(),
+                        ..row(history.nodes(), &[], change)
+                    },
                     read,
                 ];
             }
@@ -187,16 +238,27 @@ pub(crate) fn last_ones(
 fn excerpt(body: &str, values: &[Json]) -> String {
     let mut at = 0;
     for value in values.iter().map(plain) {
-        let mut offsets = body[at..].match_indices(&value).map(|(offset, _)| at + offset);
+        let mut offsets = body[at..]
+            .match_indices(&value)
+            .map(|(offset, _)| at + offset);
         let is_whole = |offset: &usize| {
             let (before, after) = (&body[..*offset], &body[offset + value.len()..]);
             !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
         };
-        at = offsets.find(is_whole).map_or(at, |offset| offset + value.len());
+        at = offsets
+            .find(is_whole)
+            .map_or(at, |offset| offset + value.len());
     }
-    let start = body[..at].chars().count().saturating_sub(MAX_EXCERPT_CHARS / 2);
+    let start = body[..at]
+        .chars()
+        .count()
+        .saturating_sub(MAX_EXCERPT_CHARS / 2);
     let shown: String = body.chars().skip(start).take(MAX_EXCERPT_CHARS).collect();
-    let rest = if body.chars().nth(start + MAX_EXCERPT_CHARS).is_some() { "…" } else { "" };
+    let rest = if body.chars().nth(start + MAX_EXCERPT_CHARS).is_some() {
+        "…"
+    } else {
+        ""
+    };
     format!("{}{shown}{rest}", if start > 0 { "…" } else { "" })
 }
 
@@ -207,10 +269,18 @@ fn row(names: &[String], values: &[Json], message: &Message) -> TimelineRow {
         began: message.sent,
         ended: message.delivered,
         link: Some((message.src, message.dest)),
-        who: format!("{} → {}", names[message.src.index()], address(names, message.dest)),
+        who: format!(
+            "{} → {}",
+            names[message.src.index()],
+            address(names, message.dest)
+        ),
         what: excerpt(&message.body),
         answer: message.reply.as_ref().map_or(String::new(), excerpt),
-        remark: if message.delivered.is_none() { "not delivered".to_owned() } else { String::new() },
+        remark: if message.delivered.is_none() {
+            "not delivered".to_owned()
+        } else {
+            String::new()
+        },
     }
 }
 
@@ -231,7 +301,10 @@ mod tests {
     fn long_messages_are_shown_around_the_value() {
         let body = format!("{{\"19\": [7], \"9\": [{}17, 7, 8]}}", "1, ".repeat(100));
         let shown = excerpt(&body, &[json!("9"), json!(7)]);
-        assert!(shown.starts_with('…') && shown.ends_with("17, 7, 8]}"), "{shown}");
+        assert!(
+            shown.starts_with('…') && shown.ends_with("17, 7, 8]}"),
+            "{shown}"
+        );
         assert_eq!(excerpt("{}", &[json!(7)]), "{}");
     }
 }

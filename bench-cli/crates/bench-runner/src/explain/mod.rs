@@ -67,7 +67,10 @@ struct TimelineRow {
 impl TimelineRow {
     fn from_operation(history: &History, witness: &WitnessOp) -> TimelineRow {
         let event = history.event(witness.operation);
-        let node = history.nodes().first().map(|_| format!(" → {}", history.node_of(event.process)));
+        let node = history
+            .nodes()
+            .first()
+            .map(|_| format!(" → {}", history.node_of(event.process)));
         TimelineRow {
             is_cause: false,
             began: history.began(witness.operation),
@@ -93,16 +96,27 @@ impl TimelineRow {
             (Fault::Partition, true, ..=MAX_NAMED_NODES) => {
                 format!("the network is cut: {nodes} from the others")
             }
-            (Fault::Partition, true, many) => format!("the network is cut: {many} nodes from the others"),
+            (Fault::Partition, true, many) => {
+                format!("the network is cut: {many} nodes from the others")
+            }
             (Fault::Partition, false, _) => "the network is whole again".to_owned(),
         };
-        TimelineRow { began: change.time, who: "fault".to_owned(), what, ..TimelineRow::default() }
+        TimelineRow {
+            began: change.time,
+            who: "fault".to_owned(),
+            what,
+            ..TimelineRow::default()
+        }
     }
 
     /// Ranks the row for an explanation that lacks room: a fault below the other rows, and an operation with a remark
     /// above them.
     fn importance(&self) -> u8 {
-        match (self.link.is_some(), self.answer.is_empty(), self.remark.is_empty()) {
+        match (
+            self.link.is_some(),
+            self.answer.is_empty(),
+            self.remark.is_empty(),
+        ) {
             _ if self.is_cause => 4,
             (false, true, true) => 0,
             (true, _, true) => 1,
@@ -127,39 +141,58 @@ pub(crate) fn decisive(
 ) -> (u64, Option<(NodeId, Address)>) {
     let rows = proofs(history, counterexample, journal);
     let (operations, messages) = rows.split_at(counterexample.moments.len());
-    let decisive = messages.iter().chain(operations).find(|row| !row.remark.is_empty());
+    let decisive = messages
+        .iter()
+        .chain(operations)
+        .find(|row| !row.remark.is_empty());
     decisive
         .or_else(|| rows.iter().min_by_key(|row| row.began))
         .map_or((0, None), |row| (row.began, row.link))
 }
 
 /// Returns rows for a counterexample's operations, and for the messages that show where a value was lost.
-fn proofs(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> Vec<TimelineRow> {
-    let operations =
-        counterexample.moments.iter().map(|witness| TimelineRow::from_operation(history, witness));
-    let messages =
-        journal.into_iter().flat_map(|journal| messages::last_ones(history, counterexample, journal));
+fn proofs(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: Option<&Journal>,
+) -> Vec<TimelineRow> {
+    let operations = counterexample
+        .moments
+        .iter()
+        .map(|witness| TimelineRow::from_operation(history, witness));
+    let messages = journal
+        .into_iter()
+        .flat_map(|journal| messages::last_ones(history, counterexample, journal));
     operations.chain(messages).collect()
 }
 
 /// Returns a counterexample's operations and messages, interleaved with the relevant nemesis events.
-fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Journal>) -> Vec<TimelineRow> {
+fn rows(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: Option<&Journal>,
+) -> Vec<TimelineRow> {
     let mut rows = proofs(history, counterexample, journal);
     if counterexample.picture != Diagram::Cycle {
         rows.sort_by_key(|row| row.began);
     }
     let times = || rows.iter().map(|row| row.began);
-    let (Some(first), Some(last)) = (times().min(), times().max()) else { return rows };
+    let (Some(first), Some(last)) = (times().min(), times().max()) else {
+        return rows;
+    };
     // Show only the faults that happened before the last row. If there is just one row, any later fault may
     // be the cause, so show those too.
     let last = if rows.len() > 1 { last } else { u64::MAX };
     let mut changes = timeline::changes(history);
-    let cut = journal.and_then(|journal| cut_behind_loss(history, counterexample, journal, &changes));
+    let cut =
+        journal.and_then(|journal| cut_behind_loss(history, counterexample, journal, &changes));
     changes.retain(|change| change.time < last || Some(change.time) == cut);
     // Cuts that heal at the same moment leave no state in between.
     changes.reverse();
     changes.dedup_by(|change, later| {
-        change.time == later.time && !later.begins && [change.fault, later.fault] == [Fault::Partition; 2]
+        change.time == later.time
+            && !later.begins
+            && [change.fault, later.fault] == [Fault::Partition; 2]
     });
     changes.reverse();
     // The final recovery heals every kind of fault, even one that has already ended. Drop these redundant
@@ -172,17 +205,30 @@ fn rows(history: &History, counterexample: &Counterexample, journal: Option<&Jou
     // Of the faults that began before the first row, start with the latest one that can still matter. A fault
     // matters if it is still active, or if it is a kill, which loses unsaved state. In a counter workload
     // every fault matters, because the sum depends on the whole history.
-    let is_sum = matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter);
+    let is_sum = matches!(
+        history.workload(),
+        WorkloadKind::GCounter | WorkloadKind::PnCounter
+    );
     let counts = |&index: &usize| {
-        changes[index].begins && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)
+        changes[index].begins
+            && (changes[index].fault == Fault::Kill || is_sum || index + 1 == before)
     };
-    let is_cut =
-        |change: &FaultChange| change.fault == Fault::Partition && change.begins && Some(change.time) == cut;
-    let start =
-        (0..before).rfind(counts).unwrap_or(before).min(changes.iter().position(is_cut).unwrap_or(before));
+    let is_cut = |change: &FaultChange| {
+        change.fault == Fault::Partition && change.begins && Some(change.time) == cut
+    };
+    let start = (0..before)
+        .rfind(counts)
+        .unwrap_or(before)
+        .min(changes.iter().position(is_cut).unwrap_or(before));
     for change in &changes[start..] {
-        let fault = TimelineRow { is_cause: is_cut(change), ..TimelineRow::from_fault(change) };
-        let index = rows.iter().position(|row| row.began > fault.began).unwrap_or(rows.len());
+        let fault = TimelineRow {
+            is_cause: is_cut(change),
+            ..TimelineRow::from_fault(change)
+        };
+        let index = rows
+            .iter()
+            .position(|row| row.began > fault.began)
+            .unwrap_or(rows.len());
         rows.insert(index, fault);
     }
     rows
@@ -195,19 +241,30 @@ fn cut_behind_loss(
     journal: &Journal,
     changes: &[FaultChange],
 ) -> Option<u64> {
-    let last = spread::last_messages(history, counterexample, journal).into_iter().next()?;
-    let (dropped, _) = last.message.lost.filter(|(_, why)| *why == Loss::Partition)?;
-    let cut = changes
-        .iter()
-        .rfind(|change| change.fault == Fault::Partition && change.begins && change.time <= dropped)?;
+    let last = spread::last_messages(history, counterexample, journal)
+        .into_iter()
+        .next()?;
+    let (dropped, _) = last
+        .message
+        .lost
+        .filter(|(_, why)| *why == Loss::Partition)?;
+    let cut = changes.iter().rfind(|change| {
+        change.fault == Fault::Partition && change.begins && change.time <= dropped
+    })?;
     Some(cut.time)
 }
 
 /// Formats the first counterexample for the terminal in at most 15 lines, with advice and the names of the
 /// other anomalies. Returns an empty string if there is no counterexample.
-pub fn text(history: &History, counterexamples: &[Counterexample], journal: Option<&Journal>) -> String {
+pub fn text(
+    history: &History,
+    counterexamples: &[Counterexample],
+    journal: Option<&Journal>,
+) -> String {
     let width = width();
-    let Some((counterexample, others)) = counterexamples.split_first() else { return String::new() };
+    let Some((counterexample, others)) = counterexamples.split_first() else {
+        return String::new();
+    };
     let wrapped = |text: &str, indent: &str| -> Vec<String> {
         wrap::to_width(text, width.saturating_sub(indent.len()))
             .into_iter()
@@ -217,21 +274,37 @@ pub fn text(history: &History, counterexamples: &[Counterexample], journal: Opti
     let mut lines = wrapped(&counterexample.headline, "");
     let mut end = wrapped(&messages::advice(history, counterexample, journal), "");
     let also = list(others.iter().map(|other| other.name().to_lowercase()));
-    let also = if also.is_empty() { also } else { format!("Also found: {also}.") };
+    let also = if also.is_empty() {
+        also
+    } else {
+        format!("Also found: {also}.")
+    };
     let more = format!("{} {also}", counterexample.more());
-    end.extend(wrapped(more.trim(), "").into_iter().filter(|line| !line.is_empty()));
+    end.extend(
+        wrapped(more.trim(), "")
+            .into_iter()
+            .filter(|line| !line.is_empty()),
+    );
     let rows = rows(history, counterexample, journal);
     let widest = |text: fn(&TimelineRow) -> &str, most: usize| {
         // Rows without an answer, such as nemesis events, may overflow their columns.
         let operations = rows.iter().filter(|row| !row.answer.is_empty());
-        operations.map(|row| text(row).chars().count()).filter(|width| *width <= most).max().unwrap_or(0)
+        operations
+            .map(|row| text(row).chars().count())
+            .filter(|width| *width <= most)
+            .max()
+            .unwrap_or(0)
     };
     let (who, what) = (widest(|row| &row.who, 40), widest(|row| &row.what, 40));
     let answer = widest(|row| &row.answer, 40);
     let lines_of = |row: &TimelineRow| {
         let mut lines = Vec::new();
         let mut line = format!("{:>10}  {:who$}", row.time(), row.who);
-        for (text, room) in [(row.what.clone(), what), (row.answer.clone(), answer), (mark(&row.remark), 0)] {
+        for (text, room) in [
+            (row.what.clone(), what),
+            (row.answer.clone(), answer),
+            (mark(&row.remark), 0),
+        ] {
             if text.is_empty() {
                 line = format!("{line:<0$}", line.chars().count() + 2 + room);
             } else if line.chars().count() + 2 + text.chars().count() <= width {
@@ -247,7 +320,12 @@ pub fn text(history: &History, counterexamples: &[Counterexample], journal: Opti
         lines
     };
     let room = MAX_LINES.saturating_sub(lines.len() + end.len());
-    let middle = abridged(rows.iter().map(|row| (row.importance(), lines_of(row))).collect(), room);
+    let middle = abridged(
+        rows.iter()
+            .map(|row| (row.importance(), lines_of(row)))
+            .collect(),
+        room,
+    );
     lines.extend(middle);
     lines.extend(end);
     lines.join("\n")
@@ -256,10 +334,13 @@ pub fn text(history: &History, counterexamples: &[Counterexample], journal: Opti
 /// Fits rows, each with its importance and its lines, into `room` lines. Drops the least important rows first, and
 /// of those the earliest. The last of the most important rows always stays.
 fn abridged(mut rows: Vec<(u8, Vec<String>)>, room: usize) -> Vec<String> {
-    let length = |rows: &[(u8, Vec<String>)]| rows.iter().map(|(_, lines)| lines.len()).sum::<usize>();
+    let length =
+        |rows: &[(u8, Vec<String>)]| rows.iter().map(|(_, lines)| lines.len()).sum::<usize>();
     let is_too_long = length(&rows) > room;
     while is_too_long && length(&rows) >= room && rows.len() > 1 {
-        let least = (0..rows.len()).min_by_key(|&index| rows[index].0).unwrap_or_default();
+        let least = (0..rows.len())
+            .min_by_key(|&index| rows[index].0)
+            .unwrap_or_default();
         rows.remove(least);
     }
     let mut lines: Vec<String> = rows.into_iter().flat_map(|(_, lines)| lines).collect();
@@ -271,7 +352,11 @@ fn abridged(mut rows: Vec<(u8, Vec<String>)>, room: usize) -> Vec<String> {
 }
 
 fn mark(remark: &str) -> String {
-    if remark.is_empty() { String::new() } else { format!("← {remark}") }
+    if remark.is_empty() {
+        String::new()
+    } else {
+        format!("← {remark}")
+    }
 }
 
 #[cfg(test)]

@@ -39,8 +39,8 @@ pub fn section(
 /// Renders the operations of a counterexample as a table. Each row has its time, in microseconds, in the
 /// attribute `data-at`. When the row is clicked, `view.js` scrolls the message diagram to that time.
 fn table(rows: &[TimelineRow]) -> Markup {
-    let header =
-        ["time", "took", "who", "what", "answer", ""].map(|name| (name, !["time", "took"].contains(&name)));
+    let header = ["time", "took", "who", "what", "answer", ""]
+        .map(|name| (name, !["time", "took"].contains(&name)));
     let rows = html! {
         @for row in rows {
             tr data-at=(row.began / 1000) {

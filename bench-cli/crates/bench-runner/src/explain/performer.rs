@@ -21,10 +21,16 @@ struct Performed<'a> {
 }
 
 /// Follows the replies backwards from the client's node to the node that performed the operation.
-fn performed<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) -> Option<Performed<'a>> {
+fn performed<'a>(
+    history: &'a History,
+    journal: &Journal,
+    witness: &WitnessOp,
+) -> Option<Performed<'a>> {
     let names = history.nodes();
     let end = history.event(witness.operation);
-    let asked = names.iter().position(|name| **name == *history.node_of(end.process))?;
+    let asked = names
+        .iter()
+        .position(|name| **name == *history.node_of(end.process))?;
     let (begin, function) = (history.event(end.invocation).time, end.function.name());
     // Match only the end of the message type, so that types such as `forwarded_read_ok` are found too.
     let answer = format!("{function}_ok\"");
@@ -37,9 +43,12 @@ fn performed<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) -
                 && message.delivered.is_some_and(|delivered| delivered <= at)
                 && message.body.contains(&answer)
         });
-        let answers: BTreeSet<(NodeId, u64)> = answers.map(|message| (message.src, message.sent)).collect();
+        let answers: BTreeSet<(NodeId, u64)> =
+            answers.map(|message| (message.src, message.sent)).collect();
         // Replies from several nodes indicate a quorum, not forwarding, so stop here.
-        let (Some(first), Some(last)) = (answers.first(), answers.last()) else { break };
+        let (Some(first), Some(last)) = (answers.first(), answers.last()) else {
+            break;
+        };
         if first.0 != last.0 {
             break;
         }
@@ -47,7 +56,13 @@ fn performed<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) -
     }
     let name = |place: usize| names[place].as_str();
     let asked = (place.index() != asked).then(|| name(asked));
-    Some(Performed { node: name(place.index()), place, at, asked, function })
+    Some(Performed {
+        node: name(place.index()),
+        place,
+        at,
+        asked,
+        function,
+    })
 }
 
 /// Returns the name of the node that performed an operation.
@@ -57,10 +72,19 @@ pub fn node<'a>(history: &'a History, journal: &Journal, witness: &WitnessOp) ->
 
 /// Describes which of the two operations were forwarded, and to which nodes.
 fn forwarding(operations: [&Performed<'_>; 2]) -> String {
-    let mut sentences =
-        Vec::from_iter(operations.into_iter().filter_map(|Performed { node, asked, function, .. }| {
-            Some(format!("{} forwarded the {function} to {node}. ", (*asked)?))
-        }));
+    let mut sentences = Vec::from_iter(operations.into_iter().filter_map(
+        |Performed {
+             node,
+             asked,
+             function,
+             ..
+         }| {
+            Some(format!(
+                "{} forwarded the {function} to {node}. ",
+                (*asked)?
+            ))
+        },
+    ));
     sentences.dedup();
     sentences.concat()
 }
@@ -77,45 +101,77 @@ pub(super) fn of_duplicate(
         "same-id" | "same-id-elsewhere" => "id",
         _ => return None,
     };
-    let [one, other] = &counterexample.moments[..] else { return None };
+    let [one, other] = &counterexample.moments[..] else {
+        return None;
+    };
     let overlap = history.began(other.operation) <= history.event(one.operation).time;
-    let (one, other) = (performed(history, journal, one)?, performed(history, journal, other)?);
-    if [&one, &other].iter().any(|it| it.function == "poll") || one.asked.or(other.asked).is_none() {
+    let (one, other) = (
+        performed(history, journal, one)?,
+        performed(history, journal, other)?,
+    );
+    if [&one, &other].iter().any(|it| it.function == "poll") || one.asked.or(other.asked).is_none()
+    {
         return None;
     }
     let (forwarded, node) = (forwarding([&one, &other]), one.node);
     Some(if node != other.node {
-        format!("{forwarded}{node} and {} both assigned this {what}. Only one node may decide.", other.node)
+        format!(
+            "{forwarded}{node} and {} both assigned this {what}. Only one node may decide.",
+            other.node
+        )
     } else if overlap {
         format!(
             "{forwarded}{node} assigned this {what} twice, to two requests that it handled at the same time. \
              Check what concurrent handlers in {node} share, and how they lock it."
         )
     } else {
-        format!("{forwarded}{node} assigned this {what} twice. Check how {node} computes the next {what}.")
+        format!(
+            "{forwarded}{node} assigned this {what} twice. Check how {node} computes the next {what}."
+        )
     })
 }
 
 /// Explains which node used a stale register value or lost a write, with advice.
-pub fn in_words(history: &History, counterexample: &Counterexample, journal: &Journal) -> Option<String> {
-    let [.., before, last] = &counterexample.moments[..] else { return None };
+pub fn in_words(
+    history: &History,
+    counterexample: &Counterexample,
+    journal: &Journal,
+) -> Option<String> {
+    let [.., before, last] = &counterexample.moments[..] else {
+        return None;
+    };
     let performed = |witness| performed(history, journal, witness);
     let (before, last) = (performed(before)?, performed(last)?);
     let is_old = counterexample.kind.starts_with("old-value");
     let kind = match counterexample.kind.trim_end_matches("-elsewhere") {
-        kind @ ("old-value" | "refused-write") if before.node != last.node => format!("{kind}-elsewhere"),
+        kind @ ("old-value" | "refused-write") if before.node != last.node => {
+            format!("{kind}-elsewhere")
+        }
         kind => kind.to_owned(),
     };
     let mut words = forwarding([&before, &last]);
-    let is_question =
-        |message: &&Message| message.src == last.place && message.sent <= last.at && !message.is_answer();
-    let asked = journal.messages().iter().filter(is_question).map(|message| message.sent).max();
+    let is_question = |message: &&Message| {
+        message.src == last.place && message.sent <= last.at && !message.is_answer()
+    };
+    let asked = journal
+        .messages()
+        .iter()
+        .filter(is_question)
+        .map(|message| message.sent)
+        .max();
     if is_old && before.node != last.node && asked.is_none_or(|asked| asked < before.at) {
         let since = asked.map_or(String::new(), |asked| format!(" since {}", seconds(asked)));
-        words += &format!("{} answered by itself: it had asked no other node or service{since}. ", last.node);
+        words += &format!(
+            "{} answered by itself: it had asked no other node or service{since}. ",
+            last.node
+        );
     }
-    let advice =
-        Counterexample::new(&kind, &[("node", &last.node), ("other", &before.node)], Vec::new()).advice;
+    let advice = Counterexample::new(
+        &kind,
+        &[("node", &last.node), ("other", &before.node)],
+        Vec::new(),
+    )
+    .advice;
     Some(words + &advice)
 }
 
@@ -138,7 +194,9 @@ mod tests {
                 (6, 0, "ok", "send", r#"[[:send "1" [0 7]]]"#),
             ],
         );
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         let journal = journal(&[(1, 0, 4, r#"{"type":"send_ok","in_reply_to":1}"#.to_owned())]);
         let told = text(&history, &counterexamples, Some(&journal));
         assert!(
@@ -161,10 +219,15 @@ mod tests {
                 (24, 1, "ok", "read", "[0 1]"),
             ],
         );
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         let passed_on = |of: u32, at, function: &str| {
             let answer = format!(r#"{{"type":"{function}_ok","in_reply_to":1}}"#);
-            [(of, 2, at, format!(r#"{{"type":"{function}","key":0}}"#)), (2, of, at + 1, answer)]
+            [
+                (of, 2, at, format!(r#"{{"type":"{function}","key":0}}"#)),
+                (2, of, at + 1, answer),
+            ]
         };
         for (messages, expected) in [
             // n2 has lost the write.
@@ -180,12 +243,16 @@ mod tests {
             ),
             // A quorum has answered, and n1 decided.
             (
-                [passed_on(1, 21, "read").to_vec(), vec![(0, 1, 22, r#"{"type":"read_ok"}"#.to_owned())]]
-                    .concat(),
+                [
+                    passed_on(1, 21, "read").to_vec(),
+                    vec![(0, 1, 22, r#"{"type":"read_ok"}"#.to_owned())],
+                ]
+                .concat(),
                 "n1 used a copy that was behind n0.",
             ),
         ] {
-            let told = text(&history, &counterexamples, Some(&journal(&messages))).replace('\n', " ");
+            let told =
+                text(&history, &counterexamples, Some(&journal(&messages))).replace('\n', " ");
             assert!(told.contains(expected), "{told}");
         }
     }

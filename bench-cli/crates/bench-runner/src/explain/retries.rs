@@ -35,20 +35,30 @@ impl Journal {
 
     /// Like [`Journal::hasty_resends`], for messages that a batcher has `held` for up to that long.
     #[doc(hidden)]
-    pub fn premature_retries(&self, round_trip: Duration, held: Duration) -> Option<PrematureRetries> {
+    pub fn premature_retries(
+        &self,
+        round_trip: Duration,
+        held: Duration,
+    ) -> Option<PrematureRetries> {
         /// The maximum number of messages to examine, which is enough to reveal the pattern.
         const MAX_MESSAGES: usize = 50_000;
         const MIN_SHARE: f64 = 0.2;
         /// If a node sends a message within this time of receiving an identical one, it counts as forwarded.
         const FORWARDING_NANOS: u64 = 10_000_000;
-        let messages = self.messages().iter().take(MAX_MESSAGES).filter_map(|message| match message.dest {
-            Address::Node(dest) => Some((message, dest, content(message))),
-            _ => None,
-        });
+        let messages =
+            self.messages()
+                .iter()
+                .take(MAX_MESSAGES)
+                .filter_map(|message| match message.dest {
+                    Address::Node(dest) => Some((message, dest, content(message))),
+                    _ => None,
+                });
         let messages: Vec<_> = messages.collect();
         let mut arrivals: FxHashMap<(NodeId, RequestContent), Vec<u64>> = FxHashMap::default();
         for (message, dest, content) in &messages {
-            let (Some(content), Some(at)) = (content, message.delivered) else { continue };
+            let (Some(content), Some(at)) = (content, message.delivered) else {
+                continue;
+            };
             arrivals.entry((*dest, *content)).or_default().push(at);
         }
         let mut last_sent: FxHashMap<(NodeId, NodeId, RequestContent), u64> = FxHashMap::default();
@@ -56,7 +66,9 @@ impl Journal {
         for &(message, dest, content) in &messages {
             let (src, now) = (message.src, message.sent);
             let Some(content) = content else { continue };
-            let Some(before) = last_sent.insert((src, dest, content), now) else { continue };
+            let Some(before) = last_sent.insert((src, dest, content), now) else {
+                continue;
+            };
             let causes = now.saturating_sub(FORWARDING_NANOS + held.as_nanos() as u64)..=now;
             let arrivals = arrivals.get(&(src, content)).map_or(&[][..], Vec::as_slice);
             let after = Duration::from_nanos(now - before);
@@ -74,7 +86,10 @@ impl Journal {
 /// Hashes a request's body without its `msg_id`. Returns `None` if the body has no `msg_id`, because the
 /// sender then expects no reply.
 fn content(request: &Message) -> Option<RequestContent> {
-    request.body.contains("\"msg_id\":").then(|| request.content_hash())
+    request
+        .body
+        .contains("\"msg_id\":")
+        .then(|| request.content_hash())
 }
 
 #[cfg(test)]
@@ -97,7 +112,9 @@ mod tests {
             let body: Arc<str> =
                 format!(r#"{{"type":"gossip","msg_id":{number},"messages":[{value}]}}"#).into();
             let link = (Address::Node(NodeId(src)), Address::Node(NodeId(dest)));
-            let times = [at, at + 100].map(|ms| Time::from_nanos(ms * 1_000_000)).into();
+            let times = [at, at + 100]
+                .map(|ms| Time::from_nanos(ms * 1_000_000))
+                .into();
             journal.deliver(link, times, body, None);
         }
         journal.hasty_resends(ROUND_TRIP)
@@ -107,18 +124,30 @@ mod tests {
     fn requests_that_are_repeated_before_their_answer_are_found() {
         let every = |period: u64| (0..20).map(move |time| (time * period, 0, 1, 7));
         let hasty = found(every(150)).expect("too soon");
-        assert_eq!((hasty.after, hasty.link), (Duration::from_millis(150), (NodeId(0), NodeId(1))));
+        assert_eq!(
+            (hasty.after, hasty.link),
+            (Duration::from_millis(150), (NodeId(0), NodeId(1)))
+        );
         assert!(hasty.share > 0.9, "{hasty:?}");
         assert_eq!(found(every(250)), None);
-        assert_eq!(found((0..20).map(|value| (value * 10, 0, 1, value))), None, "each value once");
+        assert_eq!(
+            found((0..20).map(|value| (value * 10, 0, 1, value))),
+            None,
+            "each value once"
+        );
         assert_eq!(found([]), None);
     }
 
     /// Two nodes pass a value on to each other, and to a third, whenever they receive it.
     #[test]
     fn endless_forwarding_is_not_retransmission() {
-        let passed =
-            (0..20).flat_map(|time| [(time * 100, 0, 1, 7), (time * 100, 1, 0, 7), (time * 100, 1, 2, 7)]);
+        let passed = (0..20).flat_map(|time| {
+            [
+                (time * 100, 0, 1, 7),
+                (time * 100, 1, 0, 7),
+                (time * 100, 1, 2, 7),
+            ]
+        });
         assert_eq!(found(passed), None);
     }
 }

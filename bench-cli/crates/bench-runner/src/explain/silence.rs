@@ -44,7 +44,10 @@ impl Silence {
         let mut all = completions(history, self.node);
         all.retain(|(_, op)| op.is_time_out() && pending.contains(&op.invocation));
         all.sort_by_key(|(_, op)| op.invocation);
-        all.into_iter().take(MAX_REQUESTS).map(|(index, _)| index).collect()
+        all.into_iter()
+            .take(MAX_REQUESTS)
+            .map(|(index, _)| index)
+            .collect()
     }
 
     /// Describes a node from some of its `timeouts`, the earliest first, each with the type of its request.
@@ -52,17 +55,29 @@ impl Silence {
         let &(first_timeout, _) = timeouts.first()?;
         let own = completions(history, node);
         let replies = || own.iter().filter(|(_, op)| !op.is_time_out());
-        let is_alike =
-            |op: &Op| timeouts.iter().any(|(index, _)| history.event(*index).function == op.function);
-        let answers_others = replies().any(|(index, _)| history.began(*index) > history.began(first_timeout));
-        let last_reply =
-            replies().rfind(|(index, op)| !answers_others || is_alike(op) && *index < first_timeout);
+        let is_alike = |op: &Op| {
+            timeouts
+                .iter()
+                .any(|(index, _)| history.event(*index).function == op.function)
+        };
+        let answers_others =
+            replies().any(|(index, _)| history.began(*index) > history.began(first_timeout));
+        let last_reply = replies()
+            .rfind(|(index, op)| !answers_others || is_alike(op) && *index < first_timeout);
         // A node that answers none of these requests may simply lack their handler.
-        let last_reply =
-            last_reply.filter(|_| replies().any(|(_, op)| is_alike(op))).map(|(index, _)| *index);
-        let requests =
-            timeouts.iter().map(|(_, request)| *request).filter(|_| answers_others || last_reply.is_none());
-        Some(Silence { node, requests: requests.collect(), last_reply, first_timeout })
+        let last_reply = last_reply
+            .filter(|_| replies().any(|(_, op)| is_alike(op)))
+            .map(|(index, _)| *index);
+        let requests = timeouts
+            .iter()
+            .map(|(_, request)| *request)
+            .filter(|_| answers_others || last_reply.is_none());
+        Some(Silence {
+            node,
+            requests: requests.collect(),
+            last_reply,
+            first_timeout,
+        })
     }
 }
 
@@ -83,9 +98,17 @@ fn completions(history: &History, node: NodeId) -> Vec<(u32, &Op)> {
 pub(crate) fn confirmed(history: &History, unanswered: &[Unanswered]) -> Vec<Silence> {
     let silence = |node: NodeId| {
         let own = unanswered.iter().filter(|one| one.node == node);
-        Silence::new(history, node, &own.map(|one| (one.operation, one.request.kind)).collect::<Vec<_>>())
+        Silence::new(
+            history,
+            node,
+            &own.map(|one| (one.operation, one.request.kind))
+                .collect::<Vec<_>>(),
+        )
     };
-    (0..history.nodes().len() as u32).map(NodeId).filter_map(silence).collect()
+    (0..history.nodes().len() as u32)
+        .map(NodeId)
+        .filter_map(silence)
+        .collect()
 }
 
 /// Returns the nodes whose last operations of some type timed out although no injected fault was affecting them.
@@ -97,37 +120,63 @@ pub(crate) fn silenced(history: &History) -> Vec<Silence> {
     let faults = timeline::periods(history);
     let silence = |node: NodeId| {
         let own = completions(history, node);
-        let last_reply =
-            |function: &Function| own.iter().rfind(|(_, op)| op.function == *function && !op.is_time_out());
+        let last_reply = |function: &Function| {
+            own.iter()
+                .rfind(|(_, op)| op.function == *function && !op.is_time_out())
+        };
         let last_replies: Vec<&(u32, &Op)> = Function::ALL.iter().filter_map(last_reply).collect();
         let is_telling = |(index, op): &&(u32, &Op)| {
-            last_replies.iter().any(|(reply, other)| other.function == op.function && reply < index)
+            last_replies
+                .iter()
+                .any(|(reply, other)| other.function == op.function && reply < index)
                 && fault_during(&faults, history, op).is_none()
         };
-        let timeouts: Vec<_> =
-            own.iter().filter(is_telling).map(|(index, op)| (*index, op.function.name())).collect();
+        let timeouts: Vec<_> = own
+            .iter()
+            .filter(is_telling)
+            .map(|(index, op)| (*index, op.function.name()))
+            .collect();
         // A single timeout may be just a lost reply, so require two. One is enough for a final operation,
         // because those run after the network has recovered.
-        let is_silent =
-            timeouts.len() > 1 || timeouts.iter().any(|(index, _)| history.event(*index).is_final);
+        let is_silent = timeouts.len() > 1
+            || timeouts
+                .iter()
+                .any(|(index, _)| history.event(*index).is_final);
         Silence::new(history, node, &timeouts).filter(|_| is_silent)
     };
-    (0..history.nodes().len() as u32).map(NodeId).filter_map(silence).collect()
+    (0..history.nodes().len() as u32)
+        .map(NodeId)
+        .filter_map(silence)
+        .collect()
 }
 
 /// Returns a counterexample that names the silent nodes, if there are any.
 pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<Counterexample> {
     /// The maximum number of silent nodes whose operations the counterexample shows.
     const SHOWN: usize = 2;
-    let nodes = list(silences.iter().map(|one| &history.nodes()[one.node.index()]));
-    let requests: BTreeSet<&str> = silences.iter().flat_map(|one| &one.requests).copied().collect();
-    let first_timeout = silences.iter().map(|one| history.began(one.first_timeout)).min()?;
-    let (name, since) =
-        match silences.iter().filter_map(|one| Some(history.event(one.last_reply?).time)).max() {
-            Some(last_reply) if requests.is_empty() => ("stopped-answering", last_reply),
-            Some(_) => ("stopped-answering-some", first_timeout),
-            None => ("never-answered", first_timeout),
-        };
+    let nodes = list(
+        silences
+            .iter()
+            .map(|one| &history.nodes()[one.node.index()]),
+    );
+    let requests: BTreeSet<&str> = silences
+        .iter()
+        .flat_map(|one| &one.requests)
+        .copied()
+        .collect();
+    let first_timeout = silences
+        .iter()
+        .map(|one| history.began(one.first_timeout))
+        .min()?;
+    let (name, since) = match silences
+        .iter()
+        .filter_map(|one| Some(history.event(one.last_reply?).time))
+        .max()
+    {
+        Some(last_reply) if requests.is_empty() => ("stopped-answering", last_reply),
+        Some(_) => ("stopped-answering-some", first_timeout),
+        None => ("never-answered", first_timeout),
+    };
     let mut shown: Vec<&Silence> = silences.iter().collect();
     shown.sort_by_key(|silence| silence.last_reply.unwrap_or(u32::MAX));
     let witness = |index: u32| {
@@ -135,18 +184,25 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
         let value = history::file::value(history, &history.event(event.invocation).value, SHOWN);
         let arguments = match (event.function, value.items()) {
             // Kafka's operations are lists of one micro-operation, which repeats the function.
-            (Function::Send | Function::Poll, Some([only])) => {
-                only.items().and_then(|all| all.get(1..)).unwrap_or_default()
-            }
+            (Function::Send | Function::Poll, Some([only])) => only
+                .items()
+                .and_then(|all| all.get(1..))
+                .unwrap_or_default(),
             _ if value == Value::Nil => &[],
             _ => std::slice::from_ref(&value),
         };
-        let value: String =
-            arguments.iter().map(|argument| format!(" {}", json::from_edn(argument))).collect();
+        let value: String = arguments
+            .iter()
+            .map(|argument| format!(" {}", json::from_edn(argument)))
+            .collect();
         WitnessOp::new(history, index, format!("{}{value}", event.function), "ok")
     };
     let witnesses = shown.into_iter().take(SHOWN).flat_map(|one| {
-        let remark = if one.requests.is_empty() { "its last reply" } else { "still answered" };
+        let remark = if one.requests.is_empty() {
+            "its last reply"
+        } else {
+            "still answered"
+        };
         one.last_reply
             .map(|reply| witness(reply).remark(remark))
             .into_iter()
@@ -155,7 +211,11 @@ pub(crate) fn counterexample(history: &History, silences: &[Silence]) -> Option<
     let (requests, since) = (list(requests.iter()), super::seconds(since));
     Some(Counterexample::new(
         name,
-        &[("nodes", &nodes), ("requests", &requests), ("since", &since)],
+        &[
+            ("nodes", &nodes),
+            ("requests", &requests),
+            ("since", &since),
+        ],
         witnesses.collect(),
     ))
 }
@@ -167,9 +227,10 @@ pub(crate) fn stacks(nodes: &[(String, OutputTail)]) -> String {
     let mut text = String::new();
     for (name, tail) in nodes {
         let (stacks, log) = match distinct_stacks(dumped_threads(&tail.thread_dump)) {
-            dumped if dumped.is_empty() => {
-                (distinct_stacks(tail.stacks.iter().map(native_thread)), String::new())
-            }
+            dumped if dumped.is_empty() => (
+                distinct_stacks(tail.stacks.iter().map(native_thread)),
+                String::new(),
+            ),
             dumped => (dumped, format!(" (all frames: node-logs/{name}.log)")),
         };
         if !stacks.is_empty() {
@@ -195,8 +256,11 @@ fn dumped_threads(dump: &[String]) -> impl Iterator<Item = Thread<'_>> {
     dump.split(|line| line.is_empty()).filter_map(|thread| {
         let state = thread.iter().find_map(|line| thread_state(line))?;
         // The frame after "created by" is where a goroutine was started, not where it waits.
-        let lines: Vec<&str> =
-            thread.iter().map(String::as_str).take_while(|line| !line.starts_with("created by ")).collect();
+        let lines: Vec<&str> = thread
+            .iter()
+            .map(String::as_str)
+            .take_while(|line| !line.starts_with("created by "))
+            .collect();
         let own = stack_trace::frames(&lines).filter(|(_, is_own)| *is_own);
         Some((state, own.map(|(location, _)| location).collect()))
     })
@@ -207,12 +271,20 @@ fn distinct_stacks<'a>(threads: impl Iterator<Item = Thread<'a>>) -> Vec<(String
     const MAX_FRAMES: usize = 2;
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     for (state, frames) in threads.filter(|(_, frames)| !frames.is_empty()) {
-        let own: Vec<&str> =
-            frames.iter().take(MAX_FRAMES).filter_map(|path| path.rsplit('/').next()).collect();
-        *counts.entry(format!("[{state}] at {}", own.join(", called from "))).or_default() += 1;
+        let own: Vec<&str> = frames
+            .iter()
+            .take(MAX_FRAMES)
+            .filter_map(|path| path.rsplit('/').next())
+            .collect();
+        *counts
+            .entry(format!("[{state}] at {}", own.join(", called from ")))
+            .or_default() += 1;
     }
-    let is_locked =
-        |stack: &str| ["[sync.", "[semacquire", "[BLOCKED", "[futex"].iter().any(|it| stack.starts_with(it));
+    let is_locked = |stack: &str| {
+        ["[sync.", "[semacquire", "[BLOCKED", "[futex"]
+            .iter()
+            .any(|it| stack.starts_with(it))
+    };
     let mut stacks: Vec<(String, usize)> = counts.into_iter().collect();
     stacks.sort_by_key(|(stack, threads)| Reverse((is_locked(stack), *threads)));
     stacks
@@ -223,7 +295,11 @@ fn distinct_stacks<'a>(threads: impl Iterator<Item = Thread<'a>>) -> Vec<(String
 fn thread_state(line: &str) -> Option<&str> {
     match line.strip_prefix("goroutine ") {
         Some(rest) => rest.split_once('[')?.1.split([',', ']']).next(),
-        None => line.trim_start().strip_prefix("java.lang.Thread.State: ")?.split(' ').next(),
+        None => line
+            .trim_start()
+            .strip_prefix("java.lang.Thread.State: ")?
+            .split(' ')
+            .next(),
     }
 }
 
@@ -239,10 +315,16 @@ mod tests {
             main.learn()\n\t/a/main.go:39 +0x1\ncreated by main.main\n\t/a/main.go:2 +0x1\n\n\
             \"main\" #1\n   java.lang.Thread.State: WAITING (parking)\n\
             \tat java.lang.Object.wait(java.base@17/Object.java:338)\n\tat Node.read(Node.java:12)";
-        let stacks = distinct_stacks(dumped_threads(&dump.lines().map(str::to_owned).collect::<Vec<_>>()));
+        let stacks = distinct_stacks(dumped_threads(
+            &dump.lines().map(str::to_owned).collect::<Vec<_>>(),
+        ));
         assert_eq!(
             stacks.iter().map(|(stack, _)| stack).collect::<Vec<_>>(),
-            ["[sync.Mutex.Lock] at main.go:39", "[WAITING] at Node.java:12", "[select] at main.go:3"]
+            [
+                "[sync.Mutex.Lock] at main.go:39",
+                "[WAITING] at Node.java:12",
+                "[select] at main.go:3"
+            ]
         );
     }
 }

@@ -45,8 +45,10 @@ pub(crate) fn last_messages<'a>(
     let added = history.began(add);
     // A node's last successful read may be long before the run ends, so search all messages that were sent
     // after the value was added, not only those before that read.
-    let carriers: Vec<&Message> =
-        journal.about(&counterexample.subjects).filter(|it| it.sent >= added).collect();
+    let carriers: Vec<&Message> = journal
+        .about(&counterexample.subjects)
+        .filter(|it| it.sent >= added)
+        .collect();
     let lacks = |node: NodeId| lacking.iter().any(|(other, _)| *other == node);
     let has_arrived = |message: &Message, read: u64| message.delivered.is_some_and(|at| at < read);
     let last = |&(node, read): &(NodeId, u64)| {
@@ -55,10 +57,18 @@ pub(crate) fn last_messages<'a>(
         let with = with.max_by_key(|it| (has_arrived(it, read), it.delivered.is_some(), it.sent));
         let is_other =
             |message: &&Message| !message.is_answer() && !lacks(message.src) && message.sent < read;
-        let others = || journal.messages().iter().filter(is_to_node).filter(is_other);
+        let others = || {
+            journal
+                .messages()
+                .iter()
+                .filter(is_to_node)
+                .filter(is_other)
+        };
         let src = with.or_else(|| others().next_back())?.src;
-        let received =
-            carriers.iter().filter(|it| it.dest == Address::Node(src)).filter_map(|it| it.delivered);
+        let received = carriers
+            .iter()
+            .filter(|it| it.dest == Address::Node(src))
+            .filter_map(|it| it.delivered);
         let is_origin = history.node_named(&history.node_at(add)) == Some(src);
         let since = received.min().filter(|_| !is_origin).unwrap_or(added);
         // If no message contained the value, show where the sender probably dropped it: a request that was
@@ -69,7 +79,13 @@ pub(crate) fn last_messages<'a>(
             .or_else(|| others().find(|it| it.src == src && it.sent > since))
             .or(before)?;
         let (has_value, has_arrived) = (with.is_some(), has_arrived(message, read));
-        Some(LastMessage { message, node: &history.nodes()[node.index()], has_value, has_arrived, since })
+        Some(LastMessage {
+            message,
+            node: &history.nodes()[node.index()],
+            has_value,
+            has_arrived,
+            since,
+        })
     };
     let mut all: Vec<LastMessage<'_>> = lacking.iter().filter_map(last).collect();
     all.sort_by_key(|last| !last.has_value);
@@ -79,7 +95,10 @@ pub(crate) fn last_messages<'a>(
 /// Returns whether the reply to `request` arrived at or after `time`.
 fn is_answered_after(journal: &Journal, request: &Message, time: u64) -> bool {
     let field = |message: &Message, name: &str| {
-        serde_json::from_str::<serde_json::Value>(&message.body).ok()?.get(name).cloned()
+        serde_json::from_str::<serde_json::Value>(&message.body)
+            .ok()?
+            .get(name)
+            .cloned()
     };
     let id = field(request, "msg_id");
     let answer = journal.messages().iter().find(|answer| {
@@ -100,40 +119,69 @@ fn is_working_off_backlog(
     message: &Message,
 ) -> bool {
     let mut added_at = HashMap::new();
-    for invocation in history.events().iter().filter(|event| event.kind == OpType::Invoke) {
+    for invocation in history
+        .events()
+        .iter()
+        .filter(|event| event.kind == OpType::Invoke)
+    {
         if let OpValue::Element(element) = invocation.value
             && invocation.function == history.event(add).function
         {
-            added_at.insert(json::from_edn(&history.edn(element)).to_string(), invocation.time);
+            added_at.insert(
+                json::from_edn(&history.edn(element)).to_string(),
+                invocation.time,
+            );
         }
     }
     let mut numbers = Vec::new();
-    for later in journal.messages().iter().filter(|later| later.sent > since && !later.is_answer()) {
+    for later in journal
+        .messages()
+        .iter()
+        .filter(|later| later.sent > since && !later.is_answer())
+    {
         if (later.src, later.dest) == (message.src, message.dest)
             && let Ok(body) = serde_json::from_str(&later.body)
         {
             collect_numbers(&body, &mut numbers);
         }
     }
-    let newest = numbers.iter().filter_map(|number| added_at.get(number)).max();
+    let newest = numbers
+        .iter()
+        .filter_map(|number| added_at.get(number))
+        .max();
     newest.is_some_and(|added| *added <= since)
 }
 
 /// Returns whether messages have brought other nodes values, but `node` none that it did not get from a client.
 pub(crate) fn is_skipped(history: &History, journal: &Journal, node: NodeId) -> bool {
     let mut origins = HashMap::new();
-    for invocation in history.events().iter().filter(|event| event.kind == OpType::Invoke) {
+    for invocation in history
+        .events()
+        .iter()
+        .filter(|event| event.kind == OpType::Invoke)
+    {
         if let OpValue::Element(element) = invocation.value {
             let origin = history.node_named(&history.node_of(invocation.process));
-            origins.insert(json::from_edn(&history.edn(element)).to_string(), origin.map(Address::Node));
+            origins.insert(
+                json::from_edn(&history.edn(element)).to_string(),
+                origin.map(Address::Node),
+            );
         }
     }
     let brings_value = |message: &Message| {
         let mut numbers = Vec::new();
-        serde_json::from_str(&message.body).iter().for_each(|body| collect_numbers(body, &mut numbers));
-        numbers.iter().filter_map(|number| origins.get(number)).any(|origin| *origin != Some(message.dest))
+        serde_json::from_str(&message.body)
+            .iter()
+            .for_each(|body| collect_numbers(body, &mut numbers));
+        numbers
+            .iter()
+            .filter_map(|number| origins.get(number))
+            .any(|origin| *origin != Some(message.dest))
     };
-    let mut to_node = journal.messages().iter().filter(|message| message.dest == Address::Node(node));
+    let mut to_node = journal
+        .messages()
+        .iter()
+        .filter(|message| message.dest == Address::Node(node));
     !to_node.any(brings_value) && journal.messages().iter().any(brings_value)
 }
 
@@ -142,7 +190,9 @@ fn collect_numbers(json: &Json, numbers: &mut Vec<String>) {
         Json::Number(number) => numbers.push(number.to_string()),
         Json::Array(items) => items.iter().for_each(|item| collect_numbers(item, numbers)),
         Json::Object(fields) => {
-            let own = fields.iter().filter(|(name, _)| *name != "msg_id" && *name != "in_reply_to");
+            let own = fields
+                .iter()
+                .filter(|(name, _)| *name != "msg_id" && *name != "in_reply_to");
             own.for_each(|(_, field)| collect_numbers(field, numbers));
         }
         Json::Null | Json::Bool(_) | Json::String(_) => {}
@@ -160,7 +210,9 @@ impl LastMessage<'_> {
             _ if !self.has_value => format!("last message to {node} before {value}"),
             Some(_) if self.has_arrived => format!("arrived, so {node} lost it"),
             Some(_) => "arrived after the last read".to_owned(),
-            None if counterexample.claim() == Claim::Propagating => "still on its way at the end".to_owned(),
+            None if counterexample.claim() == Claim::Propagating => {
+                "still on its way at the end".to_owned()
+            }
             None => "not delivered, and not sent again".to_owned(),
         }
     }
@@ -175,14 +227,19 @@ pub(crate) fn in_words(
     if counterexample.claim() == Claim::Propagating || counterexample.lacking.is_empty() {
         return None;
     }
-    let (add, value) = (counterexample.moments[0].operation, &counterexample.subjects[0]);
+    let (add, value) = (
+        counterexample.moments[0].operation,
+        &counterexample.subjects[0],
+    );
     let (origin, added) = (history.node_at(add), history.began(add));
     let faults = timeline::periods(history);
     let forgotten = |node: &str, since: u64| {
-        let kill =
-            faults.iter().find(|one| one.fault == Fault::Kill && one.began >= since && one.hits(node))?;
+        let kill = faults
+            .iter()
+            .find(|one| one.fault == Fault::Kill && one.began >= since && one.hits(node))?;
         let proves_earlier_loss = |read: &Op| {
-            let (OpValue::Read(values), OpValue::Element(value)) = (&read.value, &history.event(add).value)
+            let (OpValue::Read(values), OpValue::Element(value)) =
+                (&read.value, &history.event(add).value)
             else {
                 return false;
             };
@@ -202,7 +259,13 @@ pub(crate) fn in_words(
         return forgotten(&origin, added);
     }
     let all = last_messages(history, counterexample, journal);
-    let LastMessage { message, node, has_value, has_arrived, since } = all.first()?;
+    let LastMessage {
+        message,
+        node,
+        has_value,
+        has_arrived,
+        since,
+    } = all.first()?;
     let src = &history.nodes()[message.src.index()];
     let sent = seconds(message.sent);
     Some(match message.lost {
@@ -261,20 +324,36 @@ mod tests {
                 (90, 1, "ok", "read", "[6]"),
             ],
         );
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         for (sent, value, expected) in [
             (20, 7, "← arrived, so n1 lost it"),
             (20, 7, "n1 got 7 from n0, and did not keep it."),
             (5, 6, "← last message to n1 before 7"),
-            (5, 6, "n0 never sent 7 to n1, and sent n1 nothing after receiving 7."),
-            (8, 6, "It got 7 before n1 had answered its message of 0.008 s."),
-            (20, 8, "n0 never sent 7 to n1, although it sent n1 other messages later."),
+            (
+                5,
+                6,
+                "n0 never sent 7 to n1, and sent n1 nothing after receiving 7.",
+            ),
+            (
+                8,
+                6,
+                "It got 7 before n1 had answered its message of 0.008 s.",
+            ),
+            (
+                20,
+                8,
+                "n0 never sent 7 to n1, although it sent n1 other messages later.",
+            ),
         ] {
             let message = format!(r#"{{"type":"merge","value":[{value}]}}"#);
             let answer = r#"{"type":"merge_ok","in_reply_to":1}"#.to_owned();
             let mut messages = vec![(0, 1, sent, message), (1, 0, sent + 1, answer)];
             // A much later message is no evidence.
-            messages.extend((sent > 5).then(|| (0, 1, 80, r#"{"type":"merge","value":[9]}"#.to_owned())));
+            messages.extend(
+                (sent > 5).then(|| (0, 1, 80, r#"{"type":"merge","value":[9]}"#.to_owned())),
+            );
             let journal = journal(&messages);
             let told = text(&history, &counterexamples, Some(&journal)).replace('\n', " ");
             let told = told.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -301,12 +380,22 @@ mod tests {
                 (90, 1, "ok", "read", "[6 8]"),
             ],
         );
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         for (value, is_omitted) in [(6, false), (8, true)] {
-            let journal =
-                journal(&[(0, 1, 20, format!(r#"{{"type":"merge","msg_id":8,"value":[{value}]}}"#))]);
+            let journal = journal(&[(
+                0,
+                1,
+                20,
+                format!(r#"{{"type":"merge","msg_id":8,"value":[{value}]}}"#),
+            )]);
             let hint = super::in_words(&history, &counterexamples[0], &journal);
-            assert_eq!(hint.is_some_and(|hint| hint.contains("omits a value")), is_omitted, "{value}");
+            assert_eq!(
+                hint.is_some_and(|hint| hint.contains("omits a value")),
+                is_omitted,
+                "{value}"
+            );
         }
     }
 }

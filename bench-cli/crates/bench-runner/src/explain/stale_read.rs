@@ -23,7 +23,10 @@ impl<'a> StaleRead<'a> {
         counterexample: &Counterexample,
         journal: &'a Journal,
     ) -> Option<StaleRead<'a>> {
-        let mut operations = counterexample.moments.iter().map(|witness| history.event(witness.operation));
+        let mut operations = counterexample
+            .moments
+            .iter()
+            .map(|witness| history.event(witness.operation));
         let wrong = operations.find(|event| event.is_final && event.kind == OpType::Ok)?;
         let node = history.node_of(wrong.process);
         let is_served = |message: &&Message| {
@@ -36,24 +39,39 @@ impl<'a> StaleRead<'a> {
         let (mut changes, mut missed) = (BTreeMap::new(), BTreeMap::new());
         for message in served {
             let json = |text: &str| serde_json::from_str::<Json>(text).unwrap_or_default();
-            let (body, reply) = (json(&message.body), message.reply.as_deref().map(json).unwrap_or_default());
+            let (body, reply) = (
+                json(&message.body),
+                message.reply.as_deref().map(json).unwrap_or_default(),
+            );
             let key = body["key"].to_string();
-            let is_own_read = body["type"] == "read" && history.nodes()[message.src.index()] == *node;
+            let is_own_read =
+                body["type"] == "read" && history.nodes()[message.src.index()] == *node;
             if reply["type"] == "write_ok" {
                 changes.insert(key, (message, total(&body["value"])));
             } else if reply["type"] == "cas_ok" && body["from"] != body["to"] {
                 changes.insert(key, (message, total(&body["to"])));
             } else if is_own_read && let Some(&(change, latest)) = changes.get(&key) {
-                missed.insert(key, (StaleRead { change, read: message }, latest - total(&reply["value"])));
+                missed.insert(
+                    key,
+                    (
+                        StaleRead {
+                            change,
+                            read: message,
+                        },
+                        latest - total(&reply["value"]),
+                    ),
+                );
             }
         }
-        let fresh = i128::from(wrong.value.edn().as_int()?) + missed.values().map(|(_, by)| by).sum::<i128>();
+        let fresh = i128::from(wrong.value.edn().as_int()?)
+            + missed.values().map(|(_, by)| by).sum::<i128>();
         let stale = missed.into_values().find(|(_, by)| *by != 0)?.0;
         (journal.is_complete() && may_be_sum(history, fresh)).then_some(stale)
     }
 
     pub(super) fn advice(&self, history: &History) -> String {
-        let [reader, writer] = [self.read, self.change].map(|message| &history.nodes()[message.src.index()]);
+        let [reader, writer] =
+            [self.read, self.change].map(|message| &history.nodes()[message.src.index()]);
         format!(
             "seq-kv gave {reader} a stale read, without what {writer} had stored. To see the latest state, {reader} must \
              first write a new value to seq-kv."
@@ -74,9 +92,13 @@ fn total(value: &Json) -> i128 {
 /// Returns whether the acknowledged additions make `sum`, give or take the indeterminate ones.
 fn may_be_sum(history: &History, sum: i128) -> bool {
     let deltas = |kind| {
-        let events =
-            history.events().iter().filter(move |op| op.function == Function::Add && op.kind == kind);
-        events.filter_map(|op| op.value.edn().as_int()).map(i128::from)
+        let events = history
+            .events()
+            .iter()
+            .filter(move |op| op.function == Function::Add && op.kind == kind);
+        events
+            .filter_map(|op| op.value.edn().as_int())
+            .map(i128::from)
     };
     let least: i128 = deltas(OpType::Info).map(|delta| delta.min(0)).sum();
     let most: i128 = deltas(OpType::Info).map(|delta| delta.max(0)).sum();
@@ -104,7 +126,9 @@ mod tests {
                 (12, 1, "ok", "read", "0, :final? true"),
             ],
         );
-        let stories = verdict::check(&history, &Settings::default()).workload.stories;
+        let stories = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         for (written, reply, is_blamed) in [
             (3, r#"{"type":"error","code":20}"#, true),
             (3, r#"{"type":"read_ok","value":0}"#, true),
@@ -113,10 +137,14 @@ mod tests {
         ] {
             let mut journal = Journal::default();
             let write = format!(r#"{{"type":"write","key":"n0","value":{written}}}"#);
-            for (node, ms, body, reply) in
-                [(0, 2, &*write, r#"{"type":"write_ok"}"#), (1, 11, r#"{"type":"read","key":"n0"}"#, reply)]
-            {
-                let link = (Address::Node(NodeId(node)), Address::Service(Service::SeqKv));
+            for (node, ms, body, reply) in [
+                (0, 2, &*write, r#"{"type":"write_ok"}"#),
+                (1, 11, r#"{"type":"read","key":"n0"}"#, reply),
+            ] {
+                let link = (
+                    Address::Node(NodeId(node)),
+                    Address::Service(Service::SeqKv),
+                );
                 let at = Time::from_nanos(ms * 1_000_000);
                 journal.deliver(link, (at, at), body.into(), Some(reply.into()));
             }

@@ -10,7 +10,10 @@ use super::*;
 /// Builds a history on three nodes. Each event is a time in milliseconds, a process, a type, a function and a
 /// value.
 pub fn history(workload: WorkloadKind, events: &[(u64, u8, &str, &str, &str)]) -> History {
-    let line = |(index, (ms, process, kind, function, value)): (usize, &(u64, u8, &str, &str, &str))| {
+    let line = |(index, (ms, process, kind, function, value)): (
+        usize,
+        &(u64, u8, &str, &str, &str),
+    )| {
         format!(
             "{{:index {index}, :time {ms}000000, :type :{kind}, :process {process}, :f :{function}, :value {value}}}\n"
         )
@@ -42,21 +45,50 @@ fn told(workload: WorkloadKind, events: &[(u8, &str, &str, &str)]) -> String {
     };
     let lines: String = events.iter().enumerate().map(line).collect();
     let history = history::file::read_edn_of(&lines, workload).expect("a readable history");
-    text(&history, &verdict::check(&history, &Settings::default()).workload.stories, None)
+    text(
+        &history,
+        &verdict::check(&history, &Settings::default())
+            .workload
+            .stories,
+        None,
+    )
 }
 
 #[test]
 fn a_number_as_a_text_is_the_cause_of_what_is_missing() {
-    let add = [(0, "invoke", "add", "7"), (0, "ok", "add", "7"), (0, "invoke", "read", "nil")];
-    let set = told(WorkloadKind::GSet, &[&add[..], &[(0, "ok", "read", "[\"7\"]")]].concat());
-    let write =
-        [(0, "invoke", "write", "[0 7]"), (0, "ok", "write", "[0 7]"), (0, "invoke", "read", "[0 nil]")];
-    let register = told(WorkloadKind::LinKv, &[&write[..], &[(0, "ok", "read", "[0 \"7\"]")]].concat());
-    let unanswered = [add[0], (0, "info", "add", "7"), add[2], (0, "ok", "read", "[\"7\"]")];
+    let add = [
+        (0, "invoke", "add", "7"),
+        (0, "ok", "add", "7"),
+        (0, "invoke", "read", "nil"),
+    ];
+    let set = told(
+        WorkloadKind::GSet,
+        &[&add[..], &[(0, "ok", "read", "[\"7\"]")]].concat(),
+    );
+    let write = [
+        (0, "invoke", "write", "[0 7]"),
+        (0, "ok", "write", "[0 7]"),
+        (0, "invoke", "read", "[0 nil]"),
+    ];
+    let register = told(
+        WorkloadKind::LinKv,
+        &[&write[..], &[(0, "ok", "read", "[0 \"7\"]")]].concat(),
+    );
+    let unanswered = [
+        add[0],
+        (0, "info", "add", "7"),
+        add[2],
+        (0, "ok", "read", "[\"7\"]"),
+    ];
     for told in [set, register, told(WorkloadKind::GSet, &unanswered)] {
-        let expected = "Number as text: client 0's node returned the text \"7\", not the number 7.\n";
+        let expected =
+            "Number as text: client 0's node returned the text \"7\", not the number 7.\n";
         assert!(told.starts_with(expected), "{told}");
-        assert!(told.lines().all(|line| line.trim_end() == line && !line.is_empty()), "{told:?}");
+        assert!(
+            told.lines()
+                .all(|line| line.trim_end() == line && !line.is_empty()),
+            "{told:?}"
+        );
     }
 }
 
@@ -76,12 +108,28 @@ fn no_line_is_longer_than_a_terminal_even_if_a_message_is() {
     history.set_nodes(&["n0", "n1"].map(str::to_owned), 2);
     let mut journal = Journal::default();
     let link = [0, 1].map(|node| Address::Node(NodeId(node))).into();
-    let body = format!("{{\"type\": \"merge\", \"elements\": [{}7]}}", "1000, ".repeat(20));
-    journal.deliver(link, (Time::from_nanos(1000), Time::from_nanos(1500)), body.into(), None);
-    let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+    let body = format!(
+        "{{\"type\": \"merge\", \"elements\": [{}7]}}",
+        "1000, ".repeat(20)
+    );
+    journal.deliver(
+        link,
+        (Time::from_nanos(1000), Time::from_nanos(1500)),
+        body.into(),
+        None,
+    );
+    let counterexamples = verdict::check(&history, &Settings::default())
+        .workload
+        .stories;
     let told = text(&history, &counterexamples, Some(&journal));
-    assert!(told.contains(" 1000, 7]}\n") && told.contains("← arrived, so n1 lost it\n"), "{told}");
-    assert!(told.lines().all(|line| line.chars().count() <= 80), "{told}");
+    assert!(
+        told.contains(" 1000, 7]}\n") && told.contains("← arrived, so n1 lost it\n"),
+        "{told}"
+    );
+    assert!(
+        told.lines().all(|line| line.chars().count() <= 80),
+        "{told}"
+    );
 }
 
 #[test]
@@ -92,8 +140,16 @@ fn recorded_faults_are_shown() {
             r##"[:isolated {"n1" #{"n2" "n3"}, "n2" #{"n1"}, "n3" #{"n1"}}]"##,
             Some("the network is cut: n1 from the others"),
         ),
-        ("start-partition", r##"[:isolated {"n1" #{}, "n2" #{}, "n3" #{}}]"##, None),
-        ("kill", r#"{"n1" :killed, "n2" :killed, "n3" :not-running}"#, Some("n1 and n2 killed")),
+        (
+            "start-partition",
+            r##"[:isolated {"n1" #{}, "n2" #{}, "n3" #{}}]"##,
+            None,
+        ),
+        (
+            "kill",
+            r#"{"n1" :killed, "n2" :killed, "n3" :not-running}"#,
+            Some("n1 and n2 killed"),
+        ),
         ("kill", "{}", None),
     ] {
         let lines = format!(
@@ -102,10 +158,16 @@ fn recorded_faults_are_shown() {
              {{:index 2, :time 9, :type :invoke, :process 0, :f :read, :value nil, :final? true}}\n\
              {{:index 3, :time 9, :type :ok, :process 0, :f :read, :value 3, :final? true}}"
         );
-        let history = history::file::read_edn_of(&lines, WorkloadKind::GCounter).expect("a history");
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let history =
+            history::file::read_edn_of(&lines, WorkloadKind::GCounter).expect("a history");
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         let told = text(&history, &counterexamples, None);
-        let shown = told.lines().find_map(|line| line.split_once("fault  ")).map(|(_, fault)| fault.trim());
+        let shown = told
+            .lines()
+            .find_map(|line| line.split_once("fault  "))
+            .map(|(_, fault)| fault.trim());
         assert_eq!(shown, expected, "{told}");
     }
 }
@@ -113,37 +175,76 @@ fn recorded_faults_are_shown() {
 #[test]
 fn advice_fits_the_cause() {
     const SENT: &str = "[[:send \"1\" [0 7]]]";
-    let send = [(0, "invoke", "send", "[[:send \"1\" 7]]"), (0, "ok", "send", SENT)];
-    let later = [(0, "invoke", "send", "[[:send \"1\" 8]]"), (0, "ok", "send", "[[:send \"1\" [1 8]]]")];
-    let polled = |messages| [(1, "invoke", "poll", "[[:poll]]"), (1, "ok", "poll", messages)];
-    let add =
-        [(0, "invoke", "add", "5"), (0, "ok", "add", "5"), (1, "invoke", "add", "1"), (1, "ok", "add", "1")];
-    let read =
-        |process, value| [(process, "invoke", "read", "nil, :final? true"), (process, "ok", "read", value)];
+    let send = [
+        (0, "invoke", "send", "[[:send \"1\" 7]]"),
+        (0, "ok", "send", SENT),
+    ];
+    let later = [
+        (0, "invoke", "send", "[[:send \"1\" 8]]"),
+        (0, "ok", "send", "[[:send \"1\" [1 8]]]"),
+    ];
+    let polled = |messages| {
+        [
+            (1, "invoke", "poll", "[[:poll]]"),
+            (1, "ok", "poll", messages),
+        ]
+    };
+    let add = [
+        (0, "invoke", "add", "5"),
+        (0, "ok", "add", "5"),
+        (1, "invoke", "add", "1"),
+        (1, "ok", "add", "1"),
+    ];
+    let read = |process, value| {
+        [
+            (process, "invoke", "read", "nil, :final? true"),
+            (process, "ok", "read", value),
+        ]
+    };
     let txn = |asked, answered| {
-        told(WorkloadKind::TxnRwRegister, &[(0, "invoke", "txn", asked), (0, "ok", "txn", answered)])
+        told(
+            WorkloadKind::TxnRwRegister,
+            &[(0, "invoke", "txn", asked), (0, "ok", "txn", answered)],
+        )
     };
     for (told, advice) in [
         (
-            told(WorkloadKind::Kafka, &[send, later, polled("[[:poll {\"1\" [[1 8]]}]]")].concat()),
+            told(
+                WorkloadKind::Kafka,
+                &[send, later, polled("[[:poll {\"1\" [[1 8]]}]]")].concat(),
+            ),
             "It is the first message of log \"1\".",
         ),
         (
-            told(WorkloadKind::Kafka, &[send, polled("[[:poll {\"1\" [[7 0]]}]]")].concat()),
+            told(
+                WorkloadKind::Kafka,
+                &[send, polled("[[:poll {\"1\" [[7 0]]}]]")].concat(),
+            ),
             "A client did send 7, and got the offset 0, so offset and message may be swapped.",
         ),
         (
             told(
                 WorkloadKind::GCounter,
-                &[&add[..], &read(0, "6, :final? true"), &read(1, "5, :final? true")].concat(),
+                &[
+                    &add[..],
+                    &read(0, "6, :final? true"),
+                    &read(1, "5, :final? true"),
+                ]
+                .concat(),
             ),
             "Other nodes read the right sum at the same time.",
         ),
         (
-            told(WorkloadKind::GCounter, &[&add[..], &read(0, "0, :final? true")].concat()),
+            told(
+                WorkloadKind::GCounter,
+                &[&add[..], &read(0, "0, :final? true")].concat(),
+            ),
             "Every read returned 0.",
         ),
-        (txn("[[:r 1 nil] [:w 2 3]]", "[[:r 1 nil] [:w 2 3]]"), "Nothing to compare:"),
+        (
+            txn("[[:r 1 nil] [:w 2 3]]", "[[:r 1 nil] [:w 2 3]]"),
+            "Nothing to compare:",
+        ),
     ] {
         assert!(told.contains(advice), "{told}");
     }
@@ -152,7 +253,10 @@ fn advice_fits_the_cause() {
 
 #[test]
 fn a_wrong_sum_begins_with_the_addition_that_explains_it() {
-    for (sum, remark) in [("11", "counted twice, it makes 11"), ("1", "without it, the sum is 1")] {
+    for (sum, remark) in [
+        ("11", "counted twice, it makes 11"),
+        ("1", "without it, the sum is 1"),
+    ] {
         let events = [
             (5, 0, "invoke", "add", "1"),
             (5, 0, "ok", "add", "1"),
@@ -164,18 +268,29 @@ fn a_wrong_sum_begins_with_the_addition_that_explains_it() {
             (90, 1, "ok", "read", sum),
         ];
         let history = history(WorkloadKind::PnCounter, &events);
-        let counterexamples = verdict::check(&history, &Settings::default()).workload.stories;
+        let counterexamples = verdict::check(&history, &Settings::default())
+            .workload
+            .stories;
         let told = text(&history, &counterexamples, None);
-        assert!(told.contains(&format!("add 5             ok  ← {remark}\n")), "{told}");
+        assert!(
+            told.contains(&format!("add 5             ok  ← {remark}\n")),
+            "{told}"
+        );
         assert_eq!(decisive(&history, &counterexamples[0], None).0, 10_000_000);
     }
 }
 
 #[test]
 fn a_value_of_a_refused_write_does_not_come_from_nowhere() {
-    let write =
-        [(0, "invoke", "write", "[0 7]"), (0, "fail", "write", "[0 7]"), (1, "invoke", "read", "[0 nil]")];
-    let told = told(WorkloadKind::LinKv, &[&write[..], &[(1, "ok", "read", "[0 7]")]].concat());
+    let write = [
+        (0, "invoke", "write", "[0 7]"),
+        (0, "fail", "write", "[0 7]"),
+        (1, "invoke", "read", "[0 nil]"),
+    ];
+    let told = told(
+        WorkloadKind::LinKv,
+        &[&write[..], &[(1, "ok", "read", "[0 7]")]].concat(),
+    );
     assert!(
         told.starts_with("Refused write: client 1's node read 7 from key 0, although client 0's"),
         "{told}"
@@ -204,5 +319,8 @@ fn operations_that_end_later_are_shown_with_their_end() {
         told.starts_with("Unchecked compare-and-set: client 2's node changed key 0 from 4 to 1,"),
         "{told}"
     );
-    assert!(!told.contains("no answer") && !told.contains("from 1 to 4"), "{told}");
+    assert!(
+        !told.contains("no answer") && !told.contains("from 1 to 4"),
+        "{told}"
+    );
 }

@@ -24,22 +24,35 @@ impl Findings {
         stacks: &str,
     ) {
         for (index, (_, breach)) in breaches.iter().enumerate() {
-            let is_same = |(_, other): &&(NodeId, Breach)| discriminant(other) == discriminant(breach);
+            let is_same =
+                |(_, other): &&(NodeId, Breach)| discriminant(other) == discriminant(breach);
             if !breaches[..index].iter().any(|earlier| is_same(&earlier)) {
                 let name = |(node, _): &(NodeId, Breach)| history.nodes().get(node.index());
                 let mut names = breaches.iter().filter(is_same).filter_map(name);
-                let sentence = format!("{} {}", names.next().map_or("a node", |name| name), breach.what());
+                let sentence = format!(
+                    "{} {}",
+                    names.next().map_or("a node", |name| name),
+                    breach.what()
+                );
                 let others = list(names.collect::<Vec<_>>().iter());
-                let others = if others.is_empty() { others } else { format!("So did {others}. ") };
-                self.extend([
-                    Finding::new(Cause::StrayLine, sentence).with_evidence(others + breach.advice())
-                ]);
+                let others = if others.is_empty() {
+                    others
+                } else {
+                    format!("So did {others}. ")
+                };
+                self.extend([Finding::new(Cause::StrayLine, sentence)
+                    .with_evidence(others + breach.advice())]);
             }
         }
-        let is_unexplained = |silence: &&Silence| breaches.iter().all(|(node, _)| *node != silence.node);
+        let is_unexplained =
+            |silence: &&Silence| breaches.iter().all(|(node, _)| *node != silence.node);
         self.add_silences(
             history,
-            &silences.iter().filter(is_unexplained).cloned().collect::<Vec<_>>(),
+            &silences
+                .iter()
+                .filter(is_unexplained)
+                .cloned()
+                .collect::<Vec<_>>(),
             stacks,
         );
         // These come last, since a malformed reply is an answer, and so explains no silence.
@@ -64,14 +77,27 @@ fn malformed_replies(history: &History) -> Vec<Finding> {
     let mut requests = BTreeSet::new();
     let findings = history.events().iter().filter_map(|event| {
         let failure = event.failure.as_ref()?;
-        let (request, problems) =
-            failure.malformation().filter(|(request, _)| requests.insert(request.clone()))?;
-        let of_maelstrom =
-            if let Value::Str(text) = &failure.error { MalformedReply::parse(text) } else { None };
-        let body = of_maelstrom.map_or_else(|| short(&json::from_edn(failure.cause())), |reply| reply.body);
-        let sentence =
-            format!("{} {}", history.node_of(event.process), MalformedReply::phrase(&request, &problems));
-        let evidence = format!("It sent {body}\nA right one is {}", history.workload().right_reply(&request));
+        let (request, problems) = failure
+            .malformation()
+            .filter(|(request, _)| requests.insert(request.clone()))?;
+        let of_maelstrom = if let Value::Str(text) = &failure.error {
+            MalformedReply::parse(text)
+        } else {
+            None
+        };
+        let body = of_maelstrom.map_or_else(
+            || short(&json::from_edn(failure.cause())),
+            |reply| reply.body,
+        );
+        let sentence = format!(
+            "{} {}",
+            history.node_of(event.process),
+            MalformedReply::phrase(&request, &problems)
+        );
+        let evidence = format!(
+            "It sent {body}\nA right one is {}",
+            history.workload().right_reply(&request)
+        );
         Some(Finding::new(Cause::StrayLine, sentence).with_evidence(evidence))
     });
     findings.collect()

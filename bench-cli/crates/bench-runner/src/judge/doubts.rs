@@ -64,7 +64,9 @@ impl Circumstance {
         let is_silence = matches!(cause, Stuck | NeverAnswered);
         match self {
             Circumstance::SmallRun => matches!(cause, NeverSucceeded | NoFinalRead | Undecided),
-            Circumstance::UnknownNodes | Circumstance::MessageLoss => matches!(cause, MissingValues),
+            Circumstance::UnknownNodes | Circumstance::MessageLoss => {
+                matches!(cause, MissingValues)
+            }
             Circumstance::BusyMachine => is_timeout,
             Circumstance::Pause | Circumstance::SlowNetwork => is_absence,
             Circumstance::NoLivenessCheck => is_silence,
@@ -72,7 +74,10 @@ impl Circumstance {
             Circumstance::Polling => {
                 is_absence
                     || is_silence
-                    || matches!(cause, Crash | SetUp | Storm | StrayLine | BrokeAfterRun | Limits)
+                    || matches!(
+                        cause,
+                        Crash | SetUp | Storm | StrayLine | BrokeAfterRun | Limits
+                    )
             }
         }
     }

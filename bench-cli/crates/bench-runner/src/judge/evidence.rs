@@ -31,7 +31,10 @@ impl Evidence {
 
     /// Collects the evidence of a run that has no results.
     pub fn aborted(findings: Findings) -> Evidence {
-        Evidence { findings, ..Evidence::default() }
+        Evidence {
+            findings,
+            ..Evidence::default()
+        }
     }
 
     /// Adds `circumstance` if it `holds`.
@@ -48,7 +51,13 @@ impl Evidence {
     pub fn with_retrying_nodes(mut self, holds: bool) -> Evidence {
         let is_silence =
             |finding: &&mut Finding| matches!(finding.cause, Cause::Stuck | Cause::NeverAnswered);
-        for finding in self.findings.0.iter_mut().filter(is_silence).filter(|_| holds) {
+        for finding in self
+            .findings
+            .0
+            .iter_mut()
+            .filter(is_silence)
+            .filter(|_| holds)
+        {
             finding.doubt.get_or_insert(Circumstance::SlowNetwork);
         }
         self.under(Circumstance::SlowNetwork, holds)
@@ -57,10 +66,18 @@ impl Evidence {
     /// Returns the findings, each with the lightest circumstance that explains it.
     pub fn weighed(&self) -> Findings {
         let weigh = |finding: &Finding| {
-            let explaining = self.circumstances.iter().copied().filter(|one| one.explains(&finding.cause));
+            let explaining = self
+                .circumstances
+                .iter()
+                .copied()
+                .filter(|one| one.explains(&finding.cause));
             match finding.doubt.or(explaining.min_by_key(|one| one.weight())) {
                 None => finding.clone(),
-                doubt => Finding { class: Class::Inconclusive, doubt, ..finding.clone() },
+                doubt => Finding {
+                    class: Class::Inconclusive,
+                    doubt,
+                    ..finding.clone()
+                },
             }
         };
         Findings(self.findings.iter().map(weigh).collect())
@@ -70,9 +87,16 @@ impl Evidence {
 /// Counts the answers that a checker can find wrong. If the workload ends with reads, these must have an answer too,
 /// since writes alone show nothing.
 fn checked(history: &History) -> u64 {
-    let operations = || history.events().iter().filter(|event| event.process != Process::Nemesis);
-    let final_reads =
-        || operations().filter(|op| op.is_final && matches!(op.function, Function::Read | Function::Poll));
+    let operations = || {
+        history
+            .events()
+            .iter()
+            .filter(|event| event.process != Process::Nemesis)
+    };
+    let final_reads = || {
+        operations()
+            .filter(|op| op.is_final && matches!(op.function, Function::Read | Function::Poll))
+    };
     if final_reads().next().is_some() && !final_reads().any(is_answer) {
         return 0;
     }
@@ -86,5 +110,8 @@ fn checked(history: &History) -> u64 {
 pub fn is_answer(op: &Op) -> bool {
     const ABOUT_STATE: [&str; 2] = ["key-does-not-exist", "precondition-failed"];
     op.kind == OpType::Ok
-        || op.failure.as_ref().is_some_and(|failure| ABOUT_STATE.iter().any(|name| failure.is_error(name)))
+        || op
+            .failure
+            .as_ref()
+            .is_some_and(|failure| ABOUT_STATE.iter().any(|name| failure.is_error(name)))
 }

@@ -103,7 +103,9 @@ impl Cause {
             LateReply | Undecided | LivenessUnknown | UnmodelledPowerLoss | UnverifiedStall => {
                 Class::Inconclusive
             }
-            Interrupted | Runner | NotStarted | FewOperations | BusyMachine | StalePlan => Class::NotTheNode,
+            Interrupted | Runner | NotStarted | FewOperations | BusyMachine | StalePlan => {
+                Class::NotTheNode
+            }
         }
     }
 
@@ -121,7 +123,15 @@ impl Cause {
         use Cause::*;
         matches!(
             self,
-            Crash | SetUp | Storm | DataRace | Stuck | ReportedError | StrayLine | LateReply | UnfinishedLine
+            Crash
+                | SetUp
+                | Storm
+                | DataRace
+                | Stuck
+                | ReportedError
+                | StrayLine
+                | LateReply
+                | UnfinishedLine
         )
     }
 
@@ -130,7 +140,13 @@ impl Cause {
         use Cause::*;
         matches!(
             self,
-            Interrupted | Runner | NotStarted | Undecided | UnmodelledPowerLoss | UnverifiedStall | StalePlan
+            Interrupted
+                | Runner
+                | NotStarted
+                | Undecided
+                | UnmodelledPowerLoss
+                | UnverifiedStall
+                | StalePlan
         )
     }
 }
@@ -167,7 +183,10 @@ impl Finding {
 
     #[must_use]
     pub fn with_evidence(self, evidence: impl Into<String>) -> Finding {
-        Finding { evidence: evidence.into(), ..self }
+        Finding {
+            evidence: evidence.into(),
+            ..self
+        }
     }
 
     /// Returns what this finding weighs if it leaves a run undecided.
@@ -181,7 +200,9 @@ impl Finding {
 
     /// Returns the sentence, followed by the reason to doubt it.
     pub fn with_doubt(&self) -> String {
-        let doubt = self.doubt.filter(|doubt| doubt.weight() != Weight::Expected);
+        let doubt = self
+            .doubt
+            .filter(|doubt| doubt.weight() != Weight::Expected);
         doubt.map_or_else(
             || self.sentence.clone(),
             |doubt| format!("{}, but {}", self.sentence, doubt.reason()),

@@ -24,21 +24,25 @@ impl Findings {
         let workload = &report.workload;
         match workload.validity {
             Validity::Valid => findings.extend(missing(history, settings, report)),
-            _ if !anomalies.is_empty() => findings.extend(
-                anomalies
-                    .iter()
-                    .map(|anomaly| Finding::from_counterexample(cause(anomaly), history, anomaly, journal)),
-            ),
+            _ if !anomalies.is_empty() => findings.extend(anomalies.iter().map(|anomaly| {
+                Finding::from_counterexample(cause(anomaly), history, anomaly, journal)
+            })),
             _ => findings.extend([unexplained(history, workload)]),
         }
-        let overlooked = workload.overlooked.as_ref().and_then(|_| history.workload().overlooked(history));
+        let overlooked = workload
+            .overlooked
+            .as_ref()
+            .and_then(|_| history.workload().overlooked(history));
         findings.extend(
-            overlooked.map(|found| Finding::from_counterexample(Cause::Overlooked, history, &found, None)),
+            overlooked.map(|found| {
+                Finding::from_counterexample(Cause::Overlooked, history, &found, None)
+            }),
         );
         findings.extend(never_succeeded(history, report));
         if report.availability.validity == Validity::Invalid {
             let (ok, all) = (report.stats.all().ok, report.stats.all().count());
-            let sentence = format!("{ok} of {all} operations succeeded, less than --availability demands");
+            let sentence =
+                format!("{ok} of {all} operations succeeded, less than --availability demands");
             findings.extend([Finding::new(Cause::Availability, sentence)]);
         }
         if is_unread_counter(history) {
@@ -58,8 +62,10 @@ impl Finding {
         counterexample: &Counterexample,
         journal: Option<&Journal>,
     ) -> Finding {
-        let (title, sentence) =
-            counterexample.headline.split_once(": ").unwrap_or(("", &counterexample.headline));
+        let (title, sentence) = counterexample
+            .headline
+            .split_once(": ")
+            .unwrap_or(("", &counterexample.headline));
         Finding {
             title: title.to_owned(),
             evidence: explain::text(history, std::slice::from_ref(counterexample), journal),
@@ -78,14 +84,23 @@ fn unexplained(history: &History, workload: &WorkloadResult) -> Finding {
         );
     }
     if !workload.has_anomaly() {
-        return Finding::new(Cause::Undecided, "too few transactions succeeded to compare them");
+        return Finding::new(
+            Cause::Undecided,
+            "too few transactions succeeded to compare them",
+        );
     }
     let malformed = history.events().iter().find_map(|event| {
         let (request, problems) = event.failure.as_ref()?.malformation()?;
-        Some(format!("{} {}", history.node_of(event.process), MalformedReply::phrase(&request, &problems)))
+        Some(format!(
+            "{} {}",
+            history.node_of(event.process),
+            MalformedReply::phrase(&request, &problems)
+        ))
     });
     // Without a counterexample, nothing shows that late messages could excuse the history.
-    let sentence = malformed.or(note).unwrap_or("the checker finds the history invalid".to_owned());
+    let sentence = malformed
+        .or(note)
+        .unwrap_or("the checker finds the history invalid".to_owned());
     Finding::new(Cause::WrongValue(String::new()), sentence)
 }
 
@@ -108,25 +123,37 @@ fn missing(history: &History, settings: &Settings, report: &Report) -> Option<Fi
         .stable_latencies
         .filter(|ms| u128::from(ms.max) >= settings.recovery.as_millis())?;
     let missing = missing_values(history, settings.client_count(), settings.node_count)?;
-    let finding =
-        Finding::new(Cause::MissingValues, format!("values were still missing from a final read: {missing}"));
-    Some(
-        finding
-            .with_evidence(format!("WARN Values were lost, which Maelstrom's checker lets pass: {missing}.")),
-    )
+    let finding = Finding::new(
+        Cause::MissingValues,
+        format!("values were still missing from a final read: {missing}"),
+    );
+    Some(finding.with_evidence(format!(
+        "WARN Values were lost, which Maelstrom's checker lets pass: {missing}."
+    )))
 }
 
 fn never_succeeded(history: &History, report: &Report) -> Vec<Finding> {
     let finding = |&(function, outcomes): &(Function, Outcomes)| {
-        let sentence =
-            format!("no {function} operation succeeded in {}", count(outcomes.count() as usize, "attempt"));
+        let sentence = format!(
+            "no {function} operation succeeded in {}",
+            count(outcomes.count() as usize, "attempt")
+        );
         let examples = Counterexample::never_successful(history, function);
-        Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(history, &[examples], None))
+        Finding::new(Cause::NeverSucceeded, sentence).with_evidence(explain::text(
+            history,
+            &[examples],
+            None,
+        ))
     };
     report.stats.never_successful().map(finding).collect()
 }
 
 fn is_unread_counter(history: &History) -> bool {
-    matches!(history.workload(), WorkloadKind::GCounter | WorkloadKind::PnCounter)
-        && !history.events().iter().any(|event| event.is_final && event.kind == OpType::Ok)
+    matches!(
+        history.workload(),
+        WorkloadKind::GCounter | WorkloadKind::PnCounter
+    ) && !history
+        .events()
+        .iter()
+        .any(|event| event.is_final && event.kind == OpType::Ok)
 }

@@ -28,24 +28,36 @@ pub struct Checked(u64);
 /// doubt about what `policy` demands.
 pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
     let findings = evidence.weighed();
-    let is_rejected = policy.follows_maelstrom && matches!(evidence.validity, None | Some(Validity::Invalid));
+    let is_rejected =
+        policy.follows_maelstrom && matches!(evidence.validity, None | Some(Validity::Invalid));
     // Maelstrom has no doubts, but neither has it the time steps of a simulation.
     let fails = |finding: &&Finding| {
         policy.demands(finding.class)
-            || is_rejected && finding.cause.fails_maelstrom() && finding.doubt != Some(Circumstance::Polling)
+            || is_rejected
+                && finding.cause.fails_maelstrom()
+                && finding.doubt != Some(Circumstance::Polling)
     };
     let mut failures: Vec<Finding> = findings.iter().filter(fails).cloned().collect();
     // Earlier releases stored no finding for some histories that Maelstrom rejects.
     let is_polled = evidence.circumstances.contains(&Circumstance::Polling);
     if failures.is_empty() && is_rejected && evidence.validity.is_some() && !is_polled {
-        failures.push(Finding::new(Cause::Undecided, "Maelstrom's checkers reject the history"));
+        failures.push(Finding::new(
+            Cause::Undecided,
+            "Maelstrom's checkers reject the history",
+        ));
     }
     let prevents_pass = |finding: &&Finding| match finding.doubt {
         Some(doubt) if doubt.weight() == Weight::Expected => false,
-        Some(_) => policy.demands(finding.cause.class()) || is_rejected && finding.cause.fails_maelstrom(),
+        Some(_) => {
+            policy.demands(finding.cause.class()) || is_rejected && finding.cause.fails_maelstrom()
+        }
         None => finding.cause.is_gap() && finding.class != Class::Warning,
     };
-    let doubt = findings.iter().filter(prevents_pass).rev().max_by_key(|finding| finding.weight());
+    let doubt = findings
+        .iter()
+        .filter(prevents_pass)
+        .rev()
+        .max_by_key(|finding| finding.weight());
     let has_checked = match evidence.validity {
         None => false,
         Some(validity) if policy.follows_maelstrom => validity == Validity::Valid,
@@ -62,10 +74,15 @@ pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
 
 /// Returns the finding that best says why a run has checked nothing.
 fn why_unchecked(findings: &Findings) -> Finding {
-    let about_node = findings.iter().find(|finding| finding.cause.is_root() || finding.doubt.is_some());
+    let about_node = findings
+        .iter()
+        .find(|finding| finding.cause.is_root() || finding.doubt.is_some());
     let unexplained = || Finding {
         doubt: Some(Circumstance::SmallRun),
-        ..Finding::new(Cause::Undecided, "no operation had an answer that could be checked")
+        ..Finding::new(
+            Cause::Undecided,
+            "no operation had an answer that could be checked",
+        )
     };
     about_node.cloned().unwrap_or_else(unexplained)
 }
@@ -85,7 +102,11 @@ impl Judgement {
 
     /// Returns the findings that fail the run; none unless it has failed.
     pub fn failures(&self) -> &[Finding] {
-        if let Answer::Fail(failures) = &self.answer { failures } else { &[] }
+        if let Answer::Fail(failures) = &self.answer {
+            failures
+        } else {
+            &[]
+        }
     }
 
     /// Returns the finding with which to begin the report of a run that has not passed: the failure or its root cause,
@@ -105,7 +126,9 @@ impl Judgement {
     /// Returns the findings about the node that a pass must mention.
     pub fn reservations(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|finding| {
-            let is_expected = finding.doubt.is_some_and(|doubt| doubt.weight() == Weight::Expected);
+            let is_expected = finding
+                .doubt
+                .is_some_and(|doubt| doubt.weight() == Weight::Expected);
             self.is_pass()
                 && !is_expected
                 && finding.class != Class::NotTheNode
@@ -140,8 +163,18 @@ mod tests {
 
     fn causes() -> Vec<Cause> {
         use Cause::*;
-        let of_nodes =
-            [Crash, SetUp, Storm, DataRace, wrong(), Stuck, lost(), Overlooked, ReportedError, StrayLine];
+        let of_nodes = [
+            Crash,
+            SetUp,
+            Storm,
+            DataRace,
+            wrong(),
+            Stuck,
+            lost(),
+            Overlooked,
+            ReportedError,
+            StrayLine,
+        ];
         let lesser = [
             LateReply,
             NeverSucceeded,
@@ -151,14 +184,34 @@ mod tests {
             MissingValues,
             NoFinalRead,
         ];
-        [&of_nodes[..], &lesser, &[Limits, Undecided, Runner, UnmodelledPowerLoss, StalePlan, IdleEntry]]
-            .concat()
+        [
+            &of_nodes[..],
+            &lesser,
+            &[
+                Limits,
+                Undecided,
+                Runner,
+                UnmodelledPowerLoss,
+                StalePlan,
+                IdleEntry,
+            ],
+        ]
+        .concat()
     }
 
-    fn evidence(causes: &[Cause], circumstances: &[Circumstance], validity: Option<Validity>) -> Evidence {
+    fn evidence(
+        causes: &[Cause],
+        circumstances: &[Circumstance],
+        validity: Option<Validity>,
+    ) -> Evidence {
         let mut findings = Findings::default();
         findings.extend(causes.iter().map(|cause| Finding::new(cause.clone(), "")));
-        Evidence { findings, circumstances: circumstances.iter().copied().collect(), validity, checked: 1 }
+        Evidence {
+            findings,
+            circumstances: circumstances.iter().copied().collect(),
+            validity,
+            checked: 1,
+        }
     }
 
     /// Returns 0 for a pass, 1 for undecided and 2 for a failure.
@@ -176,34 +229,77 @@ mod tests {
             assert_eq!(rank(&Evidence::default(), policy), 1);
             assert_eq!(rank(&evidence(&[], &[], Some(Validity::Valid)), policy), 0);
         }
-        let small = evidence(&[Cause::NeverSucceeded], &[Circumstance::SmallRun], Some(Validity::Invalid));
+        let small = evidence(
+            &[Cause::NeverSucceeded],
+            &[Circumstance::SmallRun],
+            Some(Validity::Invalid),
+        );
         assert_eq!(rank(&small, Policy::SEARCH), 0);
-        assert_eq!(rank(&Evidence { checked: 0, ..small }, Policy::SEARCH), 1);
+        assert_eq!(
+            rank(
+                &Evidence {
+                    checked: 0,
+                    ..small
+                },
+                Policy::SEARCH
+            ),
+            1
+        );
     }
 
     #[test]
     fn a_doubt_keeps_its_finding_and_its_reason() {
         let paused = |cause| evidence(&[cause], &[Circumstance::Pause], Some(Validity::Invalid));
         let judgement = judge(&paused(lost()), Policy::SEARCH);
-        let Answer::Undecided(doubt) = judgement.answer() else { panic!("{judgement:?}") };
-        assert_eq!((&doubt.cause, doubt.doubt), (&lost(), Some(Circumstance::Pause)));
+        let Answer::Undecided(doubt) = judgement.answer() else {
+            panic!("{judgement:?}")
+        };
+        assert_eq!(
+            (&doubt.cause, doubt.doubt),
+            (&lost(), Some(Circumstance::Pause))
+        );
         assert_eq!(rank(&paused(wrong()), Policy::SEARCH), 2);
-        assert_eq!(rank(&paused(lost()), Policy::TEST), 2, "Maelstrom's verdict stands");
+        assert_eq!(
+            rank(&paused(lost()), Policy::TEST),
+            2,
+            "Maelstrom's verdict stands"
+        );
     }
 
     #[test]
     fn a_crash_after_the_run_excuses_no_deadlock() {
-        let broke =
-            |causes: &[Cause]| evidence(causes, &[Circumstance::RepeatedRequests], Some(Validity::Valid));
-        assert_eq!(rank(&broke(&[Cause::Stuck, Cause::BrokeAfterRun]), Policy::STRICT), 2);
+        let broke = |causes: &[Cause]| {
+            evidence(
+                causes,
+                &[Circumstance::RepeatedRequests],
+                Some(Validity::Valid),
+            )
+        };
+        assert_eq!(
+            rank(
+                &broke(&[Cause::Stuck, Cause::BrokeAfterRun]),
+                Policy::STRICT
+            ),
+            2
+        );
         assert_eq!(rank(&broke(&[Cause::BrokeAfterRun]), Policy::STRICT), 1);
-        assert_eq!(rank(&broke(&[Cause::Stuck, Cause::BrokeAfterRun]), Policy::TEST), 0);
+        assert_eq!(
+            rank(&broke(&[Cause::Stuck, Cause::BrokeAfterRun]), Policy::TEST),
+            0
+        );
     }
 
     #[test]
     fn a_slow_network_excuses_only_the_silence_of_a_node_that_retries() {
-        let stuck = evidence(&[Cause::Stuck], &[Circumstance::SlowNetwork], Some(Validity::Valid));
-        assert_eq!(rank(&stuck.clone().with_retrying_nodes(false), Policy::SEARCH), 2);
+        let stuck = evidence(
+            &[Cause::Stuck],
+            &[Circumstance::SlowNetwork],
+            Some(Validity::Valid),
+        );
+        assert_eq!(
+            rank(&stuck.clone().with_retrying_nodes(false), Policy::SEARCH),
+            2
+        );
         assert_eq!(rank(&stuck.with_retrying_nodes(true), Policy::SEARCH), 1);
     }
 
@@ -211,11 +307,22 @@ mod tests {
     fn the_manual_shows_each_doubt() {
         let manual = include_str!("../../../../INTERNALS.md");
         for circumstance in Circumstance::ALL {
-            let start = format!("| `{}` |", serde_json::to_value(circumstance).unwrap().as_str().unwrap());
-            let end = ["| can pass |", "| undecided |", "| undecided, and so is `soak` |"]
-                [circumstance.weight() as usize];
+            let start = format!(
+                "| `{}` |",
+                serde_json::to_value(circumstance)
+                    .unwrap()
+                    .as_str()
+                    .unwrap()
+            );
+            let end = [
+                "| can pass |",
+                "| undecided |",
+                "| undecided, and so is `soak` |",
+            ][circumstance.weight() as usize];
             assert!(
-                manual.lines().any(|line| line.starts_with(&start) && line.ends_with(end)),
+                manual
+                    .lines()
+                    .any(|line| line.starts_with(&start) && line.ends_with(end)),
                 "{start} … {end}"
             );
         }

@@ -75,7 +75,9 @@ impl Findings {
             RunError::Launch { .. } if !error.is_runners() => Cause::NotStarted,
             RunError::Launch { .. } | RunError::NotSimulated(_) | RunError::Io(_) => Cause::Runner,
         };
-        Findings(vec![Finding::new(cause, error.headline()).with_evidence(error.to_string())])
+        Findings(vec![
+            Finding::new(cause, error.headline()).with_evidence(error.to_string()),
+        ])
     }
 
     pub fn has(&self, cause: &Cause) -> bool {
@@ -85,12 +87,16 @@ impl Findings {
     /// Appends a paragraph to the evidence of the first finding with this cause.
     pub(crate) fn append_evidence(&mut self, cause: &Cause, paragraph: &str) {
         if let Some(finding) = self.0.iter_mut().find(|finding| finding.cause == *cause) {
-            finding.evidence = format!("{}\n\n{paragraph}", finding.evidence).trim_start().to_owned();
+            finding.evidence = format!("{}\n\n{paragraph}", finding.evidence)
+                .trim_start()
+                .to_owned();
         }
     }
 
     pub(crate) fn replace_in_evidence(&mut self, from: &str, to: &str) {
-        self.0.iter_mut().for_each(|finding| finding.evidence = finding.evidence.replace(from, to));
+        self.0
+            .iter_mut()
+            .for_each(|finding| finding.evidence = finding.evidence.replace(from, to));
     }
 
     #[doc(hidden)]

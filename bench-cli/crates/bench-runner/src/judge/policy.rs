@@ -12,19 +12,35 @@ pub struct Policy {
 
 impl Policy {
     /// `test` and `check`.
-    pub const TEST: Policy = Policy { follows_maelstrom: true, classes: &[] };
+    pub const TEST: Policy = Policy {
+        follows_maelstrom: true,
+        classes: &[],
+    };
     /// `test --challenge`.
-    pub const CHALLENGE: Policy = Policy { follows_maelstrom: true, classes: &[Class::Challenge] };
+    pub const CHALLENGE: Policy = Policy {
+        follows_maelstrom: true,
+        classes: &[Class::Challenge],
+    };
     /// `test --strict`.
-    pub const STRICT: Policy = Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Liveness] };
+    pub const STRICT: Policy = Policy {
+        follows_maelstrom: true,
+        classes: &[Class::Safety, Class::Liveness],
+    };
     /// `test --strict --challenge`.
-    pub const STRICT_CHALLENGE: Policy =
-        Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Liveness, Class::Challenge] };
+    pub const STRICT_CHALLENGE: Policy = Policy {
+        follows_maelstrom: true,
+        classes: &[Class::Safety, Class::Liveness, Class::Challenge],
+    };
     /// `sweep` and `tune`. They hold configurations to limits, not single runs.
-    pub const SWEEP: Policy = Policy { follows_maelstrom: true, classes: &[Class::Safety, Class::Challenge] };
+    pub const SWEEP: Policy = Policy {
+        follows_maelstrom: true,
+        classes: &[Class::Safety, Class::Challenge],
+    };
     /// `soak` and `test --replay`, many of whose runs are too small for Maelstrom's checkers.
-    pub const SEARCH: Policy =
-        Policy { follows_maelstrom: false, classes: &[Class::Safety, Class::Liveness, Class::Challenge] };
+    pub const SEARCH: Policy = Policy {
+        follows_maelstrom: false,
+        classes: &[Class::Safety, Class::Liveness, Class::Challenge],
+    };
 
     pub(super) fn demands(self, class: Class) -> bool {
         self.classes.contains(&class)
@@ -48,7 +64,9 @@ mod tests {
             let classes = [Class::Safety, Class::Liveness, Class::Challenge]
                 .map(|class| policy.classes.contains(&class));
             let cells = [policy.follows_maelstrom].into_iter().chain(classes);
-            let cells: Vec<&str> = cells.map(|fails| if fails { "fails" } else { "–" }).collect();
+            let cells: Vec<&str> = cells
+                .map(|fails| if fails { "fails" } else { "–" })
+                .collect();
             let row = format!("| {commands} | {} |", cells.join(" | "));
             assert!(manual.lines().any(|line| line == row), "{row}");
         }

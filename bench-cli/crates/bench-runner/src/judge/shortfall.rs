@@ -31,15 +31,20 @@ impl Wait {
                 _ => continue,
             };
             // A wait ends with the reply or, after a timeout, with the client's next request.
-            in_node += unanswered.remove(&client).map_or(0, |since| message.sent.saturating_sub(since));
+            in_node += unanswered
+                .remove(&client)
+                .map_or(0, |since| message.sent.saturating_sub(since));
             if let Some(delivered) = request_delivered {
                 requests += 1;
                 in_network += delivered.saturating_sub(message.sent);
                 unanswered.insert(client, delivered);
             }
         }
-        let (wait, nanos) =
-            if in_node > in_network { (Wait::Node, in_node) } else { (Wait::Network, in_network) };
+        let (wait, nanos) = if in_node > in_network {
+            (Wait::Node, in_node)
+        } else {
+            (Wait::Network, in_network)
+        };
         (Duration::from_nanos(nanos.checked_div(requests)?) > per_operation / 2).then_some(wait)
     }
 }
@@ -65,7 +70,9 @@ pub(crate) fn few_operations_in(
         return None;
     }
     // Clients that are behind their schedule never pause.
-    let each = settings.time_limit.mul_f64(settings.client_count() as f64 / operations.max(1) as f64);
+    let each = settings
+        .time_limit
+        .mul_f64(settings.client_count() as f64 / operations.max(1) as f64);
     let is_simulated = clock == ClockKind::Simulated;
     let wait = match journal {
         Some(journal) => Wait::from_journal(journal, each),
@@ -86,7 +93,8 @@ pub(crate) fn few_operations_in(
     };
     let ms = 1e3 * each.as_secs_f64();
     let decimals = if ms < 10.0 { 2 } else { 0 };
-    let sentence = format!("clients made {operations} of the {asked:.0} operations that --rate asks for");
+    let sentence =
+        format!("clients made {operations} of the {asked:.0} operations that --rate asks for");
     Some(Finding::new(Cause::FewOperations, sentence).with_evidence(format!(
         "{cause}A client makes one operation at a time, here one in {ms:.decimals$} ms, and --concurrency adds clients. \
          Fewer operations raise msgs/op"
@@ -107,16 +115,31 @@ mod tests {
         let mut journal = Journal::default();
         for sent in (0..20).map(|second| 1000 * second) {
             let replied = at(sent + in_network + in_node);
-            journal.deliver((client, node), (at(sent), at(sent + in_network)), "{}".into(), None);
+            journal.deliver(
+                (client, node),
+                (at(sent), at(sent + in_network)),
+                "{}".into(),
+                None,
+            );
             journal.deliver((node, client), (replied, replied), "{}".into(), None);
         }
-        few_operations_in(Some(&journal), &Settings::default(), 500, ClockKind::Simulated).unwrap().evidence
+        few_operations_in(
+            Some(&journal),
+            &Settings::default(),
+            500,
+            ClockKind::Simulated,
+        )
+        .unwrap()
+        .evidence
     }
 
     #[test]
     fn only_the_place_in_which_requests_waited_is_named() {
         assert!(explained(900, 1).starts_with("Requests waited in the network's queue"));
         assert!(explained(100, 900).starts_with("The node held the clients up"));
-        assert!(explained(10, 20).starts_with("A client makes one operation at a time, here one in 1000 ms"));
+        assert!(
+            explained(10, 20)
+                .starts_with("A client makes one operation at a time, here one in 1000 ms")
+        );
     }
 }

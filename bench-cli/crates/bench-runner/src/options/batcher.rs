@@ -17,7 +17,9 @@ pub const WITH_A_BATCHER: &str = " with a batcher";
 
 /// Returns the variable that gives the batch timeout of each run to the batcher.
 pub fn template() -> EnvTemplate {
-    format!("{BATCHER_VARIABLE}={{batch_timeout_ms}}").parse().expect("its braces are matched")
+    format!("{BATCHER_VARIABLE}={{batch_timeout_ms}}")
+        .parse()
+        .expect("its braces are matched")
 }
 
 /// Returns the timeout of the batcher, if a node with these variables has one.
@@ -28,8 +30,14 @@ pub fn timeout_in(env: &[(String, String)]) -> Option<Duration> {
 
 /// Returns the flags of `test` that give a node with these variables its batcher, if it has one.
 pub fn flags(env: &[(String, String)]) -> Vec<String> {
-    let Some(timeout) = timeout_in(env) else { return Vec::new() };
-    vec!["--batcher".to_owned(), "--batch-timeout".to_owned(), format!("{}ms", timeout.as_millis())]
+    let Some(timeout) = timeout_in(env) else {
+        return Vec::new();
+    };
+    vec![
+        "--batcher".to_owned(),
+        "--batch-timeout".to_owned(),
+        format!("{}ms", timeout.as_millis()),
+    ]
 }
 
 /// Returns the command that starts `bin`, the program of `node`, behind its batcher. Returns `None` if it has none.
@@ -42,17 +50,28 @@ pub fn command(node: &NodeCommand, bin: &Path) -> io::Result<Option<NodeCommand>
     args.extend(flags);
     args.push(bin.display().to_string());
     args.extend(node.args.iter().cloned());
-    Ok(Some(NodeCommand { bin: std::env::current_exe()?, args, env: node.env.clone() }))
+    Ok(Some(NodeCommand {
+        bin: std::env::current_exe()?,
+        args,
+        env: node.env.clone(),
+    }))
 }
 
 /// Returns the timeout, the node's program and its arguments, if `args` are those of a batcher.
 pub(crate) fn parse_command(args: &[String]) -> Option<(Duration, &str, &[String])> {
-    let mut rest = if args.first()? == "node" { &args[1..] } else { args };
+    let mut rest = if args.first()? == "node" {
+        &args[1..]
+    } else {
+        args
+    };
     let mut timeout = node::Config::default().batch_timeout;
     let mut is_batcher = false;
     while let Some((word, later)) = rest.split_first() {
         rest = later;
-        match word.split_once('=').map_or((word.as_str(), None), |(flag, value)| (flag, Some(value))) {
+        match word
+            .split_once('=')
+            .map_or((word.as_str(), None), |(flag, value)| (flag, Some(value)))
+        {
             ("--batcher", _) => is_batcher = true,
             ("--batch-timeout", value) => {
                 let value = value.or_else(|| rest.split_off_first().map(String::as_str))?;

@@ -17,7 +17,10 @@ pub enum DefaultUnit {
 /// If `text` is not a duration or has a fraction of a millisecond.
 pub fn parse_duration(text: &str, default: DefaultUnit) -> anyhow::Result<Duration> {
     let text = text.trim();
-    ensure!(!text.is_empty(), "a duration is missing; write a list such as 25,50,100..=400:50");
+    ensure!(
+        !text.is_empty(),
+        "a duration is missing; write a list such as 25,50,100..=400:50"
+    );
     let has_unit = text.contains(|c: char| !c.is_ascii_digit() && c != '.');
     let unit = match default {
         _ if has_unit => "",
@@ -62,18 +65,34 @@ mod tests {
 
     #[test]
     fn durations_are_shown_as_people_type_them() {
-        for (text, shown) in
-            [("0.5", "500ms"), ("100ms", "100ms"), ("0", "0s"), ("1500ms", "1.5s"), ("20", "20s")]
-        {
-            assert_eq!(typed(parse_duration(text, DefaultUnit::Seconds).unwrap()), shown);
+        for (text, shown) in [
+            ("0.5", "500ms"),
+            ("100ms", "100ms"),
+            ("0", "0s"),
+            ("1500ms", "1.5s"),
+            ("20", "20s"),
+        ] {
+            assert_eq!(
+                typed(parse_duration(text, DefaultUnit::Seconds).unwrap()),
+                shown
+            );
         }
     }
 
     #[test]
     fn seconds_are_exact() {
-        let duration = |text| parse_duration(text, DefaultUnit::Seconds).unwrap().as_millis();
+        let duration = |text| {
+            parse_duration(text, DefaultUnit::Seconds)
+                .unwrap()
+                .as_millis()
+        };
         assert_eq!(
-            (duration("20"), duration("0.3"), duration("1.001s"), duration("100ms")),
+            (
+                duration("20"),
+                duration("0.3"),
+                duration("1.001s"),
+                duration("100ms")
+            ),
             (20_000, 300, 1001, 100)
         );
     }

@@ -33,7 +33,10 @@ impl Eq for Choice {}
 
 impl From<Value> for Choice {
     fn from(value: Value) -> Choice {
-        Choice { text: value.to_string(), value }
+        Choice {
+            text: value.to_string(),
+            value,
+        }
     }
 }
 
@@ -49,8 +52,8 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
     let mut choices: Vec<Choice> = Vec::new();
     for part in text.split(',').map(str::trim) {
         // A path such as `../node.toml` contains `..`, but is not a range.
-        let is_range =
-            part.contains("..=") || part.contains("..") && part.starts_with(|c: char| c.is_ascii_digit());
+        let is_range = part.contains("..=")
+            || part.contains("..") && part.starts_with(|c: char| c.is_ascii_digit());
         let found = match unit {
             _ if is_range => range(part, unit)?,
             Some(unit) => {
@@ -64,24 +67,40 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
                 choices.push(choice);
             }
         }
-        ensure!(choices.len() <= MAX_VALUES, "the list has more than {MAX_VALUES} points; use a larger step");
+        ensure!(
+            choices.len() <= MAX_VALUES,
+            "the list has more than {MAX_VALUES} points; use a larger step"
+        );
     }
     let is_duration = |choice: &Choice| choice.value.as_duration().is_some();
     if unit.is_some() {
         choices.sort_by(|a, b| a.value.cmp(&b.value));
     } else if choices.iter().any(is_duration) && !choices.iter().all(is_duration) {
-        if let Some(Choice { text, .. }) = choices.iter().find(|choice| choice.value.as_number().is_some()) {
-            bail!("{text:?} has no unit, but other values of the list have one; write {text}ms or {text}s");
+        if let Some(Choice { text, .. }) = choices
+            .iter()
+            .find(|choice| choice.value.as_number().is_some())
+        {
+            bail!(
+                "{text:?} has no unit, but other values of the list have one; write {text}ms or {text}s"
+            );
         }
-        choices.iter_mut().for_each(|choice| choice.value = Value::word(&choice.text));
+        choices
+            .iter_mut()
+            .for_each(|choice| choice.value = Value::word(&choice.text));
     }
     Ok(choices)
 }
 
 /// Parses a single value: a number, a duration with a unit, or else a word.
 fn typed(text: &str) -> anyhow::Result<Choice> {
-    ensure!(!text.is_empty(), "a value is missing; write a list such as 5,10 or 1..=5");
-    if let Some(quote) = text.chars().next().filter(|first| ['"', '\''].contains(first))
+    ensure!(
+        !text.is_empty(),
+        "a value is missing; write a list such as 5,10 or 1..=5"
+    );
+    if let Some(quote) = text
+        .chars()
+        .next()
+        .filter(|first| ['"', '\''].contains(first))
         && (text.len() == 1 || !text.ends_with(quote))
     {
         bail!("{text:?} has an unmatched quote; a comma always ends a value, even inside quotes");
@@ -92,28 +111,39 @@ fn typed(text: &str) -> anyhow::Result<Choice> {
         }
         value => value,
     };
-    Ok(Choice { value, text: text.to_owned() })
+    Ok(Choice {
+        value,
+        text: text.to_owned(),
+    })
 }
 
 /// Expands a range of numbers or durations.
 fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
-    let wrong =
-        || format!("the range {text:?} should be written with ..= between its ends, as in 100..=400:50");
+    let wrong = || {
+        format!(
+            "the range {text:?} should be written with ..= between its ends, as in 100..=400:50"
+        )
+    };
     let (from, rest) = text.split_once("..=").with_context(wrong)?;
-    let (to, step) = rest.split_once(':').map_or((rest, None), |(to, step)| (to, Some(step)));
+    let (to, step) = rest
+        .split_once(':')
+        .map_or((rest, None), |(to, step)| (to, Some(step)));
     let factor = step.and_then(|step| step.trim().strip_prefix(['x', 'X', '*', '×']));
     let steps = |first, last, step| match factor {
         Some(_) => multiples(text, first, last, step),
         None => steps(text, first, last, step),
     };
-    let numbers =
-        [from, to].into_iter().chain(factor.or(step)).map(|part| Value::typed(part.trim()).as_number());
+    let numbers = [from, to]
+        .into_iter()
+        .chain(factor.or(step))
+        .map(|part| Value::typed(part.trim()).as_number());
     if unit.is_none()
         && let Some(numbers) = numbers.collect::<Option<Vec<f64>>>()
     {
         let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
         let step = numbers.get(2).copied().or(is_whole.then_some(1.0));
-        let step = step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]], 0.0, ""))?;
+        let step =
+            step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]], 0.0, ""))?;
         return Ok(steps(numbers[0], numbers[1], step)?
             .into_iter()
             .map(|one| Value::number(one).into())
@@ -128,14 +158,22 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
         bail!("the range {text:?} should be written as FROM..=TO:STEP, as in 5..=25:5");
     }
     let ends = [ms(from)?, ms(to)?];
-    let step = step.with_context(|| match [from, to].map(|end| Value::typed(end.trim()).as_number()) {
-        // The ends have no unit, so suggest a step without one.
-        [Some(from), Some(to)] => missing_step_message(text, [from, to], 1.0, ""),
-        _ => missing_step_message(text, ends, 1.0, "ms"),
-    })?;
-    let step = factor.map_or_else(|| ms(step), |factor| Ok(factor.trim().parse().unwrap_or(f64::NAN)))?;
+    let step =
+        step.with_context(
+            || match [from, to].map(|end| Value::typed(end.trim()).as_number()) {
+                // The ends have no unit, so suggest a step without one.
+                [Some(from), Some(to)] => missing_step_message(text, [from, to], 1.0, ""),
+                _ => missing_step_message(text, ends, 1.0, "ms"),
+            },
+        )?;
+    let step = factor.map_or_else(
+        || ms(step),
+        |factor| Ok(factor.trim().parse().unwrap_or(f64::NAN)),
+    )?;
     let all = steps(ends[0], ends[1], step)?.into_iter();
-    Ok(all.map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64)).into()).collect())
+    Ok(all
+        .map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64)).into())
+        .collect())
 }
 
 /// Formats the error for a range without a step, and suggests a step that yields about five values. The
@@ -145,41 +183,71 @@ fn missing_step_message(text: &str, [first, last]: [f64; 2], min_step: f64, unit
     // `0.5 - 0.1` are inexact in floating point.
     let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
     let step = round_down(most);
-    let step = if step.is_normal() { (step.max(min_step) * 1e9).round() / 1e9 } else { 1.0 };
+    let step = if step.is_normal() {
+        (step.max(min_step) * 1e9).round() / 1e9
+    } else {
+        1.0
+    };
     format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
 }
 
 /// Returns `first`, `first + step`, … up to and including `last`. `text` is the range as the user typed it,
 /// and is quoted in error messages.
 fn steps(text: &str, first: f64, last: f64, step: f64) -> anyhow::Result<Vec<f64>> {
-    ensure!(step > 0.0, "the range {text:?} has a step of 0; write one above 0");
-    ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
+    ensure!(
+        step > 0.0,
+        "the range {text:?} has a step of 0; write one above 0"
+    );
+    ensure!(
+        first <= last,
+        "the range {text:?} goes down; write its smaller end first"
+    );
     // Steps such as 0.1 are inexact in floating point. The epsilon keeps rounding errors from dropping
     // `last`.
     let count = ((last - first) / step + 1e-9).floor();
-    ensure!(count < MAX_VALUES as f64, "the list has more than {MAX_VALUES} points; use a larger step");
+    ensure!(
+        count < MAX_VALUES as f64,
+        "the list has more than {MAX_VALUES} points; use a larger step"
+    );
     // Round so that 0.1 + 0.2 prints as 0.3.
     let rounded = |value: f64| (value * 1e9).round() / 1e9;
-    Ok((0..=count as u32).map(move |count| rounded(first + f64::from(count) * step)).collect())
+    Ok((0..=count as u32)
+        .map(move |count| rounded(first + f64::from(count) * step))
+        .collect())
 }
 
 /// Returns `first`, `first * factor`, … up to and including `last`.
 fn multiples(text: &str, first: f64, last: f64, factor: f64) -> anyhow::Result<Vec<f64>> {
-    ensure!(factor > 1.0 && factor.is_finite(), "the range {text:?} needs a factor above 1, as in 1..=64:x2");
-    ensure!(first > 0.0, "the range {text:?} multiplies, so it must begin above 0, as in 0,1..=64:x2");
-    ensure!(first <= last, "the range {text:?} goes down; write its smaller end first");
+    ensure!(
+        factor > 1.0 && factor.is_finite(),
+        "the range {text:?} needs a factor above 1, as in 1..=64:x2"
+    );
+    ensure!(
+        first > 0.0,
+        "the range {text:?} multiplies, so it must begin above 0, as in 0,1..=64:x2"
+    );
+    ensure!(
+        first <= last,
+        "the range {text:?} goes down; write its smaller end first"
+    );
     let exponents = steps(text, 0.0, (last / first).log(factor), 1.0)?;
     // Round to twelve digits, so that 0.1 * 3 prints as 0.3.
     let rounded = |value: f64| format!("{value:.11e}").parse().unwrap_or(value);
-    Ok(exponents.into_iter().map(|exponent| rounded(first * factor.powf(exponent))).collect())
+    Ok(exponents
+        .into_iter()
+        .map(|exponent| rounded(first * factor.powf(exponent)))
+        .collect())
 }
 
 /// Rejects a range written as `50-200`, and suggests the correct syntax. If the range has no step, `hint` is
 /// appended to the suggestion.
 pub(crate) fn ensure_no_dash_range(text: &str, hint: &str) -> anyhow::Result<()> {
     let is_value = |end: &str| end.starts_with(|c: char| c.is_ascii_digit());
-    let (ends, step) =
-        text.split_once(':').map_or((text, hint.to_owned()), |(ends, step)| (ends, format!(":{step}")));
+    let (ends, step) = text
+        .split_once(':')
+        .map_or((text, hint.to_owned()), |(ends, step)| {
+            (ends, format!(":{step}"))
+        });
     if let Some((from, to)) = ends.split_once(['-', '–']).map(|(from, to)| (from.trim(), to.trim()))
         && is_value(from)
         && is_value(to)
@@ -199,7 +267,10 @@ pub fn respellings(text: &str) -> Vec<(String, String)> {
         let first = first.entry(value).or_insert_with(|| text.clone());
         (*first != text).then(|| (first.clone(), text))
     };
-    text.split(',').filter_map(|part| typed(part.trim()).ok()).filter_map(respelt).collect()
+    text.split(',')
+        .filter_map(|part| typed(part.trim()).ok())
+        .filter_map(respelt)
+        .collect()
 }
 
 #[cfg(test)]
@@ -210,18 +281,31 @@ mod tests {
 
     fn ms(text: &str) -> Result<Vec<u128>, String> {
         choices(text, Some(DefaultUnit::Milliseconds))
-            .map(|all| all.iter().map(|one| one.value.as_duration().unwrap().as_millis()).collect())
+            .map(|all| {
+                all.iter()
+                    .map(|one| one.value.as_duration().unwrap().as_millis())
+                    .collect()
+            })
             .map_err(|error| error.to_string())
     }
 
     #[test]
     fn lists_and_ranges_are_merged_and_sorted() {
-        assert_eq!(ms("50,25,100..=400:100,200").unwrap(), [25, 50, 100, 200, 300, 400]);
+        assert_eq!(
+            ms("50,25,100..=400:100,200").unwrap(),
+            [25, 50, 100, 200, 300, 400]
+        );
         assert_eq!(ms("0").unwrap(), [0]);
         assert_eq!(ms("100..=260:50").unwrap(), [100, 150, 200, 250]);
-        assert_eq!(ms("50ms..=0.2s:50ms, 1.5s").unwrap(), [50, 100, 150, 200, 1500]);
+        assert_eq!(
+            ms("50ms..=0.2s:50ms, 1.5s").unwrap(),
+            [50, 100, 150, 200, 1500]
+        );
         assert_eq!(ms("2min,1s 500ms").unwrap(), [1500, 120_000]);
-        assert_eq!(ms("1500us").unwrap_err(), "\"1500us\" is not a whole number of milliseconds");
+        assert_eq!(
+            ms("1500us").unwrap_err(),
+            "\"1500us\" is not a whole number of milliseconds"
+        );
         assert_eq!(ms("2000us").unwrap(), [2]);
     }
 
@@ -230,7 +314,11 @@ mod tests {
         assert_eq!(ms("0,1..=20:x2").unwrap(), [0, 1, 2, 4, 8, 16]);
         assert_eq!(ms("1ms..=1s:*10").unwrap(), [1, 10, 100, 1000]);
         assert_eq!(ms("1..=6:x1.5").unwrap(), [1, 2, 3, 5]);
-        let numbers: Vec<String> = read("0.1..=0.9:x3").unwrap().into_iter().map(|(_, text)| text).collect();
+        let numbers: Vec<String> = read("0.1..=0.9:x3")
+            .unwrap()
+            .into_iter()
+            .map(|(_, text)| text)
+            .collect();
         assert_eq!(numbers, ["0.1", "0.3", "0.9"]);
         for (text, problem) in [
             ("0..=8:x2", "must begin above 0"),
@@ -240,7 +328,8 @@ mod tests {
             ("1..=8:x1.00001", "more than 10000 points"),
         ] {
             assert!(
-                ms(text).unwrap_err().contains(problem) && read(text).unwrap_err().contains(problem),
+                ms(text).unwrap_err().contains(problem)
+                    && read(text).unwrap_err().contains(problem),
                 "{text}"
             );
         }
@@ -249,21 +338,54 @@ mod tests {
     #[test]
     fn errors_name_the_part_and_the_right_form() {
         for (text, message) in [
-            ("", "a duration is missing; write a list such as 25,50,100..=400:50"),
-            ("50,,100", "a duration is missing; write a list such as 25,50,100..=400:50"),
-            ("50,abc", "\"abc\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
-            ("-5", "\"-5\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
-            ("1.s", "\"1.s\" is not a duration; write a number with a unit, such as 50ms or 1.5s"),
-            ("50,100..=400", "the range \"100..=400\" has no step; write 100..=400:50 for steps of 50"),
-            ("1..=3", "the range \"1..=3\" has no step; write 1..=3:1 for steps of 1"),
-            ("1s..=2s", "the range \"1s..=2s\" has no step; write 1s..=2s:200ms for steps of 200ms"),
+            (
+                "",
+                "a duration is missing; write a list such as 25,50,100..=400:50",
+            ),
+            (
+                "50,,100",
+                "a duration is missing; write a list such as 25,50,100..=400:50",
+            ),
+            (
+                "50,abc",
+                "\"abc\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
+            ),
+            (
+                "-5",
+                "\"-5\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
+            ),
+            (
+                "1.s",
+                "\"1.s\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
+            ),
+            (
+                "50,100..=400",
+                "the range \"100..=400\" has no step; write 100..=400:50 for steps of 50",
+            ),
+            (
+                "1..=3",
+                "the range \"1..=3\" has no step; write 1..=3:1 for steps of 1",
+            ),
+            (
+                "1s..=2s",
+                "the range \"1s..=2s\" has no step; write 1s..=2s:200ms for steps of 200ms",
+            ),
             (
                 "100..400:50",
                 "the range \"100..400:50\" should be written with ..= between its ends, as in 100..=400:50",
             ),
-            ("400..=100:50", "the range \"400..=100:50\" goes down; write its smaller end first"),
-            ("100..=400:0", "the range \"100..=400:0\" has a step of 0; write one above 0"),
-            ("1..=20000:1", "the list has more than 10000 points; use a larger step"),
+            (
+                "400..=100:50",
+                "the range \"400..=100:50\" goes down; write its smaller end first",
+            ),
+            (
+                "100..=400:0",
+                "the range \"100..=400:0\" has a step of 0; write one above 0",
+            ),
+            (
+                "1..=20000:1",
+                "the list has more than 10000 points; use a larger step",
+            ),
             (
                 "99999999999999999999s",
                 "\"99999999999999999999s\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
@@ -275,8 +397,13 @@ mod tests {
 
     #[test]
     fn ranges_of_numbers_are_written_out_with_their_ends() {
-        let numbers =
-            |text| -> Vec<String> { read(text).unwrap().into_iter().map(|(_, text)| text).collect() };
+        let numbers = |text| -> Vec<String> {
+            read(text)
+                .unwrap()
+                .into_iter()
+                .map(|(_, text)| text)
+                .collect()
+        };
         assert_eq!(numbers("5,10..=25:5"), ["5", "10", "15", "20", "25"]);
         assert_eq!(numbers("0..=0.3:0.1"), ["0", "0.1", "0.2", "0.3"]);
         assert_eq!(numbers("1..=4:2"), ["1", "3"]);
@@ -286,7 +413,10 @@ mod tests {
 
     fn read(text: &str) -> Result<Vec<(Value, String)>, String> {
         let choices = choices(text, None).map_err(|error| error.to_string())?;
-        Ok(choices.into_iter().map(|choice| (choice.value, choice.text)).collect())
+        Ok(choices
+            .into_iter()
+            .map(|choice| (choice.value, choice.text))
+            .collect())
     }
 
     #[test]
@@ -296,11 +426,25 @@ mod tests {
         let word = |text: &str| (Value::word(text), text.to_owned());
         assert_eq!(
             read("1..=3,0.50, 2").unwrap(),
-            [number(1.0, "1"), number(2.0, "2"), number(3.0, "3"), number(0.5, "0.50")]
+            [
+                number(1.0, "1"),
+                number(2.0, "2"),
+                number(3.0, "3"),
+                number(0.5, "0.50")
+            ]
         );
-        assert_eq!(read("1.5s,50ms,1500ms").unwrap(), [ms(1500, "1.5s"), ms(50, "50ms")]);
-        assert_eq!(read("50ms..=100ms:25ms").unwrap(), [ms(50, "50ms"), ms(75, "75ms"), ms(100, "100ms")]);
-        assert_eq!(read("push,inf,2n").unwrap(), [word("push"), word("inf"), word("2n")]);
+        assert_eq!(
+            read("1.5s,50ms,1500ms").unwrap(),
+            [ms(1500, "1.5s"), ms(50, "50ms")]
+        );
+        assert_eq!(
+            read("50ms..=100ms:25ms").unwrap(),
+            [ms(50, "50ms"), ms(75, "75ms"), ms(100, "100ms")]
+        );
+        assert_eq!(
+            read("push,inf,2n").unwrap(),
+            [word("push"), word("inf"), word("2n")]
+        );
         assert_eq!(read("never,50ms").unwrap(), [word("never"), word("50ms")]);
         assert_eq!(read("../a,b/../c").unwrap(), [word("../a"), word("b/../c")]);
         assert_eq!(read("auto,5").unwrap(), [word("auto"), number(5.0, "5")]);
@@ -311,11 +455,20 @@ mod tests {
         for (text, problem) in [
             ("", "a value is missing"),
             ("a,,b", "a value is missing"),
-            ("\"1,2\",\"3\"", "\"\\\"1\" has an unmatched quote; a comma always ends a value"),
-            ("0,50ms", "\"0\" has no unit, but other values of the list have one; write 0ms or 0s"),
+            (
+                "\"1,2\",\"3\"",
+                "\"\\\"1\" has an unmatched quote; a comma always ends a value",
+            ),
+            (
+                "0,50ms",
+                "\"0\" has no unit, but other values of the list have one; write 0ms or 0s",
+            ),
             ("1..3", "should be written with ..="),
             ("1..=x", "should be written as FROM..=TO:STEP"),
-            ("0.1..=0.5", "has no step; write 0.1..=0.5:0.1 for steps of 0.1"),
+            (
+                "0.1..=0.5",
+                "has no step; write 0.1..=0.5:0.1 for steps of 0.1",
+            ),
             ("0.5..=2", "write 0.5..=2:0.2"),
             ("5..=1:1", "goes down"),
             ("1..=5:0", "has a step of 0"),

@@ -11,7 +11,10 @@ pub fn default_settings() -> Settings {
         node_count: 5,
         rate: 5.0,
         time_limit: Duration::from_secs(60),
-        latency: Latency { mean: Duration::ZERO, ..Settings::default().latency },
+        latency: Latency {
+            mean: Duration::ZERO,
+            ..Settings::default().latency
+        },
         ..Settings::default()
     }
 }

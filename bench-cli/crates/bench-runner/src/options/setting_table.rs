@@ -86,7 +86,9 @@ impl Scope {
         match self {
             Scope::All => String::new(),
             Scope::Workloads(includes) => {
-                let all = WorkloadKind::ALL.iter().filter(|workload| includes(**workload));
+                let all = WorkloadKind::ALL
+                    .iter()
+                    .filter(|workload| includes(**workload));
                 let names: Vec<&str> = all.map(|workload| workload.name()).collect();
                 format!("one of these workloads: {}", names.join(", "))
             }
@@ -253,13 +255,18 @@ impl SettingDef {
     /// If a part cannot be read or is out of range.
     pub fn parse_list(&self, text: &str) -> Result<Vec<Value>, InvalidSetting> {
         let values: Vec<Value> = match self.kind {
-            ValueKind::Word => text.split(',').map(|word| Value::word(word.trim())).collect(),
+            ValueKind::Word => text
+                .split(',')
+                .map(|word| Value::word(word.trim()))
+                .collect(),
             ValueKind::Set => vec![Value::word(text.replace(',', "+"))],
             _ => {
                 let read = list::choices(text, self.default_unit()).and_then(|choices| {
                     // `choices` rejects a range written as `50-200` only in a list of durations. In other
                     // lists it parses the range as a word, so check for that mistake here.
-                    choices.iter().try_for_each(|choice| list::ensure_no_dash_range(&choice.text, ""))?;
+                    choices
+                        .iter()
+                        .try_for_each(|choice| list::ensure_no_dash_range(&choice.text, ""))?;
                     Ok(choices)
                 });
                 let choices = read.map_err(|error| InvalidSetting(error.to_string()))?;
@@ -285,7 +292,8 @@ impl SettingDef {
         // Maelstrom's defaults differ from a sweep's. So an option that Maelstrom supports is passed even if
         // it has the sweep's default value.
         let is_default = value == (self.get)(&Settings::default());
-        let may_differ = self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
+        let may_differ =
+            self.engines.contains(&EngineKind::Maelstrom) && self.scope.includes(settings);
         let text = match (&value, self.kind) {
             (Value::Duration(duration), ValueKind::Seconds) => duration.as_secs_f64().to_string(),
             (Value::Duration(duration), _) => duration.as_millis().to_string(),
@@ -319,9 +327,11 @@ impl SettingDef {
     pub fn apply(&self, settings: &mut Settings, value: &Value) -> Result<(), InvalidSetting> {
         (self.set)(settings, value).map_err(|problem| match problem {
             Problem::Parse(error) => error,
-            Problem::Remedy(remedy) => {
-                InvalidSetting(format!("{:?} is not a valid {}; {remedy}", self.text(value), self.flag()))
-            }
+            Problem::Remedy(remedy) => InvalidSetting(format!(
+                "{:?} is not a valid {}; {remedy}",
+                self.text(value),
+                self.flag()
+            )),
         })?;
         ensure_within_limits(settings)
     }
@@ -346,7 +356,11 @@ enum Problem {
 
 /// Parses a word with the `FromStr` of the setting's type.
 fn named<T: std::str::FromStr<Err = InvalidSetting>>(value: &Value) -> Result<T, Problem> {
-    value.as_word().unwrap_or_default().parse().map_err(Problem::Parse)
+    value
+        .as_word()
+        .unwrap_or_default()
+        .parse()
+        .map_err(Problem::Parse)
 }
 
 fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
@@ -355,26 +369,39 @@ fn availability(value: &Value) -> Result<Option<Availability>, Problem> {
         word => word
             .and_then(|word| word.parse().ok())
             .map(Some)
-            .ok_or(Problem::Remedy("give total, none, or a number between 0 and 1")),
+            .ok_or(Problem::Remedy(
+                "give total, none, or a number between 0 and 1",
+            )),
     }
 }
 
 fn at_least_one(value: &Value) -> Result<usize, Problem> {
-    value.as_count().filter(|&count| count > 0).ok_or(Problem::Remedy("give a whole number of at least 1"))
+    value
+        .as_count()
+        .filter(|&count| count > 0)
+        .ok_or(Problem::Remedy("give a whole number of at least 1"))
 }
 
 fn at_least_zero(value: &Value) -> Result<f64, Problem> {
     let rate = value.as_number().filter(|&rate| rate >= 0.0);
-    rate.ok_or(Problem::Remedy("give operations per second as a number of at least 0, such as 100"))
+    rate.ok_or(Problem::Remedy(
+        "give operations per second as a number of at least 0, such as 100",
+    ))
 }
 
 fn duration(value: &Value) -> Result<Duration, Problem> {
-    value.as_duration().ok_or(Problem::Remedy("give a duration, such as 50ms"))
+    value
+        .as_duration()
+        .ok_or(Problem::Remedy("give a duration, such as 50ms"))
 }
 
 fn positive(value: &Value) -> Result<Duration, Problem> {
     let duration = duration(value)?;
-    if duration.is_zero() { Err(Problem::Remedy("it must be more than 0")) } else { Ok(duration) }
+    if duration.is_zero() {
+        Err(Problem::Remedy("it must be more than 0"))
+    } else {
+        Ok(duration)
+    }
 }
 
 fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
@@ -382,18 +409,25 @@ fn whole_seconds(value: &Value) -> Result<Duration, Problem> {
     if limit.subsec_nanos() == 0 {
         Ok(limit)
     } else {
-        Err(Problem::Remedy("Maelstrom takes whole seconds only, such as 20s"))
+        Err(Problem::Remedy(
+            "Maelstrom takes whole seconds only, such as 20s",
+        ))
     }
 }
 
 fn fraction(value: &Value) -> Result<f64, Problem> {
-    let fraction = value.as_number().filter(|fraction| (0.0..1.0).contains(fraction));
-    fraction.ok_or(Problem::Remedy("give a fraction of at least 0 and less than 1, such as 0.05"))
+    let fraction = value
+        .as_number()
+        .filter(|fraction| (0.0..1.0).contains(fraction));
+    fraction.ok_or(Problem::Remedy(
+        "give a fraction of at least 0 and less than 1, such as 0.05",
+    ))
 }
 
 /// Appends `noun` to a count, pluralised as needed: `1 node`, `25 nodes`, `2n clients`.
 fn counted(text: &str, noun: &str) -> String {
-    text.parse().map_or_else(|_| format!("{text} {noun}s"), |number| count(number, noun))
+    text.parse()
+        .map_or_else(|_| format!("{text} {noun}s"), |number| count(number, noun))
 }
 
 /// Inserts a space between a number and its unit: `50ms` becomes `50 ms`.
@@ -409,13 +443,19 @@ mod tests {
     #[test]
     fn names_are_for_people() {
         let settings = Settings::default();
-        let names: Vec<String> = SettingDef::ALL.iter().map(|setting| setting.label_of(&settings)).collect();
+        let names: Vec<String> = SettingDef::ALL
+            .iter()
+            .map(|setting| setting.label_of(&settings))
+            .collect();
         let said = "25 nodes, 1n clients, 100 op/s, 20 s, latency 100 ms, constant, grid, no faults, faults every 10 s, \
                     any availability, loss 0, duplication 0, idle machine, broadcast, \
                     10 keys, transactions up to 4, 16 per key, strict-serializable, 10 s of recovery";
         assert_eq!(names.join(", "), said);
         let label = |name, text: &str| (SettingDef::named(name).unwrap().label)(text);
-        assert_eq!([label("node_count", "1"), label("concurrency", "1")], ["1 node", "1 client"]);
+        assert_eq!(
+            [label("node_count", "1"), label("concurrency", "1")],
+            ["1 node", "1 client"]
+        );
     }
 
     #[test]
@@ -423,7 +463,12 @@ mod tests {
         for setting in SettingDef::ALL {
             let text = setting.text_of(&Settings::default());
             let values = setting.parse_list(&text).unwrap();
-            assert_eq!(values, [(setting.get)(&Settings::default())], "{}", setting.name);
+            assert_eq!(
+                values,
+                [(setting.get)(&Settings::default())],
+                "{}",
+                setting.name
+            );
         }
     }
 
@@ -439,7 +484,11 @@ mod tests {
             ("concurrency", "1N"),
         ] {
             let setting = SettingDef::named(name).unwrap();
-            assert_eq!(setting.parse_list(list).unwrap(), [(setting.get)(&Settings::default())], "{name}");
+            assert_eq!(
+                setting.parse_list(list).unwrap(),
+                [(setting.get)(&Settings::default())],
+                "{name}"
+            );
         }
     }
 
@@ -457,7 +506,11 @@ mod tests {
             ("concurrency", "n", "such as 2n"),
             ("availability", "2", "between 0 and 1"),
         ] {
-            let error = SettingDef::named(name).unwrap().parse_list(text).unwrap_err().to_string();
+            let error = SettingDef::named(name)
+                .unwrap()
+                .parse_list(text)
+                .unwrap_err()
+                .to_string();
             assert!(error.contains(hint), "{name} {text}: {error}");
         }
     }

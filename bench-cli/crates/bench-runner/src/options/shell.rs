@@ -20,7 +20,11 @@ pub fn path(path: &Path) -> String {
 
 /// Joins `words` into a command line, quoting as necessary.
 pub fn join<S: AsRef<str>>(words: &[S]) -> String {
-    words.iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
+    words
+        .iter()
+        .map(|word| quote(word.as_ref()))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 #[cfg(test)]
@@ -29,6 +33,9 @@ mod tests {
 
     #[test]
     fn words_are_quoted_only_where_a_shell_needs_it() {
-        assert_eq!(join(&["--rate=5", "a b", "", "$x", "50..=100:10"]), "--rate=5 'a b' '' '$x' 50..=100:10");
+        assert_eq!(
+            join(&["--rate=5", "a b", "", "$x", "50..=100:10"]),
+            "--rate=5 'a b' '' '$x' 50..=100:10"
+        );
     }
 }

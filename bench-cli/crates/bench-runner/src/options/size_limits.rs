@@ -6,7 +6,9 @@ use bench_harness::settings::{Concurrency, InvalidSetting, Settings};
 pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSetting> {
     let ensure = |flag: &str, size: f64, max: f64, unit: &str| match size <= max {
         true => Ok(()),
-        false => Err(InvalidSetting(format!("--{flag} asks for {size} {unit}; give at most {max}"))),
+        false => Err(InvalidSetting(format!(
+            "--{flag} asks for {size} {unit}; give at most {max}"
+        ))),
     };
     ensure("node-count", settings.node_count as f64, 1e4, "nodes")?;
     let clients = match settings.concurrency {
@@ -15,7 +17,12 @@ pub(crate) fn ensure_within_limits(settings: &Settings) -> Result<(), InvalidSet
     };
     ensure("concurrency", clients, 1e6, "clients")?;
     ensure("key-count", settings.key_count as f64, 1e6, "keys")?;
-    ensure("max-txn-length", settings.max_txn_length as f64, 1e5, "micro-operations")
+    ensure(
+        "max-txn-length",
+        settings.max_txn_length as f64,
+        1e5,
+        "micro-operations",
+    )
 }
 
 #[cfg(test)]
@@ -27,8 +34,12 @@ mod tests {
     fn a_size_past_its_limit_is_refused_with_the_limit() {
         let apply = |name, text| {
             let setting = SettingDef::named(name).unwrap();
-            let values = setting.parse_list(text).map_err(|error| error.to_string())?;
-            setting.apply(&mut Settings::default(), &values[0]).map_err(|error| error.to_string())
+            let values = setting
+                .parse_list(text)
+                .map_err(|error| error.to_string())?;
+            setting
+                .apply(&mut Settings::default(), &values[0])
+                .map_err(|error| error.to_string())
         };
         assert_eq!(apply("node_count", "10000"), Ok(()));
         for (name, text) in [
@@ -37,7 +48,12 @@ mod tests {
             ("concurrency", "9999999n"),
             ("key_count", "1000001"),
         ] {
-            assert!(apply(name, text).unwrap_err().contains("give at most 10000"), "{name} {text}");
+            assert!(
+                apply(name, text)
+                    .unwrap_err()
+                    .contains("give at most 10000"),
+                "{name} {text}"
+            );
         }
     }
 }

@@ -30,13 +30,17 @@ impl StartDate {
     /// Returns the date on which `node` starts.
     pub fn of(node: &NodeCommand) -> StartDate {
         let given = node.env.iter().rfind(|(name, _)| name == VARIABLE);
-        given.and_then(|(_, text)| text.parse().ok()).unwrap_or_default()
+        given
+            .and_then(|(_, text)| text.parse().ok())
+            .unwrap_or_default()
     }
 
     /// Makes `node` start on this date.
     pub fn apply_to(self, node: &mut NodeCommand) {
         node.env.retain(|(name, _)| name != VARIABLE);
-        node.env.extend((self != StartDate::default()).then(|| (VARIABLE.to_owned(), self.to_string())));
+        node.env.extend(
+            (self != StartDate::default()).then(|| (VARIABLE.to_owned(), self.to_string())),
+        );
     }
 
     /// Returns the flag of `test` that selects this date.
@@ -46,17 +50,27 @@ impl StartDate {
 
     /// Like [`StartDate::flag`], but empty for the default.
     pub fn differing_flag(self) -> Vec<String> {
-        if self == StartDate::default() { Vec::new() } else { self.flag().into() }
+        if self == StartDate::default() {
+            Vec::new()
+        } else {
+            self.flag().into()
+        }
     }
 
     pub(crate) fn unix_seconds(self) -> u64 {
-        self.0.duration_since(date(1970, 1, 1)).as_secs().unsigned_abs()
+        self.0
+            .duration_since(date(1970, 1, 1))
+            .as_secs()
+            .unsigned_abs()
     }
 }
 
 /// Returns the variables that `node` receives.
 pub fn variables_of(node: &NodeCommand) -> impl Iterator<Item = (String, String)> {
-    node.env.iter().filter(|(name, _)| name != VARIABLE && name != super::batcher::BATCHER_VARIABLE).cloned()
+    node.env
+        .iter()
+        .filter(|(name, _)| name != VARIABLE && name != super::batcher::BATCHER_VARIABLE)
+        .cloned()
 }
 
 impl FromStr for StartDate {
@@ -64,7 +78,9 @@ impl FromStr for StartDate {
 
     fn from_str(text: &str) -> Result<StartDate, String> {
         // In this range, a clock that a fault moves by as much as its reading still fits 63 bits of nanoseconds.
-        let day = Date::strptime("%F", text).ok().filter(|day| (1971..=2099).contains(&day.year()));
+        let day = Date::strptime("%F", text)
+            .ok()
+            .filter(|day| (1971..=2099).contains(&day.year()));
         day.map(StartDate)
             .ok_or_else(|| format!("{text:?} is not a date from 1971 to 2099, such as 2035-01-01"))
     }
@@ -98,7 +114,14 @@ mod tests {
     #[test]
     fn only_a_whole_day_in_range_is_a_date() {
         assert_eq!("2026-01-01".parse(), Ok(StartDate::UNDATED));
-        for text in ["", "2026", "2026-02-30", "1970-01-01", "2100-01-01", "2026-01-01T05:00"] {
+        for text in [
+            "",
+            "2026",
+            "2026-02-30",
+            "1970-01-01",
+            "2100-01-01",
+            "2026-01-01T05:00",
+        ] {
             assert!(text.parse::<StartDate>().is_err(), "{text}");
         }
     }

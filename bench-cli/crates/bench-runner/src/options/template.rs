@@ -33,8 +33,11 @@ impl FromStr for ArgsTemplate {
     type Err = anyhow::Error;
 
     fn from_str(text: &str) -> anyhow::Result<ArgsTemplate> {
-        let words = shlex::split(text).with_context(|| format!("{text:?} has a quote that is not closed"))?;
-        words.iter().try_for_each(|word| replace(word, |_| Ok(String::new())).map(drop))?;
+        let words = shlex::split(text)
+            .with_context(|| format!("{text:?} has a quote that is not closed"))?;
+        words
+            .iter()
+            .try_for_each(|word| replace(word, |_| Ok(String::new())).map(drop))?;
         Ok(ArgsTemplate(text.to_owned()))
     }
 }
@@ -45,7 +48,10 @@ impl ArgsTemplate {
     /// # Errors
     /// If no parameter fills a placeholder.
     pub fn fill(&self, bindings: &Bindings<'_>) -> anyhow::Result<Vec<String>> {
-        self.words().iter().map(|word| fill(word, bindings)).collect()
+        self.words()
+            .iter()
+            .map(|word| fill(word, bindings))
+            .collect()
     }
 
     /// Appends the arguments in `more`, each of which is a single word.
@@ -57,10 +63,18 @@ impl ArgsTemplate {
         // arguments were given as one string or as separate words.
         let quote = |word: &String| {
             let bare = word.replace(['{', '}'], "");
-            if shell::quote(&bare) == bare { word.clone() } else { shell::quote(word).into_owned() }
+            if shell::quote(&bare) == bare {
+                word.clone()
+            } else {
+                shell::quote(word).into_owned()
+            }
         };
         let own = (!self.is_empty()).then(|| self.0.clone());
-        own.into_iter().chain(more.iter().map(quote)).collect::<Vec<_>>().join(" ").parse()
+        own.into_iter()
+            .chain(more.iter().map(quote))
+            .collect::<Vec<_>>()
+            .join(" ")
+            .parse()
     }
 
     fn words(&self) -> Vec<String> {
@@ -101,13 +115,17 @@ impl FromStr for EnvTemplate {
     type Err = anyhow::Error;
 
     fn from_str(text: &str) -> anyhow::Result<EnvTemplate> {
-        let Some((name, value)) =
-            text.split_once('=').filter(|(name, _)| !name.is_empty() && !name.contains('\0'))
+        let Some((name, value)) = text
+            .split_once('=')
+            .filter(|(name, _)| !name.is_empty() && !name.contains('\0'))
         else {
             bail!("{text:?} does not set a variable; write NAME=VALUE");
         };
         replace(value, |_| Ok(String::new()))?;
-        Ok(EnvTemplate { name: name.to_owned(), value: value.to_owned() })
+        Ok(EnvTemplate {
+            name: name.to_owned(),
+            value: value.to_owned(),
+        })
     }
 }
 
@@ -118,7 +136,10 @@ impl fmt::Display for EnvTemplate {
 }
 
 /// Replaces each `{name}` in `word` with `value(name)`. `{{` and `}}` are literal braces.
-fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) -> anyhow::Result<String> {
+fn replace(
+    word: &str,
+    mut value: impl FnMut(&str) -> anyhow::Result<String>,
+) -> anyhow::Result<String> {
     let mut text = String::new();
     let mut rest = word;
     while let Some(at) = rest.find(['{', '}']) {
@@ -130,8 +151,10 @@ fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) ->
             continue;
         }
         let brace = || format!("{word:?} has an unmatched brace; write {{{{ or }}}} for a brace");
-        let (name, after) =
-            tail.strip_prefix('{').and_then(|tail| tail.split_once('}')).with_context(brace)?;
+        let (name, after) = tail
+            .strip_prefix('{')
+            .and_then(|tail| tail.split_once('}'))
+            .with_context(brace)?;
         text.push_str(&value(name)?);
         rest = after;
     }
@@ -140,7 +163,9 @@ fn replace(word: &str, mut value: impl FnMut(&str) -> anyhow::Result<String>) ->
 
 #[doc(hidden)]
 pub fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
-    replace(word, |name| filled(name, bindings).with_context(|| unknown(name, bindings)))
+    replace(word, |name| {
+        filled(name, bindings).with_context(|| unknown(name, bindings))
+    })
 }
 
 /// Returns whether `word` has a placeholder for `parameter`, with or without a unit suffix.
@@ -148,7 +173,9 @@ pub fn fill(word: &str, bindings: &Bindings<'_>) -> anyhow::Result<String> {
 pub fn uses(word: &str, parameter: &str) -> bool {
     let mut is_used = false;
     let found = replace(word, |name| {
-        is_used |= name.strip_prefix(parameter).is_some_and(|unit| ["", "_ms", "_s"].contains(&unit));
+        is_used |= name
+            .strip_prefix(parameter)
+            .is_some_and(|unit| ["", "_ms", "_s"].contains(&unit));
         Ok(String::new())
     });
     found.is_ok() && is_used
@@ -163,24 +190,31 @@ fn filled(name: &str, bindings: &Bindings<'_>) -> Option<String> {
         if let Some(name) = name.strip_suffix("_ms") {
             return Some(duration(name)?.as_millis().to_string());
         }
-        Some(duration(name.strip_suffix("_s")?)?.as_secs_f64().to_string())
+        Some(
+            duration(name.strip_suffix("_s")?)?
+                .as_secs_f64()
+                .to_string(),
+        )
     };
     of(name).map(|(_, _, text)| text.clone()).or_else(in_unit)
 }
 
 fn unknown(name: &str, bindings: &Bindings<'_>) -> String {
-    let known = bindings.iter().flat_map(|(bound, value, text)| match value.as_duration() {
-        Some(duration) => vec![
-            format!("{{{bound}_ms}} (as in {})", duration.as_millis()),
-            format!("{{{bound}_s}} (as in {})", duration.as_secs_f64()),
-            format!("{{{bound}}} (as in {text})"),
-        ],
-        None => vec![format!("{{{bound}}} (as in {text})")],
-    });
+    let known = bindings
+        .iter()
+        .flat_map(|(bound, value, text)| match value.as_duration() {
+            Some(duration) => vec![
+                format!("{{{bound}_ms}} (as in {})", duration.as_millis()),
+                format!("{{{bound}_s}} (as in {})", duration.as_secs_f64()),
+                format!("{{{bound}}} (as in {text})"),
+            ],
+            None => vec![format!("{{{bound}}} (as in {text})")],
+        });
     let mut known: Vec<String> = known.collect();
     if !bindings.iter().any(|(bound, ..)| *bound == BATCH_TIMEOUT) {
         known.push(
-            "with --batch-timeout {batch_timeout_ms}, {batch_timeout_s} and {batch_timeout}".to_owned(),
+            "with --batch-timeout {batch_timeout_ms}, {batch_timeout_s} and {batch_timeout}"
+                .to_owned(),
         );
     }
     let known = known.join(", ");
@@ -207,8 +241,12 @@ macro_rules! as_text {
         }
 
         impl<'de> serde::Deserialize<'de> for $type {
-            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<$type, D::Error> {
-                String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
+            fn deserialize<D: serde::Deserializer<'de>>(
+                deserializer: D,
+            ) -> Result<$type, D::Error> {
+                String::deserialize(deserializer)?
+                    .parse()
+                    .map_err(serde::de::Error::custom)
             }
         }
     };
@@ -225,7 +263,8 @@ mod tests {
 
     fn fill(text: &str) -> anyhow::Result<Vec<String>> {
         let timeout = Value::Duration(Duration::from_millis(1500));
-        text.parse::<ArgsTemplate>()?.fill(&[("batch_timeout", timeout, "1500ms".to_owned())])
+        text.parse::<ArgsTemplate>()?
+            .fill(&[("batch_timeout", timeout, "1500ms".to_owned())])
     }
 
     fn filled(text: &str) -> Vec<String> {
@@ -234,10 +273,16 @@ mod tests {
 
     #[test]
     fn placeholders_are_filled_and_words_split_without_a_shell() {
-        assert_eq!(filled("--flush {batch_timeout_ms} -t={batch_timeout}"), ["--flush", "1500", "-t=1500ms"]);
+        assert_eq!(
+            filled("--flush {batch_timeout_ms} -t={batch_timeout}"),
+            ["--flush", "1500", "-t=1500ms"]
+        );
         assert_eq!(filled("--seconds {batch_timeout_s}"), ["--seconds", "1.5"]);
         assert_eq!(filled("'two words' $HOME *"), ["two words", "$HOME", "*"]);
-        assert_eq!(filled("'{{\"ms\": {batch_timeout_ms}}}'"), ["{\"ms\": 1500}"]);
+        assert_eq!(
+            filled("'{{\"ms\": {batch_timeout_ms}}}'"),
+            ["{\"ms\": 1500}"]
+        );
         assert_eq!(filled(""), Vec::<String>::new());
         assert_eq!(filled("''"), [""]);
     }
@@ -247,20 +292,36 @@ mod tests {
         let error = |text| fill(text).unwrap_err().to_string();
         assert_eq!(error("'open"), "\"'open\" has a quote that is not closed");
         let brace = " has an unmatched brace; write {{ or }} for a brace";
-        assert_eq!([error("a}"), error("{a")], [format!("\"a}}\"{brace}"), format!("\"{{a\"{brace}")]);
+        assert_eq!(
+            [error("a}"), error("{a")],
+            [format!("\"a}}\"{brace}"), format!("\"{{a\"{brace}")]
+        );
         let unknown = error("{timeout}");
-        assert!(unknown.starts_with("{timeout} is not a placeholder; there are "), "{unknown}");
-        assert!(unknown.contains("{batch_timeout_ms} (as in 1500)"), "{unknown}");
+        assert!(
+            unknown.starts_with("{timeout} is not a placeholder; there are "),
+            "{unknown}"
+        );
+        assert!(
+            unknown.contains("{batch_timeout_ms} (as in 1500)"),
+            "{unknown}"
+        );
     }
 
     #[test]
     fn a_variable_is_a_name_and_a_template() {
         let timeout = Value::Duration(Duration::from_millis(1500));
         let variable: EnvTemplate = "FLUSH=every {batch_timeout_s}=x".parse().unwrap();
-        let filled = variable.fill(&[("batch_timeout", timeout, "1500ms".to_owned())]).unwrap();
+        let filled = variable
+            .fill(&[("batch_timeout", timeout, "1500ms".to_owned())])
+            .unwrap();
         assert_eq!(filled, ("FLUSH".to_owned(), "every 1.5=x".to_owned()));
         assert_eq!(variable.to_string(), "FLUSH=every {batch_timeout_s}=x");
-        assert!("=5".parse::<EnvTemplate>().unwrap_err().to_string().contains("write NAME=VALUE"));
+        assert!(
+            "=5".parse::<EnvTemplate>()
+                .unwrap_err()
+                .to_string()
+                .contains("write NAME=VALUE")
+        );
         assert!("FLUSH".parse::<EnvTemplate>().is_err());
     }
 }

@@ -31,8 +31,12 @@ pub fn setting_flags(settings: &Settings) -> Vec<String> {
 
 /// Returns the flags for the settings that differ from `others`.
 pub fn differing_flags(settings: &Settings, others: &Settings) -> Vec<String> {
-    let differing = SettingDef::ALL.iter().filter(|setting| (setting.get)(settings) != (setting.get)(others));
-    differing.flat_map(|setting| [format!("--{}", setting.flag()), setting.text_of(settings)]).collect()
+    let differing = SettingDef::ALL
+        .iter()
+        .filter(|setting| (setting.get)(settings) != (setting.get)(others));
+    differing
+        .flat_map(|setting| [format!("--{}", setting.flag()), setting.text_of(settings)])
+        .collect()
 }
 
 /// The environment variable that passes the batch timeout to a node, in milliseconds.
@@ -47,7 +51,10 @@ pub const SOURCE_VARIABLE: &str = "BENCH_CLI_SOURCE";
 /// since it alone has no value.
 #[doc(hidden)]
 pub fn node_flags(bin: &std::path::Path, env: &mut Vec<(String, String)>) -> Vec<String> {
-    let source = env.iter().position(|(name, _)| name == SOURCE_VARIABLE).map(|index| env.remove(index).1);
+    let source = env
+        .iter()
+        .position(|(name, _)| name == SOURCE_VARIABLE)
+        .map(|index| env.remove(index).1);
     let flags = source.and_then(|flags| shlex::split(&flags));
     if flags.iter().flatten().any(|flag| flag == "--batch-timeout") {
         env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);

@@ -88,8 +88,13 @@ impl Value {
     /// Parses `text` as a finite number, or else keeps it as a word. `inf` and `nan` are words.
     pub fn typed(text: &str) -> Value {
         let digits = text.trim_start_matches(['-', '+', '.']);
-        let number = text.parse().ok().filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()));
-        number.and_then(Number::new).map_or_else(|| Value::word(text), Value::Number)
+        let number = text
+            .parse()
+            .ok()
+            .filter(|_| digits.starts_with(|c: char| c.is_ascii_digit()));
+        number
+            .and_then(Number::new)
+            .map_or_else(|| Value::word(text), Value::Number)
     }
 
     pub fn word(word: impl ToString) -> Value {
@@ -103,20 +108,33 @@ impl Value {
     }
 
     pub fn as_number(&self) -> Option<f64> {
-        if let Value::Number(number) = self { Some(number.get()) } else { None }
+        if let Value::Number(number) = self {
+            Some(number.get())
+        } else {
+            None
+        }
     }
 
     /// Returns the number, or a duration in milliseconds; `None` for a word.
     pub fn size(&self) -> Option<f64> {
-        self.as_number().or_else(|| self.as_duration().map(milliseconds))
+        self.as_number()
+            .or_else(|| self.as_duration().map(milliseconds))
     }
 
     pub fn as_duration(&self) -> Option<Duration> {
-        if let Value::Duration(duration) = self { Some(*duration) } else { None }
+        if let Value::Duration(duration) = self {
+            Some(*duration)
+        } else {
+            None
+        }
     }
 
     pub fn as_word(&self) -> Option<&str> {
-        if let Value::Word(word) = self { Some(word) } else { None }
+        if let Value::Word(word) = self {
+            Some(word)
+        } else {
+            None
+        }
     }
 }
 
@@ -127,14 +145,25 @@ mod tests {
     #[test]
     fn numbers_have_an_identity() {
         assert_eq!(Number::new(-0.0), Number::new(0.0));
-        assert_eq!((Number::new(f64::NAN), Number::new(f64::INFINITY)), (None, None));
+        assert_eq!(
+            (Number::new(f64::NAN), Number::new(f64::INFINITY)),
+            (None, None)
+        );
     }
 
     #[test]
     fn values_have_the_type_of_their_text() {
-        assert_eq!((Value::count(5).as_count(), Value::number(0.5).as_count()), (Some(5), None));
-        assert_eq!((Value::typed("1e2"), Value::typed("x")), (Value::number(100.0), Value::word("x")));
+        assert_eq!(
+            (Value::count(5).as_count(), Value::number(0.5).as_count()),
+            (Some(5), None)
+        );
+        assert_eq!(
+            (Value::typed("1e2"), Value::typed("x")),
+            (Value::number(100.0), Value::word("x"))
+        );
         assert_eq!(Value::word("grid").as_number(), None);
-        assert!(Value::Duration(Duration::from_millis(50)) < Value::Duration(Duration::from_secs(1)));
+        assert!(
+            Value::Duration(Duration::from_millis(50)) < Value::Duration(Duration::from_secs(1))
+        );
     }
 }

@@ -15,21 +15,32 @@ fn to_toml(text: &str) -> toml::Value {
     let number = whole.or_else(|| text.parse().ok().and_then(number));
     // Write a TOML number only if it reads back as the same text, because placeholders expand to the text as
     // the user typed it.
-    number.filter(|number| from_toml(number).as_deref() == Some(text)).unwrap_or_else(|| text.into())
+    number
+        .filter(|number| from_toml(number).as_deref() == Some(text))
+        .unwrap_or_else(|| text.into())
 }
 
 /// Converts a TOML scalar or array to the flag's syntax. Returns `None` for tables and dates.
 fn from_toml(value: &toml::Value) -> Option<String> {
     // Quote an element that contains a comma, so that parsing can reject it instead of silently splitting it.
-    let quoted = |text: String| if text.contains(',') { format!("{text:?}") } else { text };
+    let quoted = |text: String| {
+        if text.contains(',') {
+            format!("{text:?}")
+        } else {
+            text
+        }
+    };
     match value {
         toml::Value::Integer(number) => Some(number.to_string()),
         toml::Value::Float(number) => Some(number.to_string()),
         toml::Value::Boolean(flag) => Some(flag.to_string()),
         toml::Value::String(text) => Some(text.clone()),
-        toml::Value::Array(list) => {
-            Some(list.iter().map(|one| from_toml(one).map(quoted)).collect::<Option<Vec<_>>>()?.join(","))
-        }
+        toml::Value::Array(list) => Some(
+            list.iter()
+                .map(|one| from_toml(one).map(quoted))
+                .collect::<Option<Vec<_>>>()?
+                .join(","),
+        ),
         _ => None,
     }
 }
@@ -43,6 +54,8 @@ impl Serialize for ValueList {
 impl<'de> Deserialize<'de> for ValueList {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ValueList, D::Error> {
         let list = from_toml(&toml::Value::deserialize(deserializer)?).map(ValueList);
-        list.ok_or_else(|| D::Error::custom("write a number, a text such as \"50ms\", or a list of them"))
+        list.ok_or_else(|| {
+            D::Error::custom("write a number, a text such as \"50ms\", or a list of them")
+        })
     }
 }

@@ -57,7 +57,11 @@ pub fn prose(text: &str) -> Markup {
     let mut joined = previous.to_owned();
     for word in words {
         let is_quantity = previous.ends_with(|last: char| last.is_ascii_digit()) && is_unit(word);
-        joined.push(if is_quantity || previous == "±" || word == "±" { '\u{a0}' } else { ' ' });
+        joined.push(if is_quantity || previous == "±" || word == "±" {
+            '\u{a0}'
+        } else {
+            ' '
+        });
         joined.push_str(word);
         previous = word;
     }
@@ -75,8 +79,10 @@ pub fn truncation_note(rows: usize, file: &str) -> String {
 
 /// Renders up to [`MAX_ROWS`] evenly spaced rows of `sheet`, with the first column as row headers.
 pub fn sheet(caption: &str, sheet: &Sheet) -> Markup {
-    let header: Vec<(&str, bool)> =
-        (0..).zip(&sheet.header).map(|(n, name)| (name.as_str(), !sheet.numbers.contains(&n))).collect();
+    let header: Vec<(&str, bool)> = (0..)
+        .zip(&sheet.header)
+        .map(|(n, name)| (name.as_str(), !sheet.numbers.contains(&n)))
+        .collect();
     let caption = caption.to_owned() + &truncation_note(sheet.rows.len(), "the summary");
     let rows = html! {
         @for row in evenly_spaced(sheet.rows.len(), MAX_ROWS) {
@@ -197,14 +203,27 @@ mod tests {
     fn links_are_always_relative() {
         let link = file_link("runs/a b/log.txt", "a&b").into_string();
         assert_eq!(link, "<a href=\"./runs/a%20b/log.txt\">a&amp;b</a>");
-        assert_eq!(relative_url("javascript:alert(1)"), "./javascript%3Aalert%281%29");
+        assert_eq!(
+            relative_url("javascript:alert(1)"),
+            "./javascript%3Aalert%281%29"
+        );
         assert_eq!(relative_url("//host/x"), ".///host/x");
     }
 
     #[test]
     fn control_characters_do_not_reach_a_page() {
         let text = "a\u{1b}[0m\u{0}\r\u{9b}\tb\n";
-        let page = document(text, None, html! { p title=(text) { (text) } }, Markup::default());
-        assert_eq!(page.matches("a\u{fffd}[0m\u{fffd}\u{fffd}\u{fffd}\tb\n").count(), 3, "{page}");
+        let page = document(
+            text,
+            None,
+            html! { p title=(text) { (text) } },
+            Markup::default(),
+        );
+        assert_eq!(
+            page.matches("a\u{fffd}[0m\u{fffd}\u{fffd}\u{fffd}\tb\n")
+                .count(),
+            3,
+            "{page}"
+        );
     }
 }

@@ -30,7 +30,10 @@ mod tests {
 
     #[test]
     fn reserved_and_control_characters_are_replaced() {
-        assert_eq!(escape("<a b=\"c\">'&'\u{1b}\n"), "&lt;a b=&quot;c&quot;&gt;&#39;&amp;&#39;\u{fffd}\n");
+        assert_eq!(
+            escape("<a b=\"c\">'&'\u{1b}\n"),
+            "&lt;a b=&quot;c&quot;&gt;&#39;&amp;&#39;\u{fffd}\n"
+        );
         assert_eq!(escape("é ünchanged"), "é ünchanged");
     }
 }

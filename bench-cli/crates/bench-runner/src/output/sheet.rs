@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use comfy_table::{
-    CellAlignment, ColumnConstraint, ContentArrangement, ContentLineStyle, LineStyle, Table, TableStyle,
-    Width,
+    CellAlignment, ColumnConstraint, ContentArrangement, ContentLineStyle, LineStyle, Table,
+    TableStyle, Width,
 };
 
 /// A table style whose only rule is the one below the header.
@@ -28,7 +28,11 @@ impl Sheet {
     /// Creates a table without rows.
     pub fn new(header: &[&str]) -> Sheet {
         let header = header.iter().copied().map(String::from).collect();
-        Sheet { header, rows: Vec::new(), numbers: 1..usize::MAX }
+        Sheet {
+            header,
+            rows: Vec::new(),
+            numbers: 1..usize::MAX,
+        }
     }
 
     /// Removes the column of this name, if there is one.
@@ -51,17 +55,26 @@ impl Sheet {
             whole.or_else(|| Some(self.narrow(columns, words, width)).filter(fits))
         };
         let all: Vec<usize> = (0..self.header.len()).collect();
-        shown(&all).or_else(|| self.divided(shown)).unwrap_or_else(|| self.table(&all).trim_fmt())
+        shown(&all)
+            .or_else(|| self.divided(shown))
+            .unwrap_or_else(|| self.table(&all).trim_fmt())
     }
 
     /// Builds a table of the columns with these indices.
     fn table(&self, columns: &[usize]) -> Table {
-        let chosen =
-            |cells: &[String]| columns.iter().map(|&column| cells[column].clone()).collect::<Vec<_>>();
+        let chosen = |cells: &[String]| {
+            columns
+                .iter()
+                .map(|&column| cells[column].clone())
+                .collect::<Vec<_>>()
+        };
         let mut table = Table::new();
         table.load_style(PLAIN).set_header(chosen(&self.header));
         table.add_rows(self.rows.iter().map(|row| chosen(row)));
-        for column in table.column_iter_mut().filter(|column| self.numbers.contains(&columns[column.index])) {
+        for column in table
+            .column_iter_mut()
+            .filter(|column| self.numbers.contains(&columns[column.index]))
+        {
             column.set_cell_alignment(CellAlignment::Right);
         }
         table
@@ -88,15 +101,27 @@ impl Sheet {
             } else {
                 cells.flat_map(str::lines).map(length).max()
             };
-            let title = wrap_title(&self.header[index], min_width.unwrap_or_default().max(MIN_TITLE_CHARS));
-            let min_width = title.lines().map(length).chain(min_width).max().unwrap_or_default();
+            let title = wrap_title(
+                &self.header[index],
+                min_width.unwrap_or_default().max(MIN_TITLE_CHARS),
+            );
+            let min_width = title
+                .lines()
+                .map(length)
+                .chain(min_width)
+                .max()
+                .unwrap_or_default();
             titles.push(title);
-            let min_width =
-                u16::try_from(min_width).unwrap_or(u16::MAX).saturating_add(column.padding_width());
+            let min_width = u16::try_from(min_width)
+                .unwrap_or(u16::MAX)
+                .saturating_add(column.padding_width());
             column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(min_width)));
         }
         let width = u16::try_from(width).unwrap_or(u16::MAX);
-        table.set_header(titles).set_content_arrangement(ContentArrangement::Dynamic).set_width(width);
+        table
+            .set_header(titles)
+            .set_content_arrangement(ContentArrangement::Dynamic)
+            .set_width(width);
         table.trim_fmt()
     }
 
@@ -111,7 +136,12 @@ impl Sheet {
         let first = (1..all).find(is_distinct)?;
         let (mut parts, mut next) = (Vec::new(), first);
         while next < all {
-            let with = |end: usize| Some((end, shown(&(0..first).chain(next..end).collect::<Vec<_>>())?));
+            let with = |end: usize| {
+                Some((
+                    end,
+                    shown(&(0..first).chain(next..end).collect::<Vec<_>>())?,
+                ))
+            };
             let (end, part) = (next + 1..=all).rev().find_map(with)?;
             parts.push(part);
             next = end;
@@ -131,7 +161,11 @@ fn wrap_title(title: &str, width: usize) -> String {
             lines.push(piece.to_owned());
         }
     }
-    lines.iter().map(|line| line.trim_end()).collect::<Vec<_>>().join("\n")
+    lines
+        .iter()
+        .map(|line| line.trim_end())
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 #[cfg(test)]
@@ -140,7 +174,11 @@ mod tests {
 
     fn sheet(names: &[&str]) -> Sheet {
         let mut sheet = Sheet::new(&["series", "timeout", "before-the-change", "after the change"]);
-        let row = |name: &&str| [name, "50", "12345 (12340–12350)", "1"].map(str::to_owned).to_vec();
+        let row = |name: &&str| {
+            [name, "50", "12345 (12340–12350)", "1"]
+                .map(str::to_owned)
+                .to_vec()
+        };
         sheet.rows = names.iter().map(row).collect();
         sheet
     }
@@ -148,8 +186,19 @@ mod tests {
     #[test]
     fn titles_break_between_words_and_wide_tables_are_divided() {
         let sheet = sheet(&["hub", "tree"]);
-        assert!(sheet.text(0, 80).contains("before-the-change   after the change\n"));
-        let lines = |width| sheet.text(0, width).lines().map(str::trim_end).collect::<Vec<_>>().join("\n");
+        assert!(
+            sheet
+                .text(0, 80)
+                .contains("before-the-change   after the change\n")
+        );
+        let lines = |width| {
+            sheet
+                .text(0, width)
+                .lines()
+                .map(str::trim_end)
+                .collect::<Vec<_>>()
+                .join("\n")
+        };
         assert_eq!(
             lines(50),
             " series   timeout     before-the-change    after

@@ -62,7 +62,10 @@ fn columns_of(stream: impl AsFd) -> Option<usize> {
 
 /// Prints to stdout. Implements `out!` and `outln!`.
 pub fn to_stdout(text: fmt::Arguments<'_>) {
-    if let Err(error) = io::stdout().lock().write_all(plain(&text.to_string()).as_bytes()) {
+    if let Err(error) = io::stdout()
+        .lock()
+        .write_all(plain(&text.to_string()).as_bytes())
+    {
         stdout_error().get_or_insert(error);
     }
 }
@@ -98,7 +101,9 @@ fn unless_broken_pipe(written: io::Result<()>) -> io::Result<()> {
 
 /// Wraps `text` to the terminal's width, or returns it unchanged if `stream` is not a terminal.
 pub fn in_lines(text: &str, stream: impl AsFd) -> Cow<'_, str> {
-    columns_of(stream).map_or(Cow::Borrowed(text), |columns| Cow::Owned(wrap::message(text, columns)))
+    columns_of(stream).map_or(Cow::Borrowed(text), |columns| {
+        Cow::Owned(wrap::message(text, columns))
+    })
 }
 
 /// Prints to stderr, above the progress bars. Implements `errln!` and the logger.
@@ -159,7 +164,10 @@ mod tests {
             ("100 %\rok", r"100 %\x0dok"),
             ("a\u{7f}b\u{9b}31m", r"a\x7fb\u{9b}31m"),
             ("\u{202e}ko\u{2069}", r"\u{202e}ko\u{2069}"),
-            ("two\tlines\nê 测试 ヽ(‘ー`)ノ", "two\tlines\nê 测试 ヽ(‘ー`)ノ"),
+            (
+                "two\tlines\nê 测试 ヽ(‘ー`)ノ",
+                "two\tlines\nê 测试 ヽ(‘ー`)ノ",
+            ),
         ] {
             assert_eq!(plain(written), shown);
         }

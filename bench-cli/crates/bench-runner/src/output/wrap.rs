@@ -9,7 +9,9 @@ use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 const INDENT: &str = "    ";
 
 /// The first words of the commands that messages suggest, other than bench-cli itself.
-const OTHER_PROGRAMS: [&str; 8] = ["cd", "(cd", "sudo", "chmod", "curl", "perl", "df", "scancel"];
+const OTHER_PROGRAMS: [&str; 8] = [
+    "cd", "(cd", "sudo", "chmod", "curl", "perl", "df", "scancel",
+];
 
 /// Breaks `text` at spaces into lines for which `fits(line_index, line)` holds. An overlong word gets its own
 /// line.
@@ -33,13 +35,20 @@ pub fn lines(text: &str, fits: impl Fn(usize, &str) -> bool) -> Vec<String> {
 
 /// Breaks `text` at spaces into lines of up to `width` terminal columns.
 pub fn to_width(text: &str, width: usize) -> Vec<String> {
-    wrap_line(text, options(width)).into_iter().map(Cow::into_owned).collect()
+    wrap_line(text, options(width))
+        .into_iter()
+        .map(Cow::into_owned)
+        .collect()
 }
 
 /// Wraps `text` to `width` terminal columns, indents continuation lines, and appends a newline.
 pub fn wrapped(text: &str, width: usize) -> String {
     let wrap = |line| wrap_line(line, options(width).subsequent_indent(INDENT));
-    text.split('\n').flat_map(wrap).collect::<Vec<_>>().join("\n") + "\n"
+    text.split('\n')
+        .flat_map(wrap)
+        .collect::<Vec<_>>()
+        .join("\n")
+        + "\n"
 }
 
 /// Wraps each line of a message to `width` terminal columns, and indents continuation lines. A command is never
@@ -48,7 +57,13 @@ pub fn message(text: &str, width: usize) -> String {
     let wrap = |line| {
         let indent = format!("{}{INDENT}", indentation(line));
         let separator = WordSeparator::Custom(words_and_command);
-        wrap_line(line, options(width).subsequent_indent(&indent).word_separator(separator)).join("\n")
+        wrap_line(
+            line,
+            options(width)
+                .subsequent_indent(&indent)
+                .word_separator(separator),
+        )
+        .join("\n")
     };
     text.split('\n').map(wrap).collect::<Vec<_>>().join("\n")
 }
@@ -91,9 +106,12 @@ fn command_start(line: &str) -> usize {
     let mut words = line.split(' ').peekable();
     while let Some(word) = words.next() {
         let next = words.peek().copied().unwrap_or_default();
-        let is_noun = matches!(previous, "of" | "if" | "that") || matches!(next, "itself" | "is" | "was");
+        let is_noun =
+            matches!(previous, "of" | "if" | "that") || matches!(next, "itself" | "is" | "was");
         let is_subcommand = !next.is_empty() && next.bytes().all(|byte| byte.is_ascii_lowercase());
-        if word.ends_with("bench-cli") && is_subcommand && !is_noun || OTHER_PROGRAMS.contains(&word) {
+        if word.ends_with("bench-cli") && is_subcommand && !is_noun
+            || OTHER_PROGRAMS.contains(&word)
+        {
             return start;
         }
         start += word.len() + 1;
@@ -118,21 +136,36 @@ mod tests {
             shown("error: to resume: x/bench-cli sweep --out results/mine --seed 5"),
             "error: to resume:\n    x/bench-cli sweep --out results/mine --seed 5"
         );
-        assert_eq!(shown("jobs 1 and 2 still run; scancel 1 2"), "jobs 1 and 2 still run;\n    scancel 1 2");
+        assert_eq!(
+            shown("jobs 1 and 2 still run; scancel 1 2"),
+            "jobs 1 and 2 still run;\n    scancel 1 2"
+        );
         let command = "  bench-cli sweep --out results/mine --seed 5";
         assert_eq!(shown(command), command);
     }
 
     #[test]
     fn width_is_measured_in_terminal_columns() {
-        assert_eq!(wrapped("日本語 日本語 abc", 10), "日本語\n    日本語\n    abc\n");
-        assert_eq!(to_width("e\u{301}e\u{301} ab cd", 5), ["e\u{301}e\u{301} ab", "cd"]);
-        assert_eq!(message("\x1b[31merror:\x1b[0m two words", 16), "\x1b[31merror:\x1b[0m two words");
+        assert_eq!(
+            wrapped("日本語 日本語 abc", 10),
+            "日本語\n    日本語\n    abc\n"
+        );
+        assert_eq!(
+            to_width("e\u{301}e\u{301} ab cd", 5),
+            ["e\u{301}e\u{301} ab", "cd"]
+        );
+        assert_eq!(
+            message("\x1b[31merror:\x1b[0m two words", 16),
+            "\x1b[31merror:\x1b[0m two words"
+        );
     }
 
     #[test]
     fn flags_and_paths_are_not_broken() {
-        assert_eq!(wrapped("  --consistency-models a/b-c", 8), "  --consistency-models\n    a/b-c\n");
+        assert_eq!(
+            wrapped("  --consistency-models a/b-c", 8),
+            "  --consistency-models\n    a/b-c\n"
+        );
     }
 
     fn of_eight(text: &str) -> Vec<String> {
@@ -143,7 +176,10 @@ mod tests {
     fn lines_break_at_spaces_and_long_words_do_not() {
         assert_eq!(of_eight("one two three four"), ["one two", "three", "four"]);
         assert_eq!(of_eight("  indented far"), ["  indented", "far"]);
-        assert_eq!(of_eight("much-too-long to break"), ["much-too-long", "to break"]);
+        assert_eq!(
+            of_eight("much-too-long to break"),
+            ["much-too-long", "to break"]
+        );
         assert_eq!(of_eight(""), [""]);
     }
 }

@@ -128,18 +128,28 @@ impl<'a> Scene<'a> {
         Highlights { stalls, slowest }: Highlights<'a>,
     ) -> Scene<'a> {
         let lanes = Lanes::new(history, journal);
-        let mut messages = journal
-            .map_or_else(|| history_messages(history, &lanes), |journal| journal_messages(journal, &lanes));
+        let mut messages = journal.map_or_else(
+            || history_messages(history, &lanes),
+            |journal| journal_messages(journal, &lanes),
+        );
         messages.sort_by_key(|message| message.sent);
         let Some(counterexample) = counterexamples.first() else {
             let (follow, at) = slowest_value(history, slowest).unzip();
             let (follow, at) = (follow.into_iter().collect(), at.unwrap_or_default());
-            return Scene { lanes, messages, follow, at, decisive: None, stalls };
+            return Scene {
+                lanes,
+                messages,
+                follow,
+                at,
+                decisive: None,
+                stalls,
+            };
         };
         let (at, link) = explain::decisive(history, counterexample, journal);
         let decisive = messages.iter().position(|message| match link {
             Some((src, dest)) => {
-                (message.sent, message.from, Some(message.to)) == (at, src.index(), lanes.address_lane(dest))
+                (message.sent, message.from, Some(message.to))
+                    == (at, src.index(), lanes.address_lane(dest))
             }
             None => message.sent >= at && lanes.all[message.from].kind == "client",
         });
@@ -166,7 +176,10 @@ impl<'a> Scene<'a> {
 /// Returns a range of up to `max` indices into `items`, centred on the first item for which `is_before`
 /// returns false.
 fn around<T>(items: &[T], max: usize, is_before: impl Fn(&T) -> bool) -> Range<usize> {
-    let first = items.partition_point(is_before).saturating_sub(max / 2).min(items.len().saturating_sub(max));
+    let first = items
+        .partition_point(is_before)
+        .saturating_sub(max / 2)
+        .min(items.len().saturating_sub(max));
     first..items.len().min(first + max)
 }
 
@@ -177,9 +190,17 @@ pub(super) fn scripts(
     counterexamples: &[Counterexample],
     journal: Option<&Journal>,
 ) -> Markup {
-    let Scene { lanes, messages, at, .. } = scene;
+    let Scene {
+        lanes,
+        messages,
+        at,
+        ..
+    } = scene;
     let last_event = history.events().last().map_or(0, |event| event.time);
-    let end = messages.iter().filter_map(|message| message.end).fold(last_event, u64::max);
+    let end = messages
+        .iter()
+        .filter_map(|message| message.end)
+        .fold(last_event, u64::max);
     let mut window = scene.window(MAX_MESSAGES);
     let (columns, text) = loop {
         match encode(&messages[window.clone()], lanes, end) {
@@ -194,7 +215,8 @@ pub(super) fn scripts(
         lanes: lanes.all.clone(),
         end: end / 1000,
         messages: columns,
-        operations: operations[around(&operations, MAX_OPERATIONS, |op| op[1] < at / 1000)].to_vec(),
+        operations: operations[around(&operations, MAX_OPERATIONS, |op| op[1] < at / 1000)]
+            .to_vec(),
         marks: marks(history, counterexamples, lanes),
         areas: timeline::periods(history)
             .iter()
@@ -203,15 +225,22 @@ pub(super) fn scripts(
             .collect(),
         follow: scene.follow.join(" "),
         at: at / 1000,
-        decisive: scene.decisive.filter(|index| window.contains(index)).map(|index| index - window.start),
-        logs: journal.map(|journal| logs(journal, *at)).unwrap_or_default(),
+        decisive: scene
+            .decisive
+            .filter(|index| window.contains(index))
+            .map(|index| index - window.start),
+        logs: journal
+            .map(|journal| logs(journal, *at))
+            .unwrap_or_default(),
         counters: COUNTERS,
         left_out,
         is_complete: journal.is_some_and(Journal::is_complete)
             && left_out == 0
             && messages.iter().all(is_whole),
     };
-    let json = serde_json::to_string(&data).unwrap_or_default().replace('<', "\\u003c");
+    let json = serde_json::to_string(&data)
+        .unwrap_or_default()
+        .replace('<', "\\u003c");
     // Only `<` can end a script element or start a comment in it, so replace it with U+0001, which never
     // occurs unescaped in JSON. `axis.js` reverses the replacement.
     let text = text.replace('<', "\u{1}");
@@ -222,7 +251,9 @@ pub(super) fn scripts(
 fn script(id: &str, kind: &str, content: &str) -> Markup {
     let gzip = (content.len() >= MIN_COMPRESSED_BYTES).then(|| {
         let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
-        let bytes = encoder.write_all(content.as_bytes()).and_then(|()| encoder.finish());
+        let bytes = encoder
+            .write_all(content.as_bytes())
+            .and_then(|()| encoder.finish());
         BASE64_STANDARD.encode(bytes.expect("writing to memory does not fail"))
     });
     html! { script type=(kind) id=(id) data-gzip[gzip.is_some()] { (PreEscaped(gzip.as_deref().unwrap_or(content))) } }
@@ -231,19 +262,32 @@ fn script(id: &str, kind: &str, content: &str) -> Markup {
 /// Encodes as many lines of stderr as fit into [`MAX_LOG_BYTES`], choosing those around the time `at`.
 fn logs(journal: &Journal, at: u64) -> Vec<(usize, u64, String)> {
     // The longest JSON escape takes six bytes.
-    let escaped =
-        |byte: u8| if byte < b' ' || byte == b'<' { 6 } else { 1 + usize::from(b"\"\\".contains(&byte)) };
+    let escaped = |byte: u8| {
+        if byte < b' ' || byte == b'<' {
+            6
+        } else {
+            1 + usize::from(b"\"\\".contains(&byte))
+        }
+    };
     let size = |line: &LogLine| 20 + line.text.bytes().map(escaped).sum::<usize>();
     let mut lines = journal.logs();
-    while lines.len() > MAX_LOG_BYTES / 20 || lines.iter().map(size).sum::<usize>() > MAX_LOG_BYTES {
+    while lines.len() > MAX_LOG_BYTES / 20 || lines.iter().map(size).sum::<usize>() > MAX_LOG_BYTES
+    {
         lines = &lines[around(lines, lines.len() * 3 / 4, |line| line.at < at)];
     }
-    lines.iter().map(|line| (line.node.index(), line.at / 1000, line.text.clone())).collect()
+    lines
+        .iter()
+        .map(|line| (line.node.index(), line.at / 1000, line.text.clone()))
+        .collect()
 }
 
 /// Encodes messages as integer columns and a text with their bodies. If the bodies exceed [`MAX_TEXT_BYTES`],
 /// the error is the number of messages that were encoded until then.
-fn encode(messages: &[ShownMessage<'_>], lanes: &Lanes, end: u64) -> Result<(Messages, String), usize> {
+fn encode(
+    messages: &[ShownMessage<'_>],
+    lanes: &Lanes,
+    end: u64,
+) -> Result<(Messages, String), usize> {
     let mut columns = Messages::default();
     let mut text = String::new();
     // Remember the latest body for each sender and size class (the base-2 logarithm of the length). The next
@@ -258,8 +302,9 @@ fn encode(messages: &[ShownMessage<'_>], lanes: &Lanes, end: u64) -> Result<(Mes
         let length = body.len().max(1).ilog2() as usize;
         let similar = &mut similar[message.from * usize::BITS as usize + length];
         let (earlier, last) = std::mem::replace(similar, (index, body));
-        let (same, rest) =
-            body.split_at(body.floor_char_boundary(common_prefix_len(body.as_bytes(), last.as_bytes())));
+        let (same, rest) = body.split_at(
+            body.floor_char_boundary(common_prefix_len(body.as_bytes(), last.as_bytes())),
+        );
         // Newlines separate the bodies. Inside JSON they are only whitespace, so a space can replace them.
         match memchr2(b'\r', b'\n', rest.as_bytes()) {
             None => text.push_str(rest),
@@ -268,12 +313,20 @@ fn encode(messages: &[ShownMessage<'_>], lanes: &Lanes, end: u64) -> Result<(Mes
         text.push('\n');
         let sent = message.sent / 1000;
         columns.after.push(sent - last_sent);
-        columns.took.push((message.end.unwrap_or(end) / 1000).saturating_sub(sent));
+        columns
+            .took
+            .push((message.end.unwrap_or(end) / 1000).saturating_sub(sent));
         columns.from.push(message.from);
         columns.to.push(message.to);
-        columns.lost.push(message.lost.map_or(0, |why| why as u8 + 1));
+        columns
+            .lost
+            .push(message.lost.map_or(0, |why| why as u8 + 1));
         columns.back.push(index - earlier);
-        columns.same.push(if same.is_ascii() { same.len() } else { same.encode_utf16().count() });
+        columns.same.push(if same.is_ascii() {
+            same.len()
+        } else {
+            same.encode_utf16().count()
+        });
         last_sent = sent;
     }
     Ok((columns, text))
@@ -286,7 +339,11 @@ fn area(history: &History, period: &FaultPeriod, end: u64) -> Json {
         Fault::Kill => "killed",
         Fault::Pause => "stopped",
     };
-    let lanes: Vec<u32> = period.nodes.iter().filter_map(|name| Some(history.node_named(name)?.0)).collect();
+    let lanes: Vec<u32> = period
+        .nodes
+        .iter()
+        .filter_map(|name| Some(history.node_named(name)?.0))
+        .collect();
     json!({"kind": kind, "lanes": lanes, "from": period.began / 1000, "to": period.ended.min(end) / 1000})
 }
 
@@ -318,19 +375,29 @@ impl Lanes {
     fn new(history: &History, journal: Option<&Journal>) -> Lanes {
         let threads = u32::try_from(history.clients()).unwrap_or(u32::MAX).max(1);
         let lane = |name: String, kind| Lane { name, kind, of: 0 };
-        let mut all: Vec<Lane> = history.nodes().iter().map(|name| lane(name.clone(), "node")).collect();
+        let mut all: Vec<Lane> = history
+            .nodes()
+            .iter()
+            .map(|name| lane(name.clone(), "node"))
+            .collect();
         let mut clients: Vec<(u32, String)> = Vec::new();
         let mut known = rustc_hash::FxHashSet::default();
         for event in history.events() {
             if let Process::Client(process) = event.process
                 && known.insert(process % threads)
             {
-                clients.push((process % threads, history.node_of(event.process).into_owned()));
+                clients.push((
+                    process % threads,
+                    history.node_of(event.process).into_owned(),
+                ));
             }
         }
         clients.sort_unstable();
         if all.is_empty() {
-            all = clients.iter().map(|(_, node)| lane(node.clone(), "node")).collect();
+            all = clients
+                .iter()
+                .map(|(_, node)| lane(node.clone(), "node"))
+                .collect();
         }
         let nodes = all.len();
         for message in journal.into_iter().flat_map(Journal::messages) {
@@ -343,14 +410,28 @@ impl Lanes {
         let mut client_lanes = FxHashMap::default();
         for (client, node) in clients {
             client_lanes.insert(client, all.len());
-            let of = all[..nodes].iter().position(|lane| lane.name == node).unwrap_or_default();
-            all.push(Lane { name: format!("client {client}"), kind: "client", of });
+            let of = all[..nodes]
+                .iter()
+                .position(|lane| lane.name == node)
+                .unwrap_or_default();
+            all.push(Lane {
+                name: format!("client {client}"),
+                kind: "client",
+                of,
+            });
         }
-        Lanes { all, nodes, clients: client_lanes, threads }
+        Lanes {
+            all,
+            nodes,
+            clients: client_lanes,
+            threads,
+        }
     }
 
     fn process_lane(&self, process: Process) -> Option<usize> {
-        let Process::Client(process) = process else { return None };
+        let Process::Client(process) = process else {
+            return None;
+        };
         self.clients.get(&(process % self.threads)).copied()
     }
 
@@ -359,7 +440,9 @@ impl Lanes {
             Address::Node(NodeId(node)) => Some(node as usize),
             Address::Client(ClientId(thread)) => self.clients.get(&thread).copied(),
             Address::Service(service) => {
-                let services = self.all[self.nodes..].iter().position(|lane| lane.name == service.name());
+                let services = self.all[self.nodes..]
+                    .iter()
+                    .position(|lane| lane.name == service.name());
                 services.map(|index| self.nodes + index)
             }
         }
@@ -368,9 +451,14 @@ impl Lanes {
 
 /// Returns the messages of the journal, except those of the setup phase.
 fn journal_messages<'a>(journal: &'a Journal, lanes: &Lanes) -> Vec<ShownMessage<'a>> {
-    let from_nodes =
-        journal.messages().iter().map(|message| shown(message, Address::Node(message.src), lanes));
-    let others = journal.others().iter().map(|message| shown(message, message.src, lanes));
+    let from_nodes = journal
+        .messages()
+        .iter()
+        .map(|message| shown(message, Address::Node(message.src), lanes));
+    let others = journal
+        .others()
+        .iter()
+        .map(|message| shown(message, message.src, lanes));
     from_nodes.chain(others).flatten().collect()
 }
 
@@ -380,7 +468,10 @@ fn shown<'a, S>(message: &'a Message<S>, src: Address, lanes: &Lanes) -> Option<
     let (lost, body) = (message.lost.map(|(_, why)| why), (&*message.body).into());
     // Skip the messages of the setup phase, whose end time is 0. Keep those to or from a client: clients take
     // no part in the setup, so their messages at time 0 belong to the first operations.
-    let involves_client = matches!((src, message.dest), (Address::Client(_), _) | (_, Address::Client(_)));
+    let involves_client = matches!(
+        (src, message.dest),
+        (Address::Client(_), _) | (_, Address::Client(_))
+    );
     (end != Some(0) || involves_client).then_some(ShownMessage {
         from,
         to,
@@ -400,9 +491,16 @@ fn history_messages<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a
         let name = event.function.name();
         let (from, to, body) = match event.kind {
             OpType::Invoke => (client, node, json!({"type": name, "value": value})),
-            OpType::Ok => (node, client, json!({"type": format!("{name}_ok"), "value": value})),
+            OpType::Ok => (
+                node,
+                client,
+                json!({"type": format!("{name}_ok"), "value": value}),
+            ),
             OpType::Fail => {
-                let error = event.failure.as_ref().map(|failure| json::from_edn(&failure.error));
+                let error = event
+                    .failure
+                    .as_ref()
+                    .map(|failure| json::from_edn(&failure.error));
                 (node, client, json!({"type": "error", "text": error}))
             }
             // The history does not say whether an operation with an unknown outcome got a reply.
@@ -424,21 +522,44 @@ fn history_messages<'a>(history: &History, lanes: &Lanes) -> Vec<ShownMessage<'a
 /// Encodes each operation as lane, invocation time, duration and outcome.
 fn operations(history: &History, lanes: &Lanes, end: u64) -> Vec<[u64; 4]> {
     let operation = |(event, completion): (&Op, Option<&Op>)| {
-        let took = completion.map_or(end, |event| event.time).saturating_sub(event.time);
+        let took = completion
+            .map_or(end, |event| event.time)
+            .saturating_sub(event.time);
         let kind = completion.map_or(OpType::Invoke, |event| event.kind);
-        Some([lanes.process_lane(event.process)? as u64, event.time / 1000, took / 1000, kind as u64])
+        Some([
+            lanes.process_lane(event.process)? as u64,
+            event.time / 1000,
+            took / 1000,
+            kind as u64,
+        ])
     };
     history.operations().filter_map(operation).collect()
 }
 
 /// Encodes each operation of the counterexamples as lane, invocation time and label.
-fn marks(history: &History, counterexamples: &[Counterexample], lanes: &Lanes) -> Vec<(usize, u64, String)> {
-    let witnesses = counterexamples.iter().flat_map(|counterexample| &counterexample.moments);
+fn marks(
+    history: &History,
+    counterexamples: &[Counterexample],
+    lanes: &Lanes,
+) -> Vec<(usize, u64, String)> {
+    let witnesses = counterexamples
+        .iter()
+        .flat_map(|counterexample| &counterexample.moments);
     let mark = |witness: &bench_harness::checker::counterexample::WitnessOp| {
-        let (event, begun) = (history.event(witness.operation), history.began(witness.operation));
+        let (event, begun) = (
+            history.event(witness.operation),
+            history.began(witness.operation),
+        );
         let words = [&*witness.request, &witness.answer, &witness.remark];
-        let words: Vec<&str> = words.into_iter().filter(|words| !words.is_empty()).collect();
-        Some((lanes.process_lane(event.process)?, begun / 1000, words.join(" → ")))
+        let words: Vec<&str> = words
+            .into_iter()
+            .filter(|words| !words.is_empty())
+            .collect();
+        Some((
+            lanes.process_lane(event.process)?,
+            begun / 1000,
+            words.join(" → "),
+        ))
     };
     witnesses.filter_map(mark).collect()
 }
@@ -452,6 +573,10 @@ fn slowest_value(history: &History, by_route: Option<i64>) -> Option<(String, u6
         .has_stable_latencies()
         .then(|| by_route.and_then(Element::from_int).or_else(by_reads))??;
     let is_added = |event: &&Op| event.value == OpValue::Element(element);
-    let at = history.events().iter().find(is_added).map_or(0, |event| event.time);
+    let at = history
+        .events()
+        .iter()
+        .find(is_added)
+        .map_or(0, |event| event.time);
     Some((plain(&json::from_edn(&history.edn(element))), at))
 }

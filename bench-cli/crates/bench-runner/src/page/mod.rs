@@ -70,9 +70,17 @@ impl RunPage<'_> {
     /// Like [`RunPage::stored_files`], but shows `heading` instead of the checker's verdict, which knows
     /// nothing of a challenge's limits.
     #[doc(hidden)]
-    pub fn files_with(&self, heading: &str, highlights: Highlights<'_>) -> Vec<(&'static str, String)> {
-        let is_stored = |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
-        self.all_files(heading, highlights).into_iter().filter(|(name, _)| is_stored(*name)).collect()
+    pub fn files_with(
+        &self,
+        heading: &str,
+        highlights: Highlights<'_>,
+    ) -> Vec<(&'static str, String)> {
+        let is_stored =
+            |name| name != explain::EXPLANATION_FILE || self.validity != Validity::Valid;
+        self.all_files(heading, highlights)
+            .into_iter()
+            .filter(|(name, _)| is_stored(*name))
+            .collect()
     }
 
     fn all_files(&self, heading: &str, highlights: Highlights<'_>) -> [(&'static str, String); 4] {
@@ -98,15 +106,34 @@ impl RunPage<'_> {
     /// Renders the page for a file outside the run's folder. Without anomalies, it opens on the `slowest` value.
     #[doc(hidden)]
     pub fn standalone_html(&self, slowest: Option<i64>) -> String {
-        self.render(&self.scene(Highlights { slowest, ..Highlights::default() }), self.verdict(), false)
+        self.render(
+            &self.scene(Highlights {
+                slowest,
+                ..Highlights::default()
+            }),
+            self.verdict(),
+            false,
+        )
     }
 
     fn scene<'a>(&'a self, highlights: Highlights<'a>) -> Scene<'a> {
-        Scene::new(self.history, self.stories, self.sent.map(|sent| sent.journal), highlights)
+        Scene::new(
+            self.history,
+            self.stories,
+            self.sent.map(|sent| sent.journal),
+            highlights,
+        )
     }
 
     fn render(&self, scene: &Scene<'_>, heading: &str, is_in_folder: bool) -> String {
-        let RunPage { title, history, stories: counterexamples, sent, problems, .. } = *self;
+        let RunPage {
+            title,
+            history,
+            stories: counterexamples,
+            sent,
+            problems,
+            ..
+        } = *self;
         let journal = sent.map(|sent| sent.journal);
         let body = html! {
             style { (PreEscaped(include_str!("run.css"))) }

@@ -55,17 +55,36 @@ fn count_by_type<'a>(history: &History, journal: &'a Journal) -> Vec<MessageType
     let mut arrivals: Vec<(u64, NodeId, &str, Option<usize>)> = Vec::new();
     let is_set = history.workload().is_set();
     for message in journal.messages() {
-        let MessageContent { name, hash, is_empty, is_reply } = MessageContent::parse(&message.body);
-        let to = if let Address::Service(service) = message.dest { service.name() } else { "" };
+        let MessageContent {
+            name,
+            hash,
+            is_empty,
+            is_reply,
+        } = MessageContent::parse(&message.body);
+        let to = if let Address::Service(service) = message.dest {
+            service.name()
+        } else {
+            ""
+        };
         let index = *indices.entry((name, to)).or_insert_with(|| {
-            kinds.push(MessageType { name, to, sent: 0, repeated: 0, known: 0, empty: 0, lost: 0 });
+            kinds.push(MessageType {
+                name,
+                to,
+                sent: 0,
+                repeated: 0,
+                known: 0,
+                empty: 0,
+                lost: 0,
+            });
             kinds.len() - 1
         });
         let kind = &mut kinds[index];
         kind.sent += 1;
         kind.empty += usize::from(is_empty);
         kind.lost += usize::from(message.lost.is_some_and(|(_, why)| why != Loss::Ended));
-        let Address::Node(dest) = message.dest else { continue };
+        let Address::Node(dest) = message.dest else {
+            continue;
+        };
         if !is_empty && !is_reply && !before.insert((message.src, dest, hash)) {
             kind.repeated += 1;
         }
@@ -106,7 +125,12 @@ impl<'a> Traffic<'a> {
     /// Counts the messages of a run.
     pub fn of(history: &'a History, journal: &'a Journal) -> Traffic<'a> {
         let operations = operations(history);
-        Traffic { journal, nodes: history.nodes(), kinds: count_by_type(history, journal), operations }
+        Traffic {
+            journal,
+            nodes: history.nodes(),
+            kinds: count_by_type(history, journal),
+            operations,
+        }
     }
 
     /// Returns [`Traffic::in_words`] for a run. The messages are only parsed if there is something to say.
@@ -125,8 +149,9 @@ impl<'a> Traffic<'a> {
             return String::new();
         }
         let per_operation = self.journal.messages().len() as f64 / operations;
-        let mut text =
-            format!("The nodes sent {per_operation:.1} messages per operation. Most of them were:\n");
+        let mut text = format!(
+            "The nodes sent {per_operation:.1} messages per operation. Most of them were:\n"
+        );
         for kind in self.kinds.iter().take(3) {
             let _ = writeln!(text, "- {}", kind.in_words(operations));
         }
@@ -136,13 +161,28 @@ impl<'a> Traffic<'a> {
 
 impl MessageType<'_> {
     fn title(&self) -> String {
-        if self.to.is_empty() { self.name.to_owned() } else { format!("{} to {}", self.name, self.to) }
+        if self.to.is_empty() {
+            self.name.to_owned()
+        } else {
+            format!("{} to {}", self.name, self.to)
+        }
     }
 
     fn in_words(&self, operations: f64) -> String {
-        let MessageType { sent, repeated, known, empty, lost, .. } = *self;
+        let MessageType {
+            sent,
+            repeated,
+            known,
+            empty,
+            lost,
+            ..
+        } = *self;
         let share = |part: usize| (100.0 * part as f64 / sent as f64).round();
-        let mut words = format!("{}: {:.1} per operation", self.title(), sent as f64 / operations);
+        let mut words = format!(
+            "{}: {:.1} per operation",
+            self.title(),
+            sent as f64 / operations
+        );
         if share(empty) >= 50.0 {
             words += ", without a payload";
         }
@@ -163,17 +203,39 @@ pub(super) fn section(sent: &Traffic<'_>) -> Markup {
     /// The maximum number of message types in the table. Without a limit, a node that puts a counter into its
     /// type names would get one row per message.
     const MAX_TYPES: usize = 20;
-    let Traffic { journal, nodes, kinds, operations } = sent;
+    let Traffic {
+        journal,
+        nodes,
+        kinds,
+        operations,
+    } = sent;
     if kinds.is_empty() {
         return Markup::default();
     }
-    let mut sheet =
-        Sheet::new(&["type", "sent", "per operation", "nothing new", "retransmitted", "no payload", "lost"]);
+    let mut sheet = Sheet::new(&[
+        "type",
+        "sent",
+        "per operation",
+        "nothing new",
+        "retransmitted",
+        "no payload",
+        "lost",
+    ]);
     sheet.rows.extend(kinds.iter().take(MAX_TYPES).map(|kind| {
         let parts = [kind.known, kind.repeated, kind.empty, kind.lost];
-        let parts = parts.map(|part| if part == 0 { String::new() } else { part.to_string() });
+        let parts = parts.map(|part| {
+            if part == 0 {
+                String::new()
+            } else {
+                part.to_string()
+            }
+        });
         let per_operation = format!("{:.2}", kind.sent as f64 / operations);
-        [vec![kind.title(), kind.sent.to_string(), per_operation], parts.to_vec()].concat()
+        [
+            vec![kind.title(), kind.sent.to_string(), per_operation],
+            parts.to_vec(),
+        ]
+        .concat()
     }));
     let explained = "Nothing new: the receiver already had every value in the message. Retransmitted: \
                      the sender had already sent the same payload to this receiver.";
@@ -199,7 +261,8 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
     if max_count == 0 {
         return Markup::default();
     }
-    let header = std::iter::once(("from, to", true)).chain(names.iter().map(|name| (name.as_str(), false)));
+    let header =
+        std::iter::once(("from, to", true)).chain(names.iter().map(|name| (name.as_str(), false)));
     let rows = html! {
         @for (name, counts) in std::iter::zip(names, counts) {
             tr {
@@ -214,7 +277,12 @@ fn pairs(names: &[String], journal: &Journal) -> Markup {
             }
         }
     };
-    html::table("By sender and receiver", Some("pairs"), &header.collect::<Vec<_>>(), rows)
+    html::table(
+        "By sender and receiver",
+        Some("pairs"),
+        &header.collect::<Vec<_>>(),
+        rows,
+    )
 }
 
 /// The type of a message and a hash of its payload, ignoring [`COUNTERS`] such as `msg_id`.
@@ -227,7 +295,12 @@ struct MessageContent<'a> {
 
 impl MessageContent<'_> {
     fn parse(body: &str) -> MessageContent<'_> {
-        let mut content = MessageContent { name: "?", hash: 0, is_empty: true, is_reply: false };
+        let mut content = MessageContent {
+            name: "?",
+            hash: 0,
+            is_empty: true,
+            is_reply: false,
+        };
         let mut hasher = FxHasher::default();
         let (mut field, mut is_counter) = ("", false);
         for token in Tokens(body) {
@@ -245,7 +318,10 @@ impl MessageContent<'_> {
                 }
             }
         }
-        MessageContent { hash: hasher.finish(), ..content }
+        MessageContent {
+            hash: hasher.finish(),
+            ..content
+        }
     }
 }
 
@@ -271,7 +347,11 @@ impl SeenValues {
                 Token::Number(_) if is_skipped => continue,
                 Token::Number(value) => value,
             };
-            let Some(value) = value.parse::<usize>().ok().filter(|value| *value < MAX_VALUE) else {
+            let Some(value) = value
+                .parse::<usize>()
+                .ok()
+                .filter(|value| *value < MAX_VALUE)
+            else {
                 continue;
             };
             let (word, bit) = (value / 64, 1 << (value % 64));
@@ -304,12 +384,18 @@ impl<'a> Iterator for Tokens<'a> {
 
     fn next(&mut self) -> Option<Token<'a>> {
         let is_punctuation = |byte: &u8| {
-            matches!(byte, b' ' | b'\t' | b'\r' | b'\n' | b',' | b':' | b'[' | b']' | b'{' | b'}')
+            matches!(
+                byte,
+                b' ' | b'\t' | b'\r' | b'\n' | b',' | b':' | b'[' | b']' | b'{' | b'}'
+            )
         };
         let bytes = self.0.as_bytes();
         let start = bytes.iter().position(|byte| !is_punctuation(byte))?;
         if bytes[start] != b'"' {
-            let length = bytes[start..].iter().position(is_punctuation).unwrap_or(bytes.len() - start);
+            let length = bytes[start..]
+                .iter()
+                .position(is_punctuation)
+                .unwrap_or(bytes.len() - start);
             let (number, rest) = self.0[start..].split_at(length);
             self.0 = rest;
             return Some(Token::Number(number));
@@ -321,7 +407,11 @@ impl<'a> Iterator for Tokens<'a> {
         let text = &self.0[start + 1..end];
         self.0 = &self.0[end + 1..];
         let is_name = self.0.bytes().find(|byte| !byte.is_ascii_whitespace()) == Some(b':');
-        Some(if is_name { Token::Name(text) } else { Token::Text(text) })
+        Some(if is_name {
+            Token::Name(text)
+        } else {
+            Token::Text(text)
+        })
     }
 }
 
@@ -360,11 +450,27 @@ mod tests {
         let mut journal = Journal::default();
         let node = |number| Address::Node(NodeId(number));
         let messages = [
-            (Address::Client(ClientId(0)), node(0), r#"{"type":"broadcast","message":7,"msg_id":1}"#),
-            (node(0), node(1), r#"{"type":"gossip","values":[7],"msg_id":1}"#),
+            (
+                Address::Client(ClientId(0)),
+                node(0),
+                r#"{"type":"broadcast","message":7,"msg_id":1}"#,
+            ),
+            (
+                node(0),
+                node(1),
+                r#"{"type":"gossip","values":[7],"msg_id":1}"#,
+            ),
             // A retransmission, then the same value sent back to n0.
-            (node(0), node(1), r#"{"type":"gossip","values":[7],"msg_id":2}"#),
-            (node(1), node(0), r#"{"type":"gossip","values":[7],"msg_id":1}"#),
+            (
+                node(0),
+                node(1),
+                r#"{"type":"gossip","values":[7],"msg_id":2}"#,
+            ),
+            (
+                node(1),
+                node(0),
+                r#"{"type":"gossip","values":[7],"msg_id":1}"#,
+            ),
             (node(1), node(0), r#"{"type":"gossip_ok","in_reply_to":1}"#),
             (node(1), node(0), r#"{"type":"gossip_ok","in_reply_to":2}"#),
         ];

@@ -22,13 +22,17 @@ const CHAR: usize = 7;
 fn rows<'a>(scene: &'a Scene<'a>) -> Vec<&'a ShownMessage<'a>> {
     let near = &scene.messages[scene.window(2 * MAX_SEARCHED)];
     let is_relevant = |message: &&ShownMessage<'_>| {
-        near.len() <= MAX_ROWS || message.sent == scene.at || mentions_all(&message.body, &scene.follow)
+        near.len() <= MAX_ROWS
+            || message.sent == scene.at
+            || mentions_all(&message.body, &scene.follow)
     };
     let mut rows: Vec<_> = near.iter().filter(is_relevant).collect();
     if rows.len() < 2 {
         rows = near.iter().collect();
     }
-    let first = rows.partition_point(|message| message.sent < scene.at).saturating_sub(MAX_ROWS / 4);
+    let first = rows
+        .partition_point(|message| message.sent < scene.at)
+        .saturating_sub(MAX_ROWS / 4);
     let first = first.min(rows.len().saturating_sub(MAX_ROWS));
     rows.into_iter().skip(first).take(MAX_ROWS).collect()
 }
@@ -36,13 +40,21 @@ fn rows<'a>(scene: &'a Scene<'a>) -> Vec<&'a ShownMessage<'a>> {
 /// Shortens a text, and replaces the characters that XML forbids.
 fn label(text: &str) -> String {
     let is_forbidden = |it: char| it.is_control() || matches!(it, '\u{fffe}' | '\u{ffff}');
-    let shown = text.chars().take(MAX_LABEL_CHARS).map(|it| if is_forbidden(it) { ' ' } else { it });
-    shown.chain(text.chars().nth(MAX_LABEL_CHARS).map(|_| '…')).collect()
+    let shown = text
+        .chars()
+        .take(MAX_LABEL_CHARS)
+        .map(|it| if is_forbidden(it) { ' ' } else { it });
+    shown
+        .chain(text.chars().nth(MAX_LABEL_CHARS).map(|_| '…'))
+        .collect()
 }
 
 pub(super) fn diagram(scene: &Scene<'_>) -> Markup {
     let rows = rows(scene);
-    let mut lanes: Vec<usize> = rows.iter().flat_map(|message| [message.from, message.to]).collect();
+    let mut lanes: Vec<usize> = rows
+        .iter()
+        .flat_map(|message| [message.from, message.to])
+        .collect();
     lanes.sort_unstable();
     lanes.dedup();
     let step = (800 / lanes.len().max(1)).max(64);

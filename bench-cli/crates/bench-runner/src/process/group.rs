@@ -16,7 +16,8 @@ pub struct ProcessGroup(Pid);
 impl ProcessGroup {
     /// Takes ownership of the group of a child that was just spawned with `process_group(0)`.
     pub fn led_by(child: u32) -> ProcessGroup {
-        let group = ProcessGroup(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
+        let group =
+            ProcessGroup(Pid::from_raw(child.cast_signed()).expect("no process has the number 0"));
         guard::report('+', group.0);
         log::debug!("started {group}");
         group
@@ -46,7 +47,9 @@ impl ProcessGroup {
                 return None;
             }
             let status = std::fs::read_to_string(entry.path().join("status")).ok()?;
-            let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"))?;
+            let caught = status
+                .lines()
+                .find_map(|line| line.strip_prefix("SigCgt:"))?;
             let caught = u64::from_str_radix(caught.trim(), 16).ok()?;
             (caught & (1 << (Signal::QUIT.as_raw() - 1)) != 0).then_some(pid)
         };

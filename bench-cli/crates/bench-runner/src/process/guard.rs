@@ -91,9 +91,13 @@ pub fn main() {
 fn remaining_groups(changes: impl BufRead) -> Vec<Pid> {
     let mut groups = BTreeSet::new();
     for line in changes.lines().map_while(Result::ok) {
-        let Some((change, number)) = line.split_at_checked(1) else { continue };
+        let Some((change, number)) = line.split_at_checked(1) else {
+            continue;
+        };
         // Never accept group 1: killing it means `kill(-1)`, which signals all of this user's processes.
-        let Some(group) = number.parse::<i32>().ok().filter(|&number| number > 1) else { continue };
+        let Some(group) = number.parse::<i32>().ok().filter(|&number| number > 1) else {
+            continue;
+        };
         match change {
             "+" => drop(groups.insert(group)),
             "-" => drop(groups.remove(&group)),
@@ -123,7 +127,8 @@ mod tests {
     #[test]
     fn invalid_group_numbers_are_ignored() {
         assert!(
-            remaining_groups("+1\n+0\n+-1\n+-7\n+x\n\n+\n7\n*7\n+99999999999\né7\n".as_bytes()).is_empty()
+            remaining_groups("+1\n+0\n+-1\n+-7\n+x\n\n+\n7\n*7\n+99999999999\né7\n".as_bytes())
+                .is_empty()
         );
     }
 }

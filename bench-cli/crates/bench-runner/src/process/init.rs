@@ -20,14 +20,21 @@ pub fn run() -> Option<ExitCode> {
     if std::process::id() != 1 {
         return None;
     }
-    let (child, signals) = start().inspect_err(|error| log::warn!("cannot start a child: {error}")).ok()?;
+    let (child, signals) = start()
+        .inspect_err(|error| log::warn!("cannot start a child: {error}"))
+        .ok()?;
     let child = Pid::from_child(&child);
     std::thread::spawn(move || forward(signals, child));
     loop {
         match wait(WaitOptions::empty()) {
             Ok(Some((pid, status))) if pid == child => {
-                let signal = status.terminating_signal().map(|signal| SIGNAL_EXIT_BASE + signal);
-                let status = status.exit_status().or(signal).and_then(|status| u8::try_from(status).ok());
+                let signal = status
+                    .terminating_signal()
+                    .map(|signal| SIGNAL_EXIT_BASE + signal);
+                let status = status
+                    .exit_status()
+                    .or(signal)
+                    .and_then(|status| u8::try_from(status).ok());
                 return Some(status.map_or(ExitCode::FAILURE, ExitCode::from));
             }
             Ok(_) | Err(Errno::INTR) => {}
@@ -39,7 +46,9 @@ pub fn run() -> Option<ExitCode> {
 fn start() -> io::Result<(Child, Signals)> {
     let mut arguments = env::args_os();
     let mut program = Command::new(env::current_exe()?);
-    program.arg0(arguments.next().unwrap_or_default()).args(arguments);
+    program
+        .arg0(arguments.next().unwrap_or_default())
+        .args(arguments);
     // Give the child its own process group, so that it receives Ctrl-C only once, when this process forwards
     // it.
     let child = program.process_group(0).spawn()?;

@@ -65,7 +65,10 @@ pub(crate) struct NodeProcess {
 /// Selects whether a node's program runs in real or in simulated time.
 pub(crate) enum Host<'a> {
     Real,
-    Simulated { workers: &'a mut Workers, start: Start },
+    Simulated {
+        workers: &'a mut Workers,
+        start: Start,
+    },
 }
 
 /// A node's running program, in real or simulated time.
@@ -129,19 +132,34 @@ impl NodeProcess {
         let mark = orphans::mark(&log_path);
         let shown_log = std::path::absolute(&log_path).unwrap_or_default();
         // In real time, do not buffer the log, since the user may be watching it with `tail -f`.
-        let log = NodeLog::open(log_path, if let Host::Real = host { 0 } else { LOG_BUFFER_BYTES })?;
+        let log = NodeLog::open(
+            log_path,
+            if let Host::Real = host {
+                0
+            } else {
+                LOG_BUFFER_BYTES
+            },
+        )?;
         let batched = batcher::command(node, bin)?;
         let program = batched.as_ref().map_or(bin, |batched| &batched.bin);
         let node = batched.as_ref().unwrap_or(node);
         let mut execute = |mut command: Command| {
-            command.envs(program::PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)));
+            command.envs(
+                program::PATH_WITHOUT_PYENV
+                    .iter()
+                    .map(|path| ("PATH", path)),
+            );
             command.envs(directory.is_new().then(|| ("TMPDIR", directory.path())));
-            command.args(&node.args).envs(crate::options::start_date::variables_of(node));
+            command
+                .args(&node.args)
+                .envs(crate::options::start_date::variables_of(node));
             command.current_dir(directory.path()).process_group(0);
             match &mut host {
                 Host::Real => {
                     command.envs(mark.clone());
-                    RealProcess::start(command).map(Execution::Real).map_err(simtime::Error::Start)
+                    RealProcess::start(command)
+                        .map(Execution::Real)
+                        .map_err(simtime::Error::Start)
                 }
                 // Do not set the variable that marks orphans. Traced processes cannot outlive the run, and
                 // their environment must be the same in every run.
@@ -162,15 +180,27 @@ impl NodeProcess {
             }
         };
         let execution = execute(Command::new(program)).or_else(|error| match &error {
-            simtime::Error::Start(cause) => program::shell_command(bin, cause).map_or(Err(error), execute),
+            simtime::Error::Start(cause) => {
+                program::shell_command(bin, cause).map_or(Err(error), execute)
+            }
             simtime::Error::NotSimulated(_) => Err(error),
         });
         let execution = execution.map_err(|error| match error {
-            simtime::Error::Start(error) => RunError::Launch { bin: bin.to_owned(), error },
+            simtime::Error::Start(error) => RunError::Launch {
+                bin: bin.to_owned(),
+                error,
+            },
             simtime::Error::NotSimulated(_) => RunError::of_node(name, error),
         })?;
         let (stdout, stderr) = Default::default();
-        Ok(NodeProcess { execution, bin: bin.to_owned(), stdout, refused: None, stderr, log })
+        Ok(NodeProcess {
+            execution,
+            bin: bin.to_owned(),
+            stdout,
+            refused: None,
+            stderr,
+            log,
+        })
     }
 
     /// Returns the pipes to poll. A simulated process has none.
@@ -227,7 +257,9 @@ impl NodeProcess {
     pub(crate) fn log_stdout(&mut self) -> Vec<String> {
         let mut lines = self.read_stdout();
         lines.retain(|line| !line.starts_with('{'));
-        let _ = lines.iter().try_for_each(|line| self.log.write(format!("{line}\n").as_bytes()).map(drop));
+        let _ = lines
+            .iter()
+            .try_for_each(|line| self.log.write(format!("{line}\n").as_bytes()).map(drop));
         lines
     }
 
@@ -249,7 +281,9 @@ impl NodeProcess {
     /// Copies new stderr output to the node's log. Returns whether the log truncated or skipped the output,
     /// along with the new complete lines.
     pub(crate) fn read_stderr(&mut self) -> io::Result<(LogWrite, Vec<String>)> {
-        let write = self.log.write(self.execution.read(Stream::Stderr, &mut self.stderr))?;
+        let write = self
+            .log
+            .write(self.execution.read(Stream::Stderr, &mut self.stderr))?;
         let mut lines = self.stderr.take_lines(MAX_STDERR_LINE_BYTES);
         for line in &mut lines {
             if let Cow::Owned(plain) = without_colours(line) {
@@ -261,7 +295,8 @@ impl NodeProcess {
 
     /// Returns whether the node was terminated by SIGKILL.
     pub(crate) fn is_killed(&mut self) -> bool {
-        self.status().is_some_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
+        self.status()
+            .is_some_and(|status| status.signal() == Some(Signal::KILL.as_raw()))
     }
 
     pub(crate) fn status(&mut self) -> Option<ExitStatus> {
@@ -280,9 +315,14 @@ impl NodeProcess {
         let not_run = status.code().is_some_and(|code| NOT_RUN.contains(&code));
         let reason = Unrunnable::explain(&self.bin, None).filter(|_| not_run);
         let failed = status.code().is_some_and(|code| code != 0);
-        let reason = reason.or_else(|| Unrunnable::from_shell_fallback(&self.bin).filter(|_| failed));
+        let reason =
+            reason.or_else(|| Unrunnable::from_shell_fallback(&self.bin).filter(|_| failed));
         let reason = reason.map(|reason| format!(" (its program {reason}; {})", reason.remedy));
-        Some(format!("{}{}", describe(status), reason.unwrap_or_default()))
+        Some(format!(
+            "{}{}",
+            describe(status),
+            reason.unwrap_or_default()
+        ))
     }
 
     /// Returns the last lines of stdout and stderr.

@@ -41,7 +41,12 @@ impl NodeLog {
         let length = file.metadata()?.len();
         let is_truncated = length > MAX_LOG_BYTES;
         let file = BufWriter::with_capacity(buffer_bytes, file);
-        Ok(NodeLog { file, path, room: MAX_LOG_BYTES.saturating_sub(length), is_truncated })
+        Ok(NodeLog {
+            file,
+            path,
+            room: MAX_LOG_BYTES.saturating_sub(length),
+            is_truncated,
+        })
     }
 
     /// Appends `bytes` unchanged, up to [`MAX_LOG_BYTES`] in total.
@@ -49,8 +54,12 @@ impl NodeLog {
         if self.is_truncated {
             return Ok(LogWrite::Skipped);
         }
-        let fitting = usize::try_from(self.room).unwrap_or(usize::MAX).min(bytes.len());
-        self.file.write_all(&bytes[..fitting]).map_err(|error| with_path("write", &self.path, &error))?;
+        let fitting = usize::try_from(self.room)
+            .unwrap_or(usize::MAX)
+            .min(bytes.len());
+        self.file
+            .write_all(&bytes[..fitting])
+            .map_err(|error| with_path("write", &self.path, &error))?;
         self.room -= fitting as u64;
         if fitting == bytes.len() {
             return Ok(LogWrite::Complete);

@@ -49,12 +49,17 @@ pub fn is_marked() -> bool {
 
 /// Kills the orphans of the completed run in `directory`, which this process has supervised.
 pub fn end_run(directory: &Path) {
-    let (Some(this), Ok(directory)) = (identity(std::process::id()), std::path::absolute(directory)) else {
+    let (Some(this), Ok(directory)) =
+        (identity(std::process::id()), std::path::absolute(directory))
+    else {
         return;
     };
     let killed = end_all(|supervisor, of| supervisor == this && of.starts_with(&directory));
     if killed > 0 {
-        log::warn!("left by the run in {}, and killed: {killed}", directory.display());
+        log::warn!(
+            "left by the run in {}, and killed: {killed}",
+            directory.display()
+        );
     }
 }
 
@@ -84,7 +89,8 @@ fn supervisor_of_tools() -> String {
 /// sentence for the user.
 pub fn end(folder: &Path) -> Option<String> {
     let below = std::path::absolute(folder).ok()?;
-    let killed = end_all(|supervisor, directory| directory.starts_with(&below) && is_dead(supervisor));
+    let killed =
+        end_all(|supervisor, directory| directory.starts_with(&below) && is_dead(supervisor));
     let processes = if killed == 1 { "process" } else { "processes" };
     let text = format!(
         "ended {killed} {processes} that an earlier, killed run in {} had left behind",
@@ -106,33 +112,56 @@ pub fn identity(process: u32) -> Option<String> {
 }
 
 fn namespace() -> Option<String> {
-    fs::read_link(procfs()?.join("self/ns/pid")).ok()?.into_os_string().into_string().ok()
+    fs::read_link(procfs()?.join("self/ns/pid"))
+        .ok()?
+        .into_os_string()
+        .into_string()
+        .ok()
 }
 
 /// Returns whether the process with this [`identity`] is dead. Assumes that it is alive if it belongs to
 /// another PID namespace.
 fn is_dead(supervisor: &str) -> bool {
-    let process = supervisor.split(':').next().and_then(|number| number.parse().ok());
+    let process = supervisor
+        .split(':')
+        .next()
+        .and_then(|number| number.parse().ok());
     namespace().is_some_and(|namespace| supervisor.ends_with(&namespace))
         && process.and_then(identity).as_deref() != Some(supervisor)
 }
 
 /// Lists the marked processes for whose supervisor and run directory `is_over` returns true.
 fn orphans(is_over: &impl Fn(&str, &Path) -> bool) -> Vec<Pid> {
-    let Some(procfs) = procfs() else { return Vec::new() };
+    let Some(procfs) = procfs() else {
+        return Vec::new();
+    };
     let mut environment = Vec::with_capacity(USUAL_ENVIRONMENT_BYTES);
     let is_orphan = |process: &Pid| {
-        read_unsized(&procfs.join(format!("{}/environ", process.as_raw_nonzero())), &mut environment);
+        read_unsized(
+            &procfs.join(format!("{}/environ", process.as_raw_nonzero())),
+            &mut environment,
+        );
         let mut variables = environment.split(|&byte| byte == 0);
-        let mark = variables.find_map(|entry| entry.strip_prefix(VARIABLE.as_bytes())?.strip_prefix(b"="));
-        let mark = mark.and_then(|mark| mark.split_at_checked(mark.iter().position(|&byte| byte == b' ')?));
+        let mark =
+            variables.find_map(|entry| entry.strip_prefix(VARIABLE.as_bytes())?.strip_prefix(b"="));
+        let mark = mark
+            .and_then(|mark| mark.split_at_checked(mark.iter().position(|&byte| byte == b' ')?));
         mark.is_some_and(|(supervisor, directory)| {
-            is_over(&String::from_utf8_lossy(supervisor), Path::new(OsStr::from_bytes(&directory[1..])))
+            is_over(
+                &String::from_utf8_lossy(supervisor),
+                Path::new(OsStr::from_bytes(&directory[1..])),
+            )
         })
     };
     let entries = fs::read_dir(procfs).into_iter().flatten().flatten();
-    let numbers =
-        entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok().and_then(Pid::from_raw));
+    let numbers = entries.filter_map(|entry| {
+        entry
+            .file_name()
+            .to_str()?
+            .parse()
+            .ok()
+            .and_then(Pid::from_raw)
+    });
     numbers.filter(is_orphan).collect()
 }
 
@@ -171,7 +200,12 @@ mod tests {
 
     fn sleeper(supervisor: &str, directory: &Path) -> Child {
         let mark = format!("{supervisor} {}", directory.display());
-        Command::new("sleep").arg("1000").env(VARIABLE, mark).stdin(Stdio::null()).spawn().unwrap()
+        Command::new("sleep")
+            .arg("1000")
+            .env(VARIABLE, mark)
+            .stdin(Stdio::null())
+            .spawn()
+            .unwrap()
     }
 
     #[test]
@@ -181,7 +215,10 @@ mod tests {
     }
 
     #[test]
-    #[cfg_attr(not(all(target_os = "linux", not(feature = "portable"))), ignore = "marks cannot be read")]
+    #[cfg_attr(
+        not(all(target_os = "linux", not(feature = "portable"))),
+        ignore = "marks cannot be read"
+    )]
     fn only_processes_without_a_supervisor_are_killed_and_only_below_the_folder() {
         let folder = tempfile::tempdir().unwrap();
         let this = identity(std::process::id()).unwrap();
@@ -200,8 +237,9 @@ mod tests {
         ];
         let mut orphans = [sleeper(&dead, &run), sleeper(&dead, &run)];
         // A child carries its mark only after exec.
-        let of_dead =
-            |supervisor: &str, directory: &Path| directory.starts_with(folder.path()) && is_dead(supervisor);
+        let of_dead = |supervisor: &str, directory: &Path| {
+            directory.starts_with(folder.path()) && is_dead(supervisor)
+        };
         while super::orphans(&of_dead).len() < orphans.len() {
             std::thread::yield_now();
         }

@@ -33,10 +33,16 @@ impl RealProcess {
     /// Spawns `command` with non-blocking pipes. The command must have `process_group(0)` set.
     pub(crate) fn start(mut command: Command) -> io::Result<RealProcess> {
         simtime::inherit_only_stdio(&mut command);
-        let command = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let command = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
         let mut child = command.spawn()?;
         let stdin = child.stdin.take().map(OwnedFd::from);
-        let pipes = [child.stdout.take().map(OwnedFd::from), child.stderr.take().map(OwnedFd::from)];
+        let pipes = [
+            child.stdout.take().map(OwnedFd::from),
+            child.stderr.take().map(OwnedFd::from),
+        ];
         let process = RealProcess {
             group: ProcessGroup::led_by(child.id()),
             child,
@@ -55,7 +61,10 @@ impl RealProcess {
         let stdin = self.stdin.as_ref().filter(|_| !self.outgoing.is_empty());
         let outputs = self.pipes.iter().skip(usize::from(!with_stdout)).flatten();
         let outputs = outputs.map(|pipe| PollFd::new(pipe, PollFlags::IN));
-        stdin.map(|pipe| PollFd::new(pipe, PollFlags::OUT)).into_iter().chain(outputs)
+        stdin
+            .map(|pipe| PollFd::new(pipe, PollFlags::OUT))
+            .into_iter()
+            .chain(outputs)
     }
 
     /// Queues bytes for the program's stdin. [`RealProcess::flush`] writes them.
@@ -96,7 +105,11 @@ impl RealProcess {
 
     /// Sends a signal to the program and its child processes. SIGQUIT goes only to those that handle it.
     pub(crate) fn signal(&self, signal: Signal) -> io::Result<()> {
-        if signal == Signal::QUIT { self.group.request_thread_dump() } else { self.group.signal(signal) }
+        if signal == Signal::QUIT {
+            self.group.request_thread_dump()
+        } else {
+            self.group.signal(signal)
+        }
     }
 }
 
@@ -140,11 +153,24 @@ mod tests {
         let inheritable = rustix::io::dup(&file).unwrap();
         let command = || {
             let mut command = Command::new("/bin/sh");
-            let script = format!("test -e /dev/fd/2 && test ! -e /dev/fd/{}", inheritable.as_raw_fd());
+            let script = format!(
+                "test -e /dev/fd/2 && test ! -e /dev/fd/{}",
+                inheritable.as_raw_fd()
+            );
             command.args(["-c", &script]).process_group(0);
             command
         };
-        assert!(RealProcess::start(command()).unwrap().child.wait().unwrap().success());
-        assert!(!command().status().unwrap().success(), "other children still inherit it");
+        assert!(
+            RealProcess::start(command())
+                .unwrap()
+                .child
+                .wait()
+                .unwrap()
+                .success()
+        );
+        assert!(
+            !command().status().unwrap().success(),
+            "other children still inherit it"
+        );
     }
 }

@@ -32,8 +32,9 @@ const CORES: f64 = 2.0;
 /// runtimes in that time. The cap keeps the modelled delays from causing a timeout.
 const MAX_MEAN: f64 = 2.0;
 
-static MEASURED: LazyLock<Measurements> =
-    LazyLock::new(|| toml::from_str(include_str!("../../data/startup.toml")).expect("valid measurements"));
+static MEASURED: LazyLock<Measurements> = LazyLock::new(|| {
+    toml::from_str(include_str!("../../data/startup.toml")).expect("valid measurements")
+});
 
 #[derive(Deserialize)]
 struct Measurements {
@@ -50,7 +51,9 @@ pub(crate) fn delay(executable: &Path, nodes: usize, seed: u64) -> Duration {
         return Duration::ZERO;
     };
     let mean = (f64::from(cpu_ms) / 1e3 * (nodes as f64 / CORES).max(1.0)).min(MAX_MEAN);
-    let drawn = MEASURED.spread.after(Time::ZERO, &mut RngStream::new(seed, Purpose::Launch));
+    let drawn = MEASURED
+        .spread
+        .after(Time::ZERO, &mut RngStream::new(seed, Purpose::Launch));
     let deviation = drawn.saturating_since(Time::ZERO).as_secs_f64() - 1.0;
     Duration::from_secs_f64((mean + deviation * mean.sqrt()).max(0.0))
 }
@@ -59,10 +62,16 @@ pub(crate) fn delay(executable: &Path, nodes: usize, seed: u64) -> Duration {
 fn runtime_name(executable: &Path) -> Option<&str> {
     let name = executable.file_name()?.to_str()?;
     // A .NET launcher is named after its application, so recognise it by the configuration file next to it.
-    if executable.with_file_name(format!("{name}.runtimeconfig.json")).is_file() {
+    if executable
+        .with_file_name(format!("{name}.runtimeconfig.json"))
+        .is_file()
+    {
         return Some("dotnet");
     }
-    let (stem, version) = name.split_at(name.find(|c: char| c.is_ascii_digit()).unwrap_or(name.len()));
+    let (stem, version) = name.split_at(
+        name.find(|c: char| c.is_ascii_digit())
+            .unwrap_or(name.len()),
+    );
     match stem {
         "nodejs" => Some("node"),
         // A user's own binary may also be called `node` or `node3`. Treat it as Node.js only if it is in a
@@ -81,7 +90,15 @@ mod tests {
         let draw = |seed| delay(Path::new(executable), nodes, seed).as_secs_f64() * 1e3;
         let delays: Vec<f64> = (0..2_000).map(draw).collect();
         let mean = delays.iter().sum::<f64>() / 2e3;
-        (mean, (delays.iter().map(|delay| (delay - mean).powi(2)).sum::<f64>() / 2e3).sqrt())
+        (
+            mean,
+            (delays
+                .iter()
+                .map(|delay| (delay - mean).powi(2))
+                .sum::<f64>()
+                / 2e3)
+                .sqrt(),
+        )
     }
 
     #[test]
@@ -112,7 +129,11 @@ mod tests {
             "/",
             "",
         ] {
-            assert_eq!(delay(Path::new(executable), 25, 1), Duration::ZERO, "{executable}");
+            assert_eq!(
+                delay(Path::new(executable), 25, 1),
+                Duration::ZERO,
+                "{executable}"
+            );
         }
     }
 
@@ -122,7 +143,10 @@ mod tests {
         let apphost = folder.path().join("My.Node");
         assert_eq!(delay(&apphost, 5, 1), Duration::ZERO);
         std::fs::write(folder.path().join("My.Node.runtimeconfig.json"), "{}").unwrap();
-        assert_eq!(delay(&apphost, 5, 1), delay(Path::new("/usr/lib/dotnet/dotnet"), 5, 1));
+        assert_eq!(
+            delay(&apphost, 5, 1),
+            delay(Path::new("/usr/lib/dotnet/dotnet"), 5, 1)
+        );
     }
 
     #[test]
@@ -141,16 +165,27 @@ mod tests {
             ("/usr/bin/java", 25, 1_555.0, 68.0..219.0),
         ] {
             let (mean, deviation) = mean_and_deviation(executable, nodes);
-            assert!((0.9..1.25).contains(&(mean / real_mean)), "{executable}: {mean}");
-            assert!(real_deviations.contains(&deviation), "{executable}: {deviation}");
+            assert!(
+                (0.9..1.25).contains(&(mean / real_mean)),
+                "{executable}: {mean}"
+            );
+            assert!(
+                real_deviations.contains(&deviation),
+                "{executable}: {deviation}"
+            );
         }
     }
 
     #[test]
     fn no_node_count_comes_near_the_timeout_of_init() {
         for nodes in [0, 1, 25, 1_000, usize::MAX] {
-            let longest = (0..20_000).map(|seed| delay(Path::new("beam.smp"), nodes, seed)).max();
-            assert!(longest < Some(Duration::from_secs(3)), "{nodes} nodes: {longest:?}");
+            let longest = (0..20_000)
+                .map(|seed| delay(Path::new("beam.smp"), nodes, seed))
+                .max();
+            assert!(
+                longest < Some(Duration::from_secs(3)),
+                "{nodes} nodes: {longest:?}"
+            );
         }
     }
 }

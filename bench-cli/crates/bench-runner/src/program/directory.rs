@@ -27,8 +27,15 @@ impl WorkingDirectory {
     /// can be created in it.
     pub(crate) fn new(node: &NodeCommand, seed: u64) -> WorkingDirectory {
         let shared = working_directory();
-        let folder = (!has_relative_path(node, &shared)).then(|| create(&shared, seed).ok()).flatten();
-        WorkingDirectory { shared, folder, moved: OnceCell::new(), seed }
+        let folder = (!has_relative_path(node, &shared))
+            .then(|| create(&shared, seed).ok())
+            .flatten();
+        WorkingDirectory {
+            shared,
+            folder,
+            moved: OnceCell::new(),
+            seed,
+        }
     }
 
     /// Moves the folder into `store` if only that is on the file system of `data`. A node can then rename its temporary
@@ -45,7 +52,10 @@ impl WorkingDirectory {
     }
 
     pub(crate) fn path(&self) -> &Path {
-        self.moved.get().or(self.folder.as_ref()).map_or(&self.shared, TemporaryFolder::path)
+        self.moved
+            .get()
+            .or(self.folder.as_ref())
+            .map_or(&self.shared, TemporaryFolder::path)
     }
 
     pub(crate) fn is_new(&self) -> bool {
@@ -55,7 +65,12 @@ impl WorkingDirectory {
     /// Moves what the nodes have left to the new folder `target`. Returns whether there was anything.
     pub(crate) fn keep(&self, target: &Path) -> io::Result<bool> {
         // A node may have removed the folder.
-        if !self.is_new() || !self.path().read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
+        if !self.is_new()
+            || !self
+                .path()
+                .read_dir()
+                .is_ok_and(|mut entries| entries.next().is_some())
+        {
             return Ok(false);
         }
         move_entries(self.path(), target).map(|()| true)
@@ -75,19 +90,33 @@ fn create(parent: &Path, seed: u64) -> io::Result<TemporaryFolder> {
 /// Returns whether the node's arguments, variables or shell script name something by a path relative to `folder`.
 pub(super) fn has_relative_path(node: &NodeCommand, folder: &Path) -> bool {
     // Only the first name must exist, since the node may create the rest of the path.
-    let exists = |word: &str| match Path::new(word).components().find(|part| *part != Component::CurDir) {
+    let exists = |word: &str| match Path::new(word)
+        .components()
+        .find(|part| *part != Component::CurDir)
+    {
         None => !word.is_empty(),
         Some(first) => first != Component::RootDir && folder.join(first).exists(),
     };
-    let has_path = |text: &str| text.split(|c: char| c.is_whitespace() || "=:,;\"'".contains(c)).any(exists);
-    let mut given = node.args.iter().chain(node.env.iter().map(|(_, value)| value));
+    let has_path = |text: &str| {
+        text.split(|c: char| c.is_whitespace() || "=:,;\"'".contains(c))
+            .any(exists)
+    };
+    let mut given = node
+        .args
+        .iter()
+        .chain(node.env.iter().map(|(_, value)| value));
     if given.any(|text| exists(text) || has_path(text)) {
         return true;
     }
     let script = shell_script(&node.bin).unwrap_or_default();
-    let lines = script.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
+    let lines = script
+        .lines()
+        .map(str::trim_start)
+        .filter(|line| !line.starts_with('#'));
     // After `cd`, paths no longer depend on the working directory. A leading dot is the command `source`.
-    lines.take_while(|line| !line.starts_with("cd ")).any(|line| has_path(line.trim_start_matches(". ")))
+    lines
+        .take_while(|line| !line.starts_with("cd "))
+        .any(|line| has_path(line.trim_start_matches(". ")))
 }
 
 /// Returns advice if `stderr` reports a missing file that a node would have found in `shared`, the temporary
@@ -96,12 +125,21 @@ pub(crate) fn missing_file_hint(stderr: &str, shared: &Path) -> Option<String> {
     let in_shared = |name: &str| {
         let mut parts = Path::new(name).components();
         if Path::new(name).is_absolute() {
-            parts.find(|part| part.as_os_str().to_string_lossy().starts_with(WORKING_PREFIX))?;
+            parts.find(|part| {
+                part.as_os_str()
+                    .to_string_lossy()
+                    .starts_with(WORKING_PREFIX)
+            })?;
         }
         let parts: Vec<Component<'_>> = parts.filter(|part| *part != Component::CurDir).collect();
-        matches!(parts.first()?, Component::Normal(_)).then(|| shared.join(PathBuf::from_iter(parts)))
+        matches!(parts.first()?, Component::Normal(_))
+            .then(|| shared.join(PathBuf::from_iter(parts)))
     };
-    let path = stderr.lines().filter_map(missing_file).filter_map(in_shared).find(|path| path.exists())?;
+    let path = stderr
+        .lines()
+        .filter_map(missing_file)
+        .filter_map(in_shared)
+        .find(|path| path.exists())?;
     Some(format!(
         "{} exists, but each run has a new, empty working directory and TMPDIR, unlike under Maelstrom. Open the \
          file by its absolute path.",
@@ -114,7 +152,9 @@ pub(crate) fn missing_file_hint(stderr: &str, shared: &Path) -> Option<String> {
 fn missing_file(line: &str) -> Option<&str> {
     const QUOTES: [char; 2] = ['\'', '"'];
     let (before, after) = line.split_at(line.to_ascii_lowercase().find("no such file")?);
-    let before = before.trim_end_matches("[Errno 2] ").trim_end_matches([' ', ':', '(']);
+    let before = before
+        .trim_end_matches("[Errno 2] ")
+        .trim_end_matches([' ', ':', '(']);
     after
         .split(QUOTES)
         .nth(1)
@@ -128,7 +168,8 @@ fn shell_script(bin: &Path) -> Option<String> {
     let head = head(bin).filter(|head| executable::platform(head).is_none())?;
     let head = String::from_utf8_lossy(&head);
     let interpreter = head.lines().next()?.strip_prefix("#!");
-    let is_shell = interpreter.is_none_or(|line| line.split_whitespace().any(|word| word.ends_with("sh")));
+    let is_shell =
+        interpreter.is_none_or(|line| line.split_whitespace().any(|word| word.ends_with("sh")));
     is_shell.then(|| fs::read_to_string(bin).ok())?
 }
 
@@ -173,8 +214,16 @@ mod tests {
             ("#!/usr/bin/env python3\nopen('main.py')\n", "", false),
         ] {
             fs::write(&bin, script).expect("a file");
-            let node = NodeCommand { bin: bin.clone(), args: vec![argument.to_owned()], env: Vec::new() };
-            assert_eq!(has_relative_path(&node, folder.path()), expected, "{script} {argument}");
+            let node = NodeCommand {
+                bin: bin.clone(),
+                args: vec![argument.to_owned()],
+                env: Vec::new(),
+            };
+            assert_eq!(
+                has_relative_path(&node, folder.path()),
+                expected,
+                "{script} {argument}"
+            );
         }
     }
 
@@ -195,12 +244,18 @@ mod tests {
         ] {
             let hint = |name| missing_file_hint(&line.replace("NAME", name), folder.path());
             let path = folder.path().join("id");
-            assert!(hint("id").is_some_and(|hint| hint.starts_with(&*path.to_string_lossy())), "{line}");
+            assert!(
+                hint("id").is_some_and(|hint| hint.starts_with(&*path.to_string_lossy())),
+                "{line}"
+            );
             assert_eq!(hint("other"), None, "{line}");
         }
-        for line in
-            ["open /etc/id: no such file", "open id: permission denied", "no such file", "'.': No such file"]
-        {
+        for line in [
+            "open /etc/id: no such file",
+            "open id: permission denied",
+            "no such file",
+            "'.': No such file",
+        ] {
             assert_eq!(missing_file_hint(line, folder.path()), None, "{line}");
         }
     }

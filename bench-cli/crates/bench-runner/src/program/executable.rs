@@ -34,7 +34,9 @@ pub(super) fn rebuild_advice() -> String {
         "aarch64" => "arm64",
         other => other,
     };
-    format!("build it for this machine (Rust: cargo build --release; Go: GOOS={os} GOARCH={arch} go build)")
+    format!(
+        "build it for this machine (Rust: cargo build --release; Go: GOOS={os} GOARCH={arch} go build)"
+    )
 }
 
 #[cfg(test)]

@@ -35,10 +35,14 @@ pub fn temporary_folder() -> io::Result<TemporaryFolder> {
 /// times as fast there.
 pub fn scratch_folder() -> io::Result<TemporaryFolder> {
     const MIN_FREE_BYTES: u64 = 1 << 30;
-    let has_room =
-        statvfs(MEMORY).is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
-    let in_memory = || TemporaryFolder::new(Path::new(MEMORY), SCRATCH_PREFIX, std::process::id()).ok();
-    has_room.then(in_memory).flatten().map_or_else(temporary_folder, Ok)
+    let has_room = statvfs(MEMORY)
+        .is_ok_and(|stat| stat.f_bavail.saturating_mul(stat.f_frsize) > MIN_FREE_BYTES);
+    let in_memory =
+        || TemporaryFolder::new(Path::new(MEMORY), SCRATCH_PREFIX, std::process::id()).ok();
+    has_room
+        .then(in_memory)
+        .flatten()
+        .map_or_else(temporary_folder, Ok)
 }
 
 impl TemporaryFolder {
@@ -50,7 +54,9 @@ impl TemporaryFolder {
         let mut cleaned = CLEANED.lock().unwrap_or_else(PoisonError::into_inner);
         for folder in [parent.clone(), std::env::temp_dir(), MEMORY.into()] {
             // A search has a new parent below a scratch folder in each run, which must not fill the set.
-            let is_scratch = folder.iter().any(|name| name.to_string_lossy().starts_with(SCRATCH_PREFIX));
+            let is_scratch = folder
+                .iter()
+                .any(|name| name.to_string_lossy().starts_with(SCRATCH_PREFIX));
             if !is_scratch && cleaned.insert(folder.clone()) {
                 remove_abandoned(&folder);
             }
@@ -75,7 +81,11 @@ impl TemporaryFolder {
         if lock.try_lock().is_ok() {
             let _ = lock.write_all(&host());
         }
-        Ok(TemporaryFolder { path, is_kept: false, _lock: lock })
+        Ok(TemporaryFolder {
+            path,
+            is_kept: false,
+            _lock: lock,
+        })
     }
 
     pub fn path(&self) -> &Path {
@@ -107,16 +117,34 @@ fn remove_abandoned(parent: &Path) {
     let is_own = |file: &fs::Metadata| file.uid() == rustix::process::geteuid().as_raw();
     let remove = |lock_path: PathBuf| {
         let name = lock_path.file_name()?.to_str()?;
-        let is_ours = [WORKING_PREFIX, SCRATCH_PREFIX].iter().any(|prefix| name.starts_with(prefix));
-        lock_path.extension().filter(|extension| is_ours && *extension == LOCK_EXTENSION)?;
-        lock_path.symlink_metadata().ok().filter(|file| file.is_file() && is_own(file))?;
-        let (mut lock, mut owner) =
-            (File::options().read(true).write(true).open(&lock_path).ok()?, Vec::new());
+        let is_ours = [WORKING_PREFIX, SCRATCH_PREFIX]
+            .iter()
+            .any(|prefix| name.starts_with(prefix));
+        lock_path
+            .extension()
+            .filter(|extension| is_ours && *extension == LOCK_EXTENSION)?;
+        lock_path
+            .symlink_metadata()
+            .ok()
+            .filter(|file| file.is_file() && is_own(file))?;
+        let (mut lock, mut owner) = (
+            File::options()
+                .read(true)
+                .write(true)
+                .open(&lock_path)
+                .ok()?,
+            Vec::new(),
+        );
         lock.read_to_end(&mut owner).ok()?;
         // Without a link, the lock was that of an earlier folder of the same name.
-        let is_abandoned = owner == host() && lock.try_lock().is_ok() && lock.metadata().ok()?.nlink() > 0;
+        let is_abandoned =
+            owner == host() && lock.try_lock().is_ok() && lock.metadata().ok()?.nlink() > 0;
         is_abandoned.then(|| {
-            drop(TemporaryFolder { path: lock_path.with_extension(""), is_kept: false, _lock: lock })
+            drop(TemporaryFolder {
+                path: lock_path.with_extension(""),
+                is_kept: false,
+                _lock: lock,
+            })
         })
     };
     for entry in parent.read_dir().into_iter().flatten().flatten() {
@@ -156,6 +184,10 @@ mod tests {
         let remote = left("bench-cli-5", b"another host\n");
         remove_abandoned(parent.path());
         assert!(!dead.exists() && !dead.with_extension(LOCK_EXTENSION).exists());
-        assert!([live.path(), &kept, &foreign, &remote].iter().all(|path| path.exists()));
+        assert!(
+            [live.path(), &kept, &foreign, &remote]
+                .iter()
+                .all(|path| path.exists())
+        );
     }
 }

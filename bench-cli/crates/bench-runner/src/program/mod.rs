@@ -30,9 +30,17 @@ const EDIT_IN_PLACE: &str = "perl -pi -e";
 /// program (if any), and advice on building. `{}` stands for the source path.
 const COMPILED: [(&str, &str, &str); 9] = [
     ("go", "go", "go build -o my-node {}; then --bin ./my-node"),
-    ("rs", "cargo", "cargo build --release; then --bin target/release/NAME"),
+    (
+        "rs",
+        "cargo",
+        "cargo build --release; then --bin target/release/NAME",
+    ),
     ("cs", "dotnet", "dotnet publish -o out; then --bin out/NAME"),
-    ("swift", "swift", "swift build -c release; then --bin .build/release/NAME"),
+    (
+        "swift",
+        "swift",
+        "swift build -c release; then --bin .build/release/NAME",
+    ),
     ("c", "", "cc -O2 -o my-node {}; then --bin ./my-node"),
     ("cc", "", "c++ -O2 -o my-node {}; then --bin ./my-node"),
     ("cpp", "", "c++ -O2 -o my-node {}; then --bin ./my-node"),
@@ -60,12 +68,26 @@ pub fn runs_in_temporary_directory(node: &NodeCommand) -> bool {
 pub static PATH_WITHOUT_PYENV: LazyLock<Option<OsString>> = LazyLock::new(|| {
     let path = std::env::var_os("PATH")?;
     let is_pyenvs = |folder: &PathBuf| folder.ends_with(".pyenv/shims");
-    let root = std::env::split_paths(&path).find(is_pyenvs)?.parent()?.to_owned();
-    let found = Command::new("pyenv").arg("prefix").current_dir(working_directory()).output().ok()?;
+    let root = std::env::split_paths(&path)
+        .find(is_pyenvs)?
+        .parent()?
+        .to_owned();
+    let found = Command::new("pyenv")
+        .arg("prefix")
+        .current_dir(working_directory())
+        .output()
+        .ok()?;
     let version = PathBuf::from(OsString::from_vec(found.stdout.trim_ascii().to_vec()));
-    let folders = std::env::split_paths(&path)
-        .map(|folder| if is_pyenvs(&folder) { version.join("bin") } else { folder });
-    version.starts_with(root).then(|| std::env::join_paths(folders).ok())?
+    let folders = std::env::split_paths(&path).map(|folder| {
+        if is_pyenvs(&folder) {
+            version.join("bin")
+        } else {
+            folder
+        }
+    });
+    version
+        .starts_with(root)
+        .then(|| std::env::join_paths(folders).ok())?
 });
 
 /// Returns a command that runs `bin` with `/bin/sh`, if `error` is `ENOEXEC` and `bin` is not a binary. Java
@@ -92,7 +114,10 @@ pub struct Unrunnable {
 
 impl Unrunnable {
     fn new(problem: impl Into<String>, remedy: impl Into<String>) -> Unrunnable {
-        Unrunnable { problem: problem.into(), remedy: remedy.into() }
+        Unrunnable {
+            problem: problem.into(),
+            remedy: remedy.into(),
+        }
     }
 
     /// Diagnoses a path that is missing, a directory, or not executable. Does not read the file.
@@ -116,14 +141,17 @@ impl Unrunnable {
     /// Diagnoses a path that does not exist. It may be a whole command, such as `python3 ./node.py`.
     fn from_missing_path(path: &str) -> Unrunnable {
         match build_instead(path) {
-            Some(build) => Unrunnable::new("is a command that builds a program, not a program", build),
+            Some(build) => {
+                Unrunnable::new("is a command that builds a program, not a program", build)
+            }
             None => Unrunnable::new("does not exist", missing_path_remedy(path)),
         }
     }
 
     /// Diagnoses a source file of a compiled language. Returns `None` for any other file.
     fn from_source_file(file: &Path) -> Option<Unrunnable> {
-        build_advice(file).map(|build| Unrunnable::new("is source code, which must be built first", build))
+        build_advice(file)
+            .map(|build| Unrunnable::new("is source code, which must be built first", build))
     }
 
     /// Diagnoses a program that did not start, from its file and the launch `error`. Returns `None` if
@@ -136,8 +164,12 @@ impl Unrunnable {
         let directory = working_directory();
         if !directory.is_dir() {
             let shown = directory.display();
-            let problem = format!("cannot run in {shown}, which does not exist (nodes run in TMPDIR)");
-            return Some(Unrunnable::new(problem, format!("mkdir -p {}", shell::path(&directory))));
+            let problem =
+                format!("cannot run in {shown}, which does not exist (nodes run in TMPDIR)");
+            return Some(Unrunnable::new(
+                problem,
+                format!("mkdir -p {}", shell::path(&directory)),
+            ));
         }
         let head = head(bin)?;
         let this = executable::this_platform();
@@ -160,15 +192,21 @@ impl Unrunnable {
     /// Diagnoses a program that failed when run with `/bin/sh`. The shell is the fallback for files that are
     /// not binaries and do not start with `#!`.
     pub(crate) fn from_shell_fallback(bin: &Path) -> Option<Unrunnable> {
-        let head =
-            head(bin).filter(|head| executable::platform(head).is_none() && !head.starts_with(b"#!"))?;
+        let head = head(bin)
+            .filter(|head| executable::platform(head).is_none() && !head.starts_with(b"#!"))?;
         let source = Unrunnable::from_source_file(bin);
         if source.is_some() {
             return source;
         }
         Some(if head.starts_with("\u{feff}#!".as_bytes()) {
-            let remedy = format!("{EDIT_IN_PLACE} 's/^[^#]*// if $. == 1' {}", shell::path(bin));
-            Unrunnable::new("has a byte order mark before its #!, as files from Windows have", remedy)
+            let remedy = format!(
+                "{EDIT_IN_PLACE} 's/^[^#]*// if $. == 1' {}",
+                shell::path(bin)
+            );
+            Unrunnable::new(
+                "has a byte order mark before its #!, as files from Windows have",
+                remedy,
+            )
         } else {
             let remedy = "let it begin with #! and its interpreter, such as #!/usr/bin/env python3";
             Unrunnable::new("does not begin with #!, so the shell ran it", remedy)
@@ -181,10 +219,19 @@ fn build_advice(file: &Path) -> Option<String> {
     let extension = file.extension()?;
     let (_, tool, build) = COMPILED.iter().find(|(own, ..)| extension == *own)?;
     // Other files in the folder may be part of a Go program. Without a module, Go wants their names.
-    let folder = file.parent().map(|folder| if folder == Path::new("") { Path::new(".") } else { folder })?;
+    let folder = file.parent().map(|folder| {
+        if folder == Path::new("") {
+            Path::new(".")
+        } else {
+            folder
+        }
+    })?;
     let source = if *tool == "go" { folder } else { file };
     if *tool == "go"
-        && !std::path::absolute(file).ok()?.ancestors().any(|above| above.join("go.mod").exists())
+        && !std::path::absolute(file)
+            .ok()?
+            .ancestors()
+            .any(|above| above.join("go.mod").exists())
     {
         return Some(build.replace("{}", &format!("{}/*.go", shell::path(folder))));
     }
@@ -196,13 +243,17 @@ fn build_advice(file: &Path) -> Option<String> {
 pub fn build_instead(command: &str) -> Option<String> {
     let mut words = command.split_whitespace();
     let tool = words.next()?.rsplit('/').next()?;
-    let (.., build) =
-        COMPILED.iter().find(|(_, own, _)| tool == *own).filter(|_| words.next() == Some("run"))?;
+    let (.., build) = COMPILED
+        .iter()
+        .find(|(_, own, _)| tool == *own)
+        .filter(|_| words.next() == Some("run"))?;
     Some(build.replace("{}", words.next().unwrap_or(".")))
 }
 
 fn missing_path_remedy(path: &str) -> String {
-    let command = path.split_once(' ').and_then(|(program, rest)| Some((program.rsplit('/').next()?, rest)));
+    let command = path
+        .split_once(' ')
+        .and_then(|(program, rest)| Some((program.rsplit('/').next()?, rest)));
     match command.filter(|(program, _)| on_path(program).is_some()) {
         Some((program, rest)) => format!(
             "--bin takes one file, without arguments; write #!/usr/bin/env {program} in the first line of the \
@@ -213,29 +264,43 @@ fn missing_path_remedy(path: &str) -> String {
 }
 
 pub fn is_executable(path: &Path) -> bool {
-    path.metadata().is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
+    path.metadata()
+        .is_ok_and(|meta| meta.is_file() && meta.permissions().mode() & 0o111 != 0)
 }
 
 /// Searches `PATH` for an executable file with this name.
 pub fn on_path(name: &str) -> Option<PathBuf> {
     let folders = std::env::var_os("PATH")?;
-    std::env::split_paths(&folders).map(|folder| folder.join(name)).find(|path| is_executable(path))
+    std::env::split_paths(&folders)
+        .map(|folder| folder.join(name))
+        .find(|path| is_executable(path))
 }
 
 /// Reads the first [`HEAD_BYTES`] bytes of a file.
 #[doc(hidden)]
 pub fn head(bin: &Path) -> Option<Vec<u8>> {
     let mut head = Vec::new();
-    File::open(bin).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    File::open(bin)
+        .ok()?
+        .take(HEAD_BYTES)
+        .read_to_end(&mut head)
+        .ok()?;
     Some(head)
 }
 
 /// Diagnoses a `#!` line that ends in a carriage return or names a missing interpreter.
 fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
-    let line = head.strip_prefix(b"#!")?.split(|&byte| byte == b'\n').next()?;
+    let line = head
+        .strip_prefix(b"#!")?
+        .split(|&byte| byte == b'\n')
+        .next()?;
     if line.ends_with(b"\r") {
-        let problem = "has a carriage return at the end of its first line, as files from Windows have";
-        return Some(Unrunnable::new(problem, format!("{EDIT_IN_PLACE} 's/\\r$//' {}", shell::path(bin))));
+        let problem =
+            "has a carriage return at the end of its first line, as files from Windows have";
+        return Some(Unrunnable::new(
+            problem,
+            format!("{EDIT_IN_PLACE} 's/\\r$//' {}", shell::path(bin)),
+        ));
     }
     let line = String::from_utf8_lossy(line);
     let mut words = line.split_whitespace();
@@ -243,7 +308,11 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
     if Path::new(program).exists() && Path::new(program).file_name()? == "env" {
         program = words.find(|word| !word.starts_with('-') && !word.contains('='))?;
     }
-    let exists = if program.contains('/') { Path::new(program).exists() } else { on_path(program).is_some() };
+    let exists = if program.contains('/') {
+        Path::new(program).exists()
+    } else {
+        on_path(program).is_some()
+    };
     (!exists).then(|| {
         let (problem, bin) = ("in its first line, which does not exist", shell::path(bin));
         Unrunnable::new(
@@ -256,12 +325,21 @@ fn diagnose_shebang(bin: &Path, head: &[u8]) -> Option<Unrunnable> {
 /// Returns whether a path is in a folder such as `__pycache__` or `~/.cache`, whose files are meant to be reused, or
 /// belongs to a runtime.
 pub(crate) fn is_in_runtime_cache(path: &Path) -> bool {
-    const PREFIXES: [&str; 6] =
-        ["hsperfdata_", ".java_pid", ".dotnet", "node-compile-cache", "v8-compile-cache", "go-build"];
+    const PREFIXES: [&str; 6] = [
+        "hsperfdata_",
+        ".java_pid",
+        ".dotnet",
+        "node-compile-cache",
+        "v8-compile-cache",
+        "go-build",
+    ];
     let is_of_runtime = |name: &std::ffi::OsStr| {
-        PREFIXES.iter().any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
+        PREFIXES
+            .iter()
+            .any(|prefix| name.as_encoded_bytes().starts_with(prefix.as_bytes()))
     };
-    path.iter().any(|name| name == "__pycache__" || name == ".cache" || is_of_runtime(name))
+    path.iter()
+        .any(|name| name == "__pycache__" || name == ".cache" || is_of_runtime(name))
 }
 
 #[cfg(test)]
@@ -281,7 +359,11 @@ mod tests {
     fn elf() -> Vec<u8> {
         let mut bytes = b"\x7fELF\x02\x01\x01".to_vec();
         bytes.resize(64, 0);
-        bytes[18] = if cfg!(target_arch = "x86_64") { 62 } else { 183 };
+        bytes[18] = if cfg!(target_arch = "x86_64") {
+            62
+        } else {
+            183
+        };
         bytes
     }
 
@@ -295,13 +377,41 @@ mod tests {
             (b"", 0o755, None),
             (b"#!/usr/bin/env -S sh -e\n", 0o755, None),
             (b"#!/bin/sh\n", 0o644, Some("is not an executable file")),
-            (b"#!/bin/sh\r\nexit\r\n", 0o755, Some("has a carriage return")),
-            (b"#!/usr/bin/env sh\r\n", 0o755, Some("has a carriage return")),
-            (b"#!/no/such/sh -e\n", 0o755, Some("names the interpreter /no/such/sh in")),
-            (b"#! /no/such/sh", 0o755, Some("names the interpreter /no/such/sh in")),
-            (b"#!/usr/bin/env no-such-sh\n", 0o755, Some("names the interpreter no-such-sh in")),
-            (b"#!/usr/bin/env -S A=b no-such-sh -e\n", 0o755, Some("names the interpreter no-such-sh in")),
-            (&elsewhere, 0o755, Some("is built for another machine, this is")),
+            (
+                b"#!/bin/sh\r\nexit\r\n",
+                0o755,
+                Some("has a carriage return"),
+            ),
+            (
+                b"#!/usr/bin/env sh\r\n",
+                0o755,
+                Some("has a carriage return"),
+            ),
+            (
+                b"#!/no/such/sh -e\n",
+                0o755,
+                Some("names the interpreter /no/such/sh in"),
+            ),
+            (
+                b"#! /no/such/sh",
+                0o755,
+                Some("names the interpreter /no/such/sh in"),
+            ),
+            (
+                b"#!/usr/bin/env no-such-sh\n",
+                0o755,
+                Some("names the interpreter no-such-sh in"),
+            ),
+            (
+                b"#!/usr/bin/env -S A=b no-such-sh -e\n",
+                0o755,
+                Some("names the interpreter no-such-sh in"),
+            ),
+            (
+                &elsewhere,
+                0o755,
+                Some("is built for another machine, this is"),
+            ),
             (b"MZ\x90\0", 0o755, Some("is built for windows, this is")),
         ] {
             assert_problem(explained(content, mode), expected);
@@ -309,28 +419,52 @@ mod tests {
         if cfg!(target_os = "linux") {
             assert_problem(explained(&elf(), 0o755), Some("needs a program loader"));
             let mach_o = b"\xcf\xfa\xed\xfe\x0c\0\0\x01";
-            assert_problem(explained(mach_o, 0o755), Some("is built for macos aarch64, this is"));
+            assert_problem(
+                explained(mach_o, 0o755),
+                Some("is built for macos aarch64, this is"),
+            );
         } else {
             assert_problem(explained(&elf(), 0o755), Some("is built for linux"));
         }
-        assert_problem(Unrunnable::explain(Path::new("/no/such/file"), None), Some("does not exist"));
-        assert_problem(Unrunnable::explain(Path::new("/"), None), Some("is a directory"));
+        assert_problem(
+            Unrunnable::explain(Path::new("/no/such/file"), None),
+            Some("does not exist"),
+        );
+        assert_problem(
+            Unrunnable::explain(Path::new("/"), None),
+            Some("is a directory"),
+        );
     }
 
     /// Asserts that the problem starts with `expected` and has a remedy.
     fn assert_problem(found: Option<Unrunnable>, expected: Option<&str>) {
         let problem = found.as_ref().map(ToString::to_string).unwrap_or_default();
-        assert!(found.is_some() == expected.is_some(), "{found:?} is not {expected:?}");
-        assert!(problem.starts_with(expected.unwrap_or_default()), "{found:?} is not {expected:?}");
+        assert!(
+            found.is_some() == expected.is_some(),
+            "{found:?} is not {expected:?}"
+        );
+        assert!(
+            problem.starts_with(expected.unwrap_or_default()),
+            "{found:?} is not {expected:?}"
+        );
         assert!(found.is_none_or(|found| !found.remedy.is_empty()));
     }
 
     #[test]
     fn source_code_is_to_be_built() {
         for (command, expected) in [
-            ("go run .", Some("go build -o my-node .; then --bin ./my-node")),
-            ("/home/me/go run ./cmd/node -v", Some("go build -o my-node ./cmd/node; then --bin ./my-node")),
-            ("cargo run", Some("cargo build --release; then --bin target/release/NAME")),
+            (
+                "go run .",
+                Some("go build -o my-node .; then --bin ./my-node"),
+            ),
+            (
+                "/home/me/go run ./cmd/node -v",
+                Some("go build -o my-node ./cmd/node; then --bin ./my-node"),
+            ),
+            (
+                "cargo run",
+                Some("cargo build --release; then --bin target/release/NAME"),
+            ),
             ("go build .", None),
             ("python3 run", None),
             ("", None),
@@ -339,23 +473,41 @@ mod tests {
         }
         for (file, expected) in [
             ("main.go", Some("go build -o my-node ./*.go; then")),
-            ("../../zoo/go/raft/main.go", Some("go build -o my-node ../../zoo/go/raft; then")),
-            ("cmd/a node/main.go", Some("go build -o my-node 'cmd/a node'/*.go; then")),
-            ("src/main.cpp", Some("c++ -O2 -o my-node src/main.cpp; then")),
+            (
+                "../../zoo/go/raft/main.go",
+                Some("go build -o my-node ../../zoo/go/raft; then"),
+            ),
+            (
+                "cmd/a node/main.go",
+                Some("go build -o my-node 'cmd/a node'/*.go; then"),
+            ),
+            (
+                "src/main.cpp",
+                Some("c++ -O2 -o my-node src/main.cpp; then"),
+            ),
             ("node.py", None),
             ("node", None),
         ] {
             let build = build_advice(Path::new(file));
             assert!(build.is_some() == expected.is_some(), "{file}: {build:?}");
-            assert!(build.is_none_or(|build| build.starts_with(expected.unwrap_or_default())), "{file}");
+            assert!(
+                build.is_none_or(|build| build.starts_with(expected.unwrap_or_default())),
+                "{file}"
+            );
         }
-        assert_problem(Unrunnable::of_file(Path::new("go run .")), Some("is a command that builds"));
+        assert_problem(
+            Unrunnable::of_file(Path::new("go run .")),
+            Some("is a command that builds"),
+        );
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("main.go");
         std::fs::write(&file, "package main\n").expect("a file");
         // The diagnosis is the same whether or not the file is executable.
         assert_problem(Unrunnable::explain(&file, None), Some("is source code"));
-        assert_problem(Unrunnable::from_shell_fallback(&file), Some("is source code"));
+        assert_problem(
+            Unrunnable::from_shell_fallback(&file),
+            Some("is source code"),
+        );
     }
 
     #[test]
@@ -367,20 +519,41 @@ mod tests {
             (b"\n#!/bin/sh\n", Some("does not begin with #!")),
             (b"#!/bin/sh\n", None),
             (&elf(), None),
-            (b"\xef\xbb\xbf#!/bin/sh\nexit 7\n", Some("has a byte order mark")),
+            (
+                b"\xef\xbb\xbf#!/bin/sh\nexit 7\n",
+                Some("has a byte order mark"),
+            ),
         ] {
             std::fs::write(&bin, content).expect("a file");
             assert_problem(Unrunnable::from_shell_fallback(&bin), expected);
         }
         // The remedy can be pasted and leaves a script that runs.
-        let remedy = Unrunnable::from_shell_fallback(&bin).expect("a mark").remedy;
-        assert!(Command::new("sh").args(["-c", &remedy]).status().expect("a shell").success());
+        let remedy = Unrunnable::from_shell_fallback(&bin)
+            .expect("a mark")
+            .remedy;
+        assert!(
+            Command::new("sh")
+                .args(["-c", &remedy])
+                .status()
+                .expect("a shell")
+                .success()
+        );
         assert_eq!(std::fs::read(&bin).expect("a file"), b"#!/bin/sh\nexit 7\n");
         std::fs::write(&bin, "#!/bin/sh\r\n").expect("a file");
-        let remedy = Unrunnable::explain(&bin, None).expect("a file that cannot be executed").remedy;
+        let remedy = Unrunnable::explain(&bin, None)
+            .expect("a file that cannot be executed")
+            .remedy;
         assert_eq!(remedy, format!("chmod +x '{}'", bin.display()));
-        let remedy = diagnose_shebang(&bin, b"#!/bin/sh\r\n").expect("a carriage return").remedy;
-        assert!(Command::new("sh").args(["-c", &remedy]).status().expect("a shell").success());
+        let remedy = diagnose_shebang(&bin, b"#!/bin/sh\r\n")
+            .expect("a carriage return")
+            .remedy;
+        assert!(
+            Command::new("sh")
+                .args(["-c", &remedy])
+                .status()
+                .expect("a shell")
+                .success()
+        );
         assert_eq!(std::fs::read(&bin).expect("a file"), b"#!/bin/sh\n");
     }
 

@@ -74,7 +74,10 @@ impl Routes {
     /// Returns how long a typical value waits in each node, if that shows a timer or a queue, and not just a busy node.
     pub fn wait_in_each_node_ms(&self) -> Option<u64> {
         const MIN_WAIT_MS: u64 = 15;
-        self.median.waited_ms.checked_div(self.median.hops.into()).filter(|ms| *ms >= MIN_WAIT_MS)
+        self.median
+            .waited_ms
+            .checked_div(self.median.hops.into())
+            .filter(|ms| *ms >= MIN_WAIT_MS)
     }
 
     /// Describes the routes in three sentences.
@@ -104,8 +107,9 @@ impl MessageUses {
     pub fn sentence(&self) -> String {
         /// Smaller shares, in per cent, are not worth a word.
         const MIN_SHARE: f64 = 5.0;
-        let percent =
-            |part: u64| (100.0 * part as f64 / (self.new + self.known + self.empty).max(1) as f64).round();
+        let percent = |part: u64| {
+            (100.0 * part as f64 / (self.new + self.known + self.empty).max(1) as f64).round()
+        };
         let share = |part: u64| {
             if (percent(part) - 50.0).abs() <= 1.0 {
                 "Half".to_owned()
@@ -113,11 +117,24 @@ impl MessageUses {
                 format!("{} %", percent(part))
             }
         };
-        let no_value = format!("{} of the messages carry no value ({})", share(self.empty), self.empty_type);
-        match (percent(self.empty) >= MIN_SHARE, percent(self.known) >= MIN_SHARE) {
-            (true, true) => format!("{no_value}, and {} % only known values.", percent(self.known)),
+        let no_value = format!(
+            "{} of the messages carry no value ({})",
+            share(self.empty),
+            self.empty_type
+        );
+        match (
+            percent(self.empty) >= MIN_SHARE,
+            percent(self.known) >= MIN_SHARE,
+        ) {
+            (true, true) => format!(
+                "{no_value}, and {} % only known values.",
+                percent(self.known)
+            ),
             (true, false) => format!("{no_value}."),
-            (false, true) => format!("{} of the messages carry only known values.", share(self.known)),
+            (false, true) => format!(
+                "{} of the messages carry only known values.",
+                share(self.known)
+            ),
             (false, false) => format!("{} of the messages bring a new value.", share(self.new)),
         }
     }
@@ -145,14 +162,27 @@ mod tests {
 
     #[test]
     fn only_shares_that_matter_are_named() {
-        let said =
-            |new, known, empty| MessageUses { new, known, empty, empty_type: "ack".to_owned() }.sentence();
-        assert_eq!(said(50, 0, 50), "Half of the messages carry no value (ack).");
+        let said = |new, known, empty| {
+            MessageUses {
+                new,
+                known,
+                empty,
+                empty_type: "ack".to_owned(),
+            }
+            .sentence()
+        };
+        assert_eq!(
+            said(50, 0, 50),
+            "Half of the messages carry no value (ack)."
+        );
         assert_eq!(
             said(20, 10, 70),
             "70 % of the messages carry no value (ack), and 10 % only known values."
         );
-        assert_eq!(said(20, 79, 1), "79 % of the messages carry only known values.");
+        assert_eq!(
+            said(20, 79, 1),
+            "79 % of the messages carry only known values."
+        );
         assert_eq!(said(97, 1, 2), "97 % of the messages bring a new value.");
     }
 }

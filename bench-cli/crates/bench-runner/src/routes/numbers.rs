@@ -29,11 +29,19 @@ impl Scanned {
     /// Adds the numbers of a body. Returns its type, and its range of `fields`.
     pub(super) fn add(&mut self, body: &str) -> (String, Range<usize>) {
         let first = self.fields.len();
-        let root = Part { scanned: self, path: 0, depth: 0, first, is_in_list: false };
+        let root = Part {
+            scanned: self,
+            path: 0,
+            depth: 0,
+            first,
+            is_in_list: false,
+        };
         // A body that is nested too deeply keeps the numbers that were found until then.
         let _ = root.deserialize(&mut serde_json::Deserializer::from_str(body));
         let kind = std::mem::take(&mut self.kind);
-        self.fields[first..].iter_mut().for_each(|(field, _)| *field = extended(*field, &kind));
+        self.fields[first..]
+            .iter_mut()
+            .for_each(|(field, _)| *field = extended(*field, &kind));
         (kind, first..self.fields.len())
     }
 }
@@ -55,12 +63,27 @@ struct Part<'a> {
 impl Part<'_> {
     fn child(&mut self, step: impl Hash, is_in_list: bool) -> Part<'_> {
         let (path, depth) = (extended(self.path, step), self.depth + 1);
-        Part { scanned: self.scanned, path, depth, first: self.first, is_in_list }
+        Part {
+            scanned: self.scanned,
+            path,
+            depth,
+            first: self.first,
+            is_in_list,
+        }
     }
 
     fn push(self, number: Option<i64>) {
-        let Scanned { indices, fields, values, .. } = self.scanned;
-        values.push(number.and_then(|number| indices.get(&number).copied()).unwrap_or(NO_VALUE));
+        let Scanned {
+            indices,
+            fields,
+            values,
+            ..
+        } = self.scanned;
+        values.push(
+            number
+                .and_then(|number| indices.get(&number).copied())
+                .unwrap_or(NO_VALUE),
+        );
         match fields[self.first..].last_mut() {
             Some((field, range)) if *field == self.path => range.end += 1,
             _ => fields.push((self.path, values.len() - 1..values.len())),
@@ -129,7 +152,8 @@ impl<'de> Visitor<'de> for Part<'_> {
             match &*key {
                 // With the feature `arbitrary_precision`, this is how a float or a big integer arrives.
                 "$serde_json::private::Number" => {
-                    return self.visit_f64(entries.next_value::<String>()?.parse().unwrap_or(f64::NAN));
+                    return self
+                        .visit_f64(entries.next_value::<String>()?.parse().unwrap_or(f64::NAN));
                 }
                 "type" if self.depth == 0 => self.scanned.kind = entries.next_value()?,
                 "msg_id" | "in_reply_to" => drop(entries.next_value::<IgnoredAny>()?),

@@ -28,13 +28,19 @@ impl Reads {
     /// `indices` maps the numbers that clients have broadcast to the tracer's values.
     pub(super) fn sample(history: &History, indices: &FxHashMap<i64, u32>) -> Reads {
         const MAX_READS: usize = 200;
-        let index = |element: Element| Some(*indices.get(&history.edn(element).as_int()?)? as usize);
-        let reads = history.events().iter().filter_map(|event| match event.value {
-            OpValue::Read(read) if event.kind == OpType::Ok => Some((event, read)),
-            _ => None,
-        });
+        let index =
+            |element: Element| Some(*indices.get(&history.edn(element).as_int()?)? as usize);
+        let reads = history
+            .events()
+            .iter()
+            .filter_map(|event| match event.value {
+                OpValue::Read(read) if event.kind == OpType::Ok => Some((event, read)),
+                _ => None,
+            });
         let (last, earlier): (Vec<_>, Vec<_>) = reads.partition(|(event, _)| event.is_final);
-        let sample = evenly_spaced(earlier.len(), MAX_READS).into_iter().map(|index| earlier[index]);
+        let sample = evenly_spaced(earlier.len(), MAX_READS)
+            .into_iter()
+            .map(|index| earlier[index]);
         let reads = sample.chain(last).filter_map(|(event, read)| {
             let node = history.node_named(&history.node_of(event.process))?;
             let mut shows = vec![false; indices.len()];
@@ -44,22 +50,34 @@ impl Reads {
                 .filter_map(|&element| index(element))
                 .for_each(|value| shows[value] = true);
             let began = history.event(event.invocation).time;
-            Some(Read { node, began, ended: event.time, is_final: event.is_final, shows })
+            Some(Read {
+                node,
+                began,
+                ended: event.time,
+                is_final: event.is_final,
+                shows,
+            })
         });
         Reads(reads.collect())
     }
 
     /// Yields each read with each value, and whether it shows that value.
     fn pairs(&self) -> impl Iterator<Item = (&Read, usize, bool)> {
-        self.0
-            .iter()
-            .flat_map(|read| read.shows.iter().enumerate().map(move |(value, &shown)| (read, value, shown)))
+        self.0.iter().flat_map(|read| {
+            read.shows
+                .iter()
+                .enumerate()
+                .map(move |(value, &shown)| (read, value, shown))
+        })
     }
 
     /// Returns whether reads show only values that had arrived.
     pub(super) fn follow_arrivals(&self, tracer: &Tracer) -> bool {
         self.pairs().all(|(read, value, shown)| {
-            !shown || tracer.arrival(value, read.node).is_some_and(|at| at <= read.ended)
+            !shown
+                || tracer
+                    .arrival(value, read.node)
+                    .is_some_and(|at| at <= read.ended)
         })
     }
 
@@ -87,13 +105,23 @@ impl Reads {
         let mut delayed = FxHashSet::default();
         for (read, value, shown) in self.pairs() {
             let key = (value, read.node);
-            if !shown && tracer.arrival(value, read.node).is_some_and(|at| at + MAX_STORING <= read.began) {
+            if !shown
+                && tracer
+                    .arrival(value, read.node)
+                    .is_some_and(|at| at + MAX_STORING <= read.began)
+            {
                 delayed.insert(key);
-            } else if shown && delayed.contains(&key) && tracer.hops(value).nth(read.node.index()) > Some(0) {
-                was_enough.entry(key).or_insert_with(|| second.get(&key).is_none_or(|&at| at > read.ended));
+            } else if shown
+                && delayed.contains(&key)
+                && tracer.hops(value).nth(read.node.index()) > Some(0)
+            {
+                was_enough
+                    .entry(key)
+                    .or_insert_with(|| second.get(&key).is_none_or(|&at| at > read.ended));
             }
         }
-        was_enough.values().filter(|&&enough| enough).count() as f64 > MIN_SHARE * was_enough.len() as f64
+        was_enough.values().filter(|&&enough| enough).count() as f64
+            > MIN_SHARE * was_enough.len() as f64
     }
 
     /// Estimates the mean time from a value's arrival at the end of its longest routes until reads there show it.
@@ -110,9 +138,17 @@ impl Reads {
                 (is_last && !read.is_final).then_some((age / 1_000_000, shown))
             })
         };
-        let Some(nth) = meetings().filter(|(_, shown)| !shown).count().checked_sub(1) else { return 0 };
+        let Some(nth) = meetings()
+            .filter(|(_, shown)| !shown)
+            .count()
+            .checked_sub(1)
+        else {
+            return 0;
+        };
         let mut ages: Vec<u64> = meetings().map(|(age, _)| age).collect();
-        Some(*ages.select_nth_unstable(nth).1).filter(|&ms| ms >= MAX_OVERTAKING / 1_000_000).unwrap_or(0)
+        Some(*ages.select_nth_unstable(nth).1)
+            .filter(|&ms| ms >= MAX_OVERTAKING / 1_000_000)
+            .unwrap_or(0)
     }
 }
 
@@ -132,8 +168,16 @@ mod tests {
             tracer.deliver((NodeId(0), NodeId(1)), times, "batch", [value as usize]);
         }
         let read = |at: u64| {
-            let shows = (0..VALUES).map(|value| 10 * value + 100 + wait <= at).collect();
-            Read { node: NodeId(1), began: at * MS, ended: at * MS, is_final: false, shows }
+            let shows = (0..VALUES)
+                .map(|value| 10 * value + 100 + wait <= at)
+                .collect();
+            Read {
+                node: NodeId(1),
+                began: at * MS,
+                ended: at * MS,
+                is_final: false,
+                shows,
+            }
         };
         (tracer, Reads([505, 705, 905].map(read).into()))
     }
@@ -151,7 +195,8 @@ mod tests {
     fn an_announcement_is_no_delivery() {
         let (tracer, reads) = run(200);
         assert!(reads.need_one_delivery(&tracer, &FxHashMap::default()));
-        let fetched = (0..VALUES).map(|value| ((value as usize, NodeId(1)), (10 * value + 300) * MS));
+        let fetched =
+            (0..VALUES).map(|value| ((value as usize, NodeId(1)), (10 * value + 300) * MS));
         assert!(!reads.need_one_delivery(&tracer, &fetched.collect()));
     }
 }

@@ -20,7 +20,11 @@ impl Arrival {
     fn cost(self) -> Cost {
         let ms = |micros: u32| (u64::from(micros) + 500) / 1000;
         let waited = self.after.saturating_sub(self.network);
-        Cost { hops: u32::from(self.nodes) - 1, waited_ms: ms(waited), network_ms: ms(self.network) }
+        Cost {
+            hops: u32::from(self.nodes) - 1,
+            waited_ms: ms(waited),
+            network_ms: ms(self.network),
+        }
     }
 }
 
@@ -41,14 +45,21 @@ pub struct Tracer {
 impl Tracer {
     pub fn new(nodes: usize) -> Tracer {
         let uses = MessageUses::default();
-        Tracer { nodes, origins: Vec::new(), arrivals: Vec::new(), uses, empty_types: Vec::new() }
+        Tracer {
+            nodes,
+            origins: Vec::new(),
+            arrivals: Vec::new(),
+            uses,
+            empty_types: Vec::new(),
+        }
     }
 
     /// Records that a client's request has brought `value` to `node`.
     pub fn inject(&mut self, value: usize, node: NodeId, at: u64) {
         if value >= self.origins.len() {
             self.origins.resize(value + 1, 0);
-            self.arrivals.resize((value + 1) * self.nodes, Arrival::default());
+            self.arrivals
+                .resize((value + 1) * self.nodes, Arrival::default());
         }
         // A plan may broadcast a value twice.
         if self.row(value).iter().all(|arrival| arrival.nodes == 0) {
@@ -57,7 +68,12 @@ impl Tracer {
         let after = (at / 1000 - self.origins[value]) as u32;
         let arrival = &mut self.arrivals[value * self.nodes + node.index()];
         if arrival.nodes == 0 {
-            *arrival = Arrival { after, network: 0, from: node.0 as u16, nodes: 1 };
+            *arrival = Arrival {
+                after,
+                network: 0,
+                from: node.0 as u16,
+                nodes: 1,
+            };
         }
     }
 
@@ -74,7 +90,10 @@ impl Tracer {
         let (delivered, took) = (delivered / 1000, ((delivered - sent) / 1000) as u32);
         let (mut has_value, mut has_new) = (false, false);
         for value in values {
-            let Some(row) = self.arrivals.get_mut(value * self.nodes..(value + 1) * self.nodes) else {
+            let Some(row) = self
+                .arrivals
+                .get_mut(value * self.nodes..(value + 1) * self.nodes)
+            else {
                 continue;
             };
             let before = row[src.index()];
@@ -97,7 +116,9 @@ impl Tracer {
             self.uses.empty += 1;
             match self.empty_types.iter().position(|(known, _)| known == kind) {
                 Some(index) => self.empty_types[index].1 += 1,
-                None if self.empty_types.len() < MAX_TYPES => self.empty_types.push((kind.to_owned(), 1)),
+                None if self.empty_types.len() < MAX_TYPES => {
+                    self.empty_types.push((kind.to_owned(), 1))
+                }
                 None => {}
             }
         }
@@ -105,14 +126,18 @@ impl Tracer {
 
     /// Returns when `node` got `value`, rounded down to microseconds.
     pub(super) fn arrival(&self, value: usize, node: NodeId) -> Option<u64> {
-        let arrival =
-            self.arrivals.get(value * self.nodes + node.index()).filter(|arrival| arrival.nodes > 0)?;
+        let arrival = self
+            .arrivals
+            .get(value * self.nodes + node.index())
+            .filter(|arrival| arrival.nodes > 0)?;
         Some((self.origins[value] + u64::from(arrival.after)) * 1000)
     }
 
     /// Returns the number of messages on the route of `value` to each node; 0 for a node that lacks it.
     pub(super) fn hops(&self, value: usize) -> impl Iterator<Item = u16> {
-        self.row(value).iter().map(|arrival| arrival.nodes.saturating_sub(1))
+        self.row(value)
+            .iter()
+            .map(|arrival| arrival.nodes.saturating_sub(1))
     }
 
     fn row(&self, value: usize) -> &[Arrival] {
@@ -123,8 +148,12 @@ impl Tracer {
     /// that the client sent.
     pub fn finish(self, names: &[String], number: impl Fn(usize) -> i64) -> Option<Routes> {
         let last = |value: usize| {
-            let reached =
-                self.row(value).iter().copied().enumerate().filter(|(_, arrival)| arrival.nodes > 0);
+            let reached = self
+                .row(value)
+                .iter()
+                .copied()
+                .enumerate()
+                .filter(|(_, arrival)| arrival.nodes > 0);
             reached
                 .max_by_key(|(_, arrival)| (arrival.after, arrival.nodes))
                 .map(|(node, arrival)| (value, node, arrival))
@@ -132,12 +161,18 @@ impl Tracer {
         let ends: Vec<(usize, usize, Arrival)> = (0..self.origins.len()).filter_map(last).collect();
         let &(value, node, slowest) = ends.iter().max_by_key(|(_, _, arrival)| arrival.after)?;
         let median = |part: fn(Cost) -> u64| {
-            let mut parts: Vec<u64> = ends.iter().map(|(_, _, arrival)| part(arrival.cost())).collect();
+            let mut parts: Vec<u64> = ends
+                .iter()
+                .map(|(_, _, arrival)| part(arrival.cost()))
+                .collect();
             *parts.select_nth_unstable(ends.len() / 2).1
         };
-        let backwards = std::iter::successors(Some(node), |&node| Some(self.row(value)[node].from.into()));
-        let mut nodes: Vec<String> =
-            backwards.take(slowest.nodes.into()).map(|node| names[node].clone()).collect();
+        let backwards =
+            std::iter::successors(Some(node), |&node| Some(self.row(value)[node].from.into()));
+        let mut nodes: Vec<String> = backwards
+            .take(slowest.nodes.into())
+            .map(|node| names[node].clone())
+            .collect();
         nodes.reverse();
         let commonest = self.empty_types.iter().max_by_key(|(_, count)| *count);
         Some(Routes {
@@ -147,7 +182,11 @@ impl Tracer {
                 network_ms: median(|cost| cost.network_ms),
             },
             last_wait_ms: 0,
-            slowest: Slowest { value: number(value), nodes, cost: slowest.cost() },
+            slowest: Slowest {
+                value: number(value),
+                nodes,
+                cost: slowest.cost(),
+            },
             messages: MessageUses {
                 empty_type: commonest.map(|(kind, _)| kind.clone()).unwrap_or_default(),
                 ..self.uses
@@ -165,15 +204,43 @@ mod tests {
         const MS: u64 = 1_000_000;
         let mut tracer = Tracer::new(3);
         tracer.inject(0, NodeId(1), 5 * MS);
-        for (src, dest, sent, values) in
-            [(1, 0, 25, &[0][..]), (0, 1, 125, &[]), (0, 2, 155, &[0]), (1, 2, 160, &[0])]
-        {
+        for (src, dest, sent, values) in [
+            (1, 0, 25, &[0][..]),
+            (0, 1, 125, &[]),
+            (0, 2, 155, &[0]),
+            (1, 2, 160, &[0]),
+        ] {
             let times = (sent * MS, (sent + 100) * MS);
-            tracer.deliver((NodeId(src), NodeId(dest)), times, "ack", values.iter().copied());
+            tracer.deliver(
+                (NodeId(src), NodeId(dest)),
+                times,
+                "ack",
+                values.iter().copied(),
+            );
         }
-        let routes = tracer.finish(&["a", "b", "c"].map(str::to_owned), |_| 7).unwrap();
-        assert_eq!(routes.median, Cost { hops: 2, waited_ms: 50, network_ms: 200 });
-        assert_eq!((routes.slowest.value, routes.slowest.nodes.concat()), (7, "bac".to_owned()));
-        assert_eq!(routes.messages, MessageUses { new: 2, known: 1, empty: 1, empty_type: "ack".to_owned() });
+        let routes = tracer
+            .finish(&["a", "b", "c"].map(str::to_owned), |_| 7)
+            .unwrap();
+        assert_eq!(
+            routes.median,
+            Cost {
+                hops: 2,
+                waited_ms: 50,
+                network_ms: 200
+            }
+        );
+        assert_eq!(
+            (routes.slowest.value, routes.slowest.nodes.concat()),
+            (7, "bac".to_owned())
+        );
+        assert_eq!(
+            routes.messages,
+            MessageUses {
+                new: 2,
+                known: 1,
+                empty: 1,
+                empty_type: "ack".to_owned()
+            }
+        );
     }
 }

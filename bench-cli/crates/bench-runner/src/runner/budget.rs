@@ -61,7 +61,10 @@ impl Tally {
             return Ok(());
         }
         self.ending = Ending::OverBudget;
-        let what = format!("stopped after {messages} messages in {:.1} s", elapsed.as_secs_f64());
+        let what = format!(
+            "stopped after {messages} messages in {:.1} s",
+            elapsed.as_secs_f64()
+        );
         Err(RunError::Limit { what })
     }
 
@@ -85,7 +88,11 @@ pub(super) fn max_messages(directory: &Path, control: &RunControl) -> Option<u64
     if !orphans::is_marked() && !control.is_disposable {
         return None;
     }
-    std::fs::read_to_string(directory.join(FILE)).ok()?.trim().parse().ok()
+    std::fs::read_to_string(directory.join(FILE))
+        .ok()?
+        .trim()
+        .parse()
+        .ok()
 }
 
 /// Tells the sweep, if there is one, how far the interrupted run in `directory` got.
@@ -94,7 +101,9 @@ pub(super) fn report_interruption(directory: &Path, messages: u64, history: &His
         return;
     }
     let events = history.events().iter();
-    let operations = events.filter(|op| op.kind == OpType::Invoke && op.process != Process::Nemesis).count();
+    let operations = events
+        .filter(|op| op.kind == OpType::Invoke && op.process != Process::Nemesis)
+        .count();
     let line = format!("its nodes had sent {messages} messages for {operations} operations\n");
     // A failure to write must not hide the signal.
     let _ = std::fs::write(directory.join(INTERRUPTED_FILE), line);

@@ -30,7 +30,10 @@ pub struct RunControl {
 
 /// Returns the folders of the dependencies in which a plan has stalls. Only their files have long names.
 pub fn stalled_dependencies(plan: &Plan) -> Vec<String> {
-    let folders = plan.stalls.iter().filter_map(|stall| Some(stall.location.rsplit_once('/')?.0));
+    let folders = plan
+        .stalls
+        .iter()
+        .filter_map(|stall| Some(stall.location.rsplit_once('/')?.0));
     folders
         .filter(|folder| folder.contains('/'))
         .map(str::to_owned)
@@ -42,16 +45,28 @@ pub fn stalled_dependencies(plan: &Plan) -> Vec<String> {
 impl RunControl {
     /// Returns the dependencies whose code has sites in this run.
     pub(super) fn dependencies(&self) -> Vec<String> {
-        let planned = || self.plan.as_deref().map(stalled_dependencies).unwrap_or_default();
-        self.coverage.as_ref().map_or_else(planned, Coverage::included)
+        let planned = || {
+            self.plan
+                .as_deref()
+                .map(stalled_dependencies)
+                .unwrap_or_default()
+        };
+        self.coverage
+            .as_ref()
+            .map_or_else(planned, Coverage::included)
     }
 
     pub(super) fn has(&self, option: PlanOption) -> bool {
-        self.plan.as_ref().is_some_and(|plan| plan.options.contains(&option))
+        self.plan
+            .as_ref()
+            .is_some_and(|plan| plan.options.contains(&option))
     }
 
     pub(super) fn cuts_power(&self) -> bool {
-        self.plan.iter().flat_map(|plan| &plan.faults).any(|fault| fault.action.is_power_loss())
+        self.plan
+            .iter()
+            .flat_map(|plan| &plan.faults)
+            .any(|fault| fault.action.is_power_loss())
     }
 }
 

@@ -34,8 +34,12 @@ impl Examined {
         directory: &Path,
     ) -> Examined {
         let report = verdict::check(history, &spec.settings);
-        let nodes: Vec<(String, OutputTail)> =
-            spec.names.iter().cloned().zip(stats.output_tails.clone()).collect();
+        let nodes: Vec<(String, OutputTail)> = spec
+            .names
+            .iter()
+            .cloned()
+            .zip(stats.output_tails.clone())
+            .collect();
         let mut findings = Findings::default();
         findings.add_output(&nodes, refused);
         findings.add_data_race(directory);
@@ -50,9 +54,20 @@ impl Examined {
             },
             _ => anomaly,
         };
-        let mut counterexamples: Vec<_> = report.workload.stories.iter().cloned().map(advised).collect();
-        let of_history =
-            Findings::from_history(history, &spec.settings, &report, &counterexamples, Some(&stats.journal));
+        let mut counterexamples: Vec<_> = report
+            .workload
+            .stories
+            .iter()
+            .cloned()
+            .map(advised)
+            .collect();
+        let of_history = Findings::from_history(
+            history,
+            &spec.settings,
+            &report,
+            &counterexamples,
+            Some(&stats.journal),
+        );
         findings.extend(of_history.iter().cloned());
         findings.extend(of_runner(spec, control, stats, &report));
 
@@ -66,7 +81,9 @@ impl Examined {
             counterexamples.extend(silence::counterexample(history, &stats.silences));
             causes.extend((!stacks.is_empty()).then_some(stacks));
         }
-        let broke = findings.iter().find(|finding| finding.cause == Cause::BrokeAfterRun);
+        let broke = findings
+            .iter()
+            .find(|finding| finding.cause == Cause::BrokeAfterRun);
         causes.extend(broke.map(|finding| format!("Then, {}.", finding.sentence)));
         counterexamples.sort_by_key(|counterexample| match counterexample.claim() {
             Claim::WrongValue => 0,
@@ -75,20 +92,42 @@ impl Examined {
         });
         let diagnosis = diagnosis::diagnose(history, &report, &nodes);
         let is_busy = findings.has(&Cause::BusyMachine) && stats.lateness.can_time_out_clients();
-        let is_after_pause =
-            !refused.is_empty() && refused.iter().all(|(_, line)| matches!(line, ProtocolError::Resumed(..)));
+        let is_after_pause = !refused.is_empty()
+            && refused
+                .iter()
+                .all(|(_, line)| matches!(line, ProtocolError::Resumed(..)));
         let evidence = Evidence::completed(findings, report.validity(), history)
             .under(Circumstance::BusyMachine, is_busy)
             .under(Circumstance::Pause, is_after_pause)
-            .under(Circumstance::MessageLoss, spec.settings.message_faults.loss > 0.0)
-            .under(Circumstance::NoLivenessCheck, matches!(stats.liveness, Liveness::Unchecked))
-            .under(Circumstance::RepeatedRequests, matches!(stats.liveness, Liveness::Broken(..)));
-        Examined { report, evidence, counterexamples, cause: causes.join("\n\n"), diagnosis }
+            .under(
+                Circumstance::MessageLoss,
+                spec.settings.message_faults.loss > 0.0,
+            )
+            .under(
+                Circumstance::NoLivenessCheck,
+                matches!(stats.liveness, Liveness::Unchecked),
+            )
+            .under(
+                Circumstance::RepeatedRequests,
+                matches!(stats.liveness, Liveness::Broken(..)),
+            );
+        Examined {
+            report,
+            evidence,
+            counterexamples,
+            cause: causes.join("\n\n"),
+            diagnosis,
+        }
     }
 }
 
 /// Returns the findings that only the runner can make.
-fn of_runner(spec: &TestConfig, control: &RunControl, stats: &DriverStats, report: &Report) -> Vec<Finding> {
+fn of_runner(
+    spec: &TestConfig,
+    control: &RunControl,
+    stats: &DriverStats,
+    report: &Report,
+) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(match &stats.liveness {
         Liveness::Checked(_) => None,
@@ -102,9 +141,16 @@ fn of_runner(spec: &TestConfig, control: &RunControl, stats: &DriverStats, repor
         )),
     });
     if !stats.repeated_inits.is_empty() {
-        let nodes = list(stats.repeated_inits.iter().map(|node| &spec.names[node.index()]));
-        let finding =
-            Finding::new(Cause::RepeatedInit, format!("{nodes} {}", ProtocolError::SecondInit.what()));
+        let nodes = list(
+            stats
+                .repeated_inits
+                .iter()
+                .map(|node| &spec.names[node.index()]),
+        );
+        let finding = Finding::new(
+            Cause::RepeatedInit,
+            format!("{nodes} {}", ProtocolError::SecondInit.what()),
+        );
         findings.push(finding.with_evidence(
             "WARN If the second init_ok comes a little later, Maelstrom reads nothing more from the node. Answer each \
              request once.",
@@ -119,9 +165,8 @@ fn of_runner(spec: &TestConfig, control: &RunControl, stats: &DriverStats, repor
         ));
     }
     let lateness = stats.lateness.warning(spec.settings.latency.mean);
-    findings
-        .extend(lateness.map(|text| {
-            Finding::new(Cause::BusyMachine, "messages were delivered late").with_evidence(text)
-        }));
+    findings.extend(lateness.map(|text| {
+        Finding::new(Cause::BusyMachine, "messages were delivered late").with_evidence(text)
+    }));
     findings
 }

@@ -17,7 +17,9 @@ use crate::store::{METRICS_FILE, Store};
 impl ExecutedRun {
     /// Writes the history, the results and the findings. `results.edn` comes last, so that a run which has it is whole.
     pub(super) fn write_files(&mut self, store: &Store) -> io::Result<()> {
-        let Some(history) = self.history() else { return Ok(()) };
+        let Some(history) = self.history() else {
+            return Ok(());
+        };
         store.write_with(HISTORY_FILE, |out| history::file::write_edn(history, out))?;
         store.write_with("history.txt", |out| history::file::write_text(history, out))?;
         self.directory = Some(store.path().to_owned());
@@ -43,9 +45,10 @@ impl ExecutedRun {
         if let Ok(result) = &mut self.result {
             store.path().clone_into(&mut result.directory);
         }
-        self.evidence
-            .findings
-            .replace_in_evidence(&from.display().to_string(), &store.path().display().to_string());
+        self.evidence.findings.replace_in_evidence(
+            &from.display().to_string(),
+            &store.path().display().to_string(),
+        );
         self.write_files(&store)
     }
 }
@@ -80,14 +83,22 @@ pub(super) fn runner_metrics(spec: &TestConfig, stats: &DriverStats) -> Value {
     Value::record([
         // A string, because a seed may exceed a signed 64-bit integer.
         ("seed", Value::Str(spec.seed.to_string())),
-        ("consistency-models", Value::Str(spec.settings.consistency_models.to_string())),
+        (
+            "consistency-models",
+            Value::Str(spec.settings.consistency_models.to_string()),
+        ),
         (
             "availability",
-            spec.settings.availability.map_or(Value::Nil, |demanded| Value::Str(demanded.to_string())),
+            spec.settings
+                .availability
+                .map_or(Value::Nil, |demanded| Value::Str(demanded.to_string())),
         ),
         ("set-up-us", micros(stats.set_up)),
         ("cpu-us", micros(stats.cpu)),
-        ("cpu-us-per-message", Value::Float(cpu_per_message.as_secs_f64() * 1e6)),
+        (
+            "cpu-us-per-message",
+            Value::Float(cpu_per_message.as_secs_f64() * 1e6),
+        ),
         (
             "traffic",
             Value::record([

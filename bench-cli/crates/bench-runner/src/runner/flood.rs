@@ -64,7 +64,11 @@ pub(crate) struct FloodGuard {
 
 impl FloodGuard {
     pub(crate) fn new(nodes: usize) -> FloodGuard {
-        FloodGuard { nodes: vec![NodeTraffic::default(); nodes], credit: MIN_AUDIT_INTERVAL, batched: 0 }
+        FloodGuard {
+            nodes: vec![NodeTraffic::default(); nodes],
+            credit: MIN_AUDIT_INTERVAL,
+            batched: 0,
+        }
     }
 
     pub(crate) fn count_received(&mut self, node: NodeId, body: &Body) {
@@ -101,11 +105,19 @@ impl FloodGuard {
         let received = traffic.received;
         if let Address::Client(_) = dest {
             traffic.replies += 1;
-            let surplus = traffic.replies.saturating_sub(REPLIES_PER_MESSAGE * received);
-            traffic.surplus_bytes = if surplus > 0 { traffic.surplus_bytes + bytes } else { 0 };
+            let surplus = traffic
+                .replies
+                .saturating_sub(REPLIES_PER_MESSAGE * received);
+            traffic.surplus_bytes = if surplus > 0 {
+                traffic.surplus_bytes + bytes
+            } else {
+                0
+            };
             if surplus > MAX_SURPLUS_REPLIES || traffic.surplus_bytes > MAX_SURPLUS_BYTES {
-                let what =
-                    format!("it sent {} messages to clients, and received {received}", traffic.replies);
+                let what = format!(
+                    "it sent {} messages to clients, and received {received}",
+                    traffic.replies
+                );
                 return Err(flood(names.of(node), "STDOUT", &what));
             }
             return Ok(());
@@ -130,7 +142,10 @@ impl FloodGuard {
         lines: &[String],
     ) -> Result<(), RunError> {
         let traffic = &mut self.nodes[node.index()];
-        traffic.stderr_bytes += lines.iter().map(|line| (line.len() + OVERHEAD) as u64).sum::<u64>();
+        traffic.stderr_bytes += lines
+            .iter()
+            .map(|line| (line.len() + OVERHEAD) as u64)
+            .sum::<u64>();
         if traffic.stderr_bytes > MAX_SURPLUS_STDERR + STDERR_PER_MESSAGE * traffic.received {
             let what = "it writes far more than a log of its messages";
             return Err(flood(names.of(node), "STDERR", what));
@@ -177,11 +192,16 @@ impl FloodGuard {
 }
 
 fn max_by_key<K: Ord>(names: &AddressBook, key: impl Fn(NodeId) -> K) -> NodeId {
-    names.nodes().max_by_key(|&node| key(node)).expect("a run has a node")
+    names
+        .nodes()
+        .max_by_key(|&node| key(node))
+        .expect("a run has a node")
 }
 
 fn flood(node: &str, stream: &str, evidence: &str) -> RunError {
-    RunError::Limit { what: format!("node {node} floods its {stream}: {evidence}") }
+    RunError::Limit {
+        what: format!("node {node} floods its {stream}: {evidence}"),
+    }
 }
 
 #[cfg(test)]
@@ -196,12 +216,19 @@ mod tests {
 
     fn cluster(nodes: usize) -> (FloodGuard, AddressBook, Run<Body>) {
         let names = node_names(nodes);
-        (FloodGuard::new(nodes), AddressBook::new(&names), Run::new(Settings::default(), names, 1))
+        (
+            FloodGuard::new(nodes),
+            AddressBook::new(&names),
+            Run::new(Settings::default(), names, 1),
+        )
     }
 
     fn assert_names_n1(result: Result<(), RunError>, evidence: &str) {
         let error = result.expect_err("a flood").to_string();
-        assert!(error.contains("node n1 floods") && error.contains(evidence), "{error}");
+        assert!(
+            error.contains("node n1 floods") && error.contains(evidence),
+            "{error}"
+        );
     }
 
     #[test]
@@ -210,11 +237,16 @@ mod tests {
             let (mut guard, names, _) = cluster(2);
             for _ in 0..2 * MAX_SURPLUS_SENDS {
                 guard.count_received(N1, &"{}".into());
-                guard.count_sent(&names, N1, dest, 100_000).expect("no flood");
+                guard
+                    .count_sent(&names, N1, dest, 100_000)
+                    .expect("no flood");
             }
             let (mut guard, names, _) = cluster(2);
             let mut sends = 0..=MAX_SURPLUS_SENDS;
-            assert_names_n1(sends.try_for_each(|_| guard.count_sent(&names, N1, dest, 20)), "received 0");
+            assert_names_n1(
+                sends.try_for_each(|_| guard.count_sent(&names, N1, dest, 20)),
+                "received 0",
+            );
         }
     }
 
@@ -225,11 +257,14 @@ mod tests {
         let send = |run: &mut Run<Body>, src, count| {
             for _ in 0..count {
                 let (src, dest) = (Address::Node(src), Address::Node(NodeId(0)));
-                run.handle_message(Time::ZERO, src, dest, body.clone()).expect("a receiver");
+                run.handle_message(Time::ZERO, src, dest, body.clone())
+                    .expect("a receiver");
             }
         };
         names.nodes().for_each(|node| send(&mut run, node, 10));
-        guard.audit(&names, &run).expect("the backlog of a paused node");
+        guard
+            .audit(&names, &run)
+            .expect("the backlog of a paused node");
         send(&mut run, N1, 120);
         assert_names_n1(guard.audit(&names, &run), "130 MiB of its messages wait");
     }
@@ -240,8 +275,11 @@ mod tests {
         let (value, dest) = ("x".repeat(1 << 20), Address::Service(Service::LinKv));
         for key in 0..=MAX_STORED >> 20 {
             let write = format!(r#"{{"type":"write","key":{key},"value":"{value}"}}"#);
-            guard.count_sent(&names, N1, dest, write.len()).expect("few messages");
-            run.handle_message(Time::ZERO, Address::Node(N1), dest, Body::from(&*write)).expect("a service");
+            guard
+                .count_sent(&names, N1, dest, write.len())
+                .expect("few messages");
+            run.handle_message(Time::ZERO, Address::Node(N1), dest, Body::from(&*write))
+                .expect("a service");
             while run.poll_service(Time::from_nanos(u64::MAX / 2)).is_some() {}
         }
         assert_names_n1(guard.audit(&names, &run), "services hold");

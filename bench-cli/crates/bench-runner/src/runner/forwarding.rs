@@ -61,7 +61,10 @@ impl<'a> ForwardingGuard<'a> {
         let guard = ForwardingGuard::for_broadcast(&config.names, batching);
         match config.settings.workload {
             WorkloadKind::Broadcast => guard,
-            _ => ForwardingGuard { next_search: u64::MAX, ..guard },
+            _ => ForwardingGuard {
+                next_search: u64::MAX,
+                ..guard
+            },
         }
     }
 
@@ -75,15 +78,23 @@ impl<'a> ForwardingGuard<'a> {
     }
 
     /// Fails if the nodes forward values that they have already seen. `sent` counts the messages between them.
-    pub(super) fn check(&mut self, sent: u64, operations: u64, journal: &Journal) -> Result<(), RunError> {
+    pub(super) fn check(
+        &mut self,
+        sent: u64,
+        operations: u64,
+        journal: &Journal,
+    ) -> Result<(), RunError> {
         let per_operation = flooding(self.names.len()).max(MIN_MESSAGES_PER_OPERATION) as u64;
-        if sent < self.next_search.max(per_operation * operations) || journal.messages().len() > MAX_MESSAGES
+        if sent < self.next_search.max(per_operation * operations)
+            || journal.messages().len() > MAX_MESSAGES
         {
             return Ok(());
         }
         // All searches together then cost a few times as much as the last.
         self.next_search = sent + sent / 3;
-        let Some(burst) = self.find_storm(journal.messages()) else { return Ok(()) };
+        let Some(burst) = self.find_storm(journal.messages()) else {
+            return Ok(());
+        };
         let what = format!(
             "the node forwards values that it has already seen ({} sent {} the same message {} times within {} ms). \
              Forward a value only when the node first receives it",
@@ -97,7 +108,10 @@ impl<'a> ForwardingGuard<'a> {
 
     /// Returns the largest burst of a message that multiplies by being forwarded.
     fn find_storm<'m>(&self, messages: &'m [Message]) -> Option<Burst<'m>> {
-        let requests: Vec<&Message> = messages.iter().filter(|message| !message.is_answer()).collect();
+        let requests: Vec<&Message> = messages
+            .iter()
+            .filter(|message| !message.is_answer())
+            .collect();
         // Most heavy nodes have no burst even of different messages, so that no body needs to be parsed.
         if self.bursts(&requests).is_empty() {
             return None;
@@ -112,22 +126,39 @@ impl<'a> ForwardingGuard<'a> {
             .values()
             .filter(|copies| copies.len() >= self.min_burst && stem_from_forwarding(copies))
             .flat_map(|copies| {
-                self.bursts(copies).into_iter().filter(|burst| self.is_passed_on(burst, copies))
+                self.bursts(copies)
+                    .into_iter()
+                    .filter(|burst| self.is_passed_on(burst, copies))
             })
-            .max_by_key(|burst| (burst.messages.len(), burst.window_index, burst.src, burst.dest))
+            .max_by_key(|burst| {
+                (
+                    burst.messages.len(),
+                    burst.window_index,
+                    burst.src,
+                    burst.dest,
+                )
+            })
     }
 
     fn bursts<'m>(&self, messages: &[&'m Message]) -> Vec<Burst<'m>> {
         let mut groups: FxHashMap<(NodeId, NodeId, u64), Vec<&Message>> = FxHashMap::default();
         for &message in messages {
             if let Address::Node(dest) = message.dest {
-                groups.entry((message.src, dest, message.sent / self.window)).or_default().push(message);
+                groups
+                    .entry((message.src, dest, message.sent / self.window))
+                    .or_default()
+                    .push(message);
             }
         }
         groups
             .into_iter()
             .filter(|(_, messages)| messages.len() >= self.min_burst)
-            .map(|((src, dest, window_index), messages)| Burst { messages, src, dest, window_index })
+            .map(|((src, dest, window_index), messages)| Burst {
+                messages,
+                src,
+                dest,
+                window_index,
+            })
             .collect()
     }
 
@@ -158,11 +189,16 @@ fn stem_from_forwarding(copies: &[&Message]) -> bool {
     let mut receipts: FxHashMap<NodeId, Vec<u64>> = FxHashMap::default();
     let mut sends: FxHashMap<(NodeId, NodeId), Vec<u64>> = FxHashMap::default();
     for copy in copies {
-        let Address::Node(dest) = copy.dest else { continue };
+        let Address::Node(dest) = copy.dest else {
+            continue;
+        };
         receipts.entry(dest).or_default().extend(copy.delivered);
         sends.entry((copy.src, dest)).or_default().push(copy.sent);
     }
-    receipts.values_mut().chain(sends.values_mut()).for_each(|times| times.sort_unstable());
+    receipts
+        .values_mut()
+        .chain(sends.values_mut())
+        .for_each(|times| times.sort_unstable());
     sends.iter().all(|((src, _), times)| {
         let receipts = receipts.get(src).map_or(&[][..], Vec::as_slice);
         times.iter().enumerate().all(|(sent_before, sent)| {
@@ -177,8 +213,13 @@ fn stem_from_forwarding(copies: &[&Message]) -> bool {
 /// if it has no number that could be a value.
 fn content(body: &str, names: &[String]) -> Option<String> {
     let mut fields: Map<String, Json> = serde_json::from_str(body).ok()?;
-    fields.retain(|key, value| key != "msg_id" && !names.iter().any(|name| value.as_str() == Some(name)));
-    fields.values().any(has_number).then(|| Json::Object(fields).to_string())
+    fields.retain(|key, value| {
+        key != "msg_id" && !names.iter().any(|name| value.as_str() == Some(name))
+    });
+    fields
+        .values()
+        .any(has_number)
+        .then(|| Json::Object(fields).to_string())
 }
 
 fn has_number(value: &Json) -> bool {
@@ -217,22 +258,29 @@ mod tests {
     impl Ring {
         fn new(latency_ms: u64) -> Ring {
             // A pipe takes some time too.
-            Ring { journal: Journal::default(), latency: latency_ms * MICROS_PER_MS + 50 }
+            Ring {
+                journal: Journal::default(),
+                latency: latency_ms * MICROS_PER_MS + 50,
+            }
         }
 
         /// Returns when the message arrives.
         fn send(&mut self, src: u32, dest: u32, sent: u64, body: &str) -> u64 {
             let arrival = sent + self.latency;
-            let [sent, delivered] = [sent, arrival].map(|micros| Time::ZERO + Duration::from_micros(micros));
+            let [sent, delivered] =
+                [sent, arrival].map(|micros| Time::ZERO + Duration::from_micros(micros));
             let link = (Address::Node(NodeId(src)), Address::Node(NodeId(dest)));
-            self.journal.deliver(link, (sent, delivered), body.into(), None);
+            self.journal
+                .deliver(link, (sent, delivered), body.into(), None);
             arrival
         }
 
         /// Lets each node send `copies` to each neighbour in each period, and acknowledge each one.
         fn repeat(&mut self, period_ms: usize, copies: u64) {
             for ms in (0..1000).step_by(period_ms) {
-                for (src, copy) in (0..NODES).flat_map(|src| (0..copies).map(move |copy| (src, copy))) {
+                for (src, copy) in
+                    (0..NODES).flat_map(|src| (0..copies).map(move |copy| (src, copy)))
+                {
                     for dest in neighbours(src) {
                         let arrival = self.send(src, dest, ms * MICROS_PER_MS + copy, COPY);
                         self.send(dest, src, arrival, ACK);
@@ -243,9 +291,14 @@ mod tests {
 
         fn is_storm(&self) -> bool {
             let sent = self.journal.messages().len() as u64;
-            assert!(sent >= MIN_MESSAGES, "the guard would not search {sent} messages");
+            assert!(
+                sent >= MIN_MESSAGES,
+                "the guard would not search {sent} messages"
+            );
             let names = node_names(NODES as usize);
-            ForwardingGuard::for_broadcast(&names, Duration::ZERO).check(sent, 10, &self.journal).is_err()
+            ForwardingGuard::for_broadcast(&names, Duration::ZERO)
+                .check(sent, 10, &self.journal)
+                .is_err()
         }
     }
 
@@ -274,7 +327,8 @@ mod tests {
             let mut arrivals = VecDeque::from([(0, 0)]);
             for _ in 0..MIN_MESSAGES {
                 let (node, now) = arrivals.pop_front().unwrap();
-                arrivals.extend(neighbours(node).map(|dest| (dest, ring.send(node, dest, now, COPY))));
+                arrivals
+                    .extend(neighbours(node).map(|dest| (dest, ring.send(node, dest, now, COPY))));
             }
             assert!(ring.is_storm(), "{latency_ms} ms");
         }

@@ -25,13 +25,19 @@ const MAX_WAIT: Duration = Duration::from_secs(60);
 pub fn patience(settings: &Settings) -> Duration {
     const MAX_SHARE: f64 = 1.0 / 30.0;
     // A shorter run is a trial, whose waves should be no smaller for that.
-    (settings.time_limit + settings.recovery).mul_f64(MAX_SHARE).max(Duration::from_secs(1))
+    (settings.time_limit + settings.recovery)
+        .mul_f64(MAX_SHARE)
+        .max(Duration::from_secs(1))
 }
 
 /// Waits until the sweep releases the run in `directory`. Returns how long that took.
 pub(super) fn wait(directory: &Path) -> Duration {
     let (file, begin) = (directory.join(FILE), Instant::now());
-    while orphans::is_marked() && file.exists() && begin.elapsed() < MAX_WAIT && !signals::has_arrived() {
+    while orphans::is_marked()
+        && file.exists()
+        && begin.elapsed() < MAX_WAIT
+        && !signals::has_arrived()
+    {
         std::thread::sleep(POLL);
     }
     begin.elapsed()

@@ -39,16 +39,25 @@ impl Lateness {
     pub(crate) fn from_samples(mut late: Vec<Duration>) -> Lateness {
         late.sort_unstable();
         let at = |point| quantile(&late, point).unwrap_or_default();
-        Lateness { count: late.len(), p50: at(0.5), p99: at(0.99), max: at(1.0) }
+        Lateness {
+            count: late.len(),
+            p50: at(0.5),
+            p99: at(0.99),
+            max: at(1.0),
+        }
     }
 
     /// Measures how much longer than `latency` the nodes' messages took. Returns `None` without such messages, and
     /// for a random latency, since a journal lacks the latency that was drawn.
     #[doc(hidden)]
     pub fn from_journal(journal: &Journal, latency: Latency) -> Option<Lateness> {
-        let delays = journal.messages().iter().filter_map(|it| it.delivered?.checked_sub(it.sent));
-        let late: Vec<_> =
-            delays.map(|delay| Duration::from_nanos(delay).saturating_sub(latency.mean)).collect();
+        let delays = journal
+            .messages()
+            .iter()
+            .filter_map(|it| it.delivered?.checked_sub(it.sent));
+        let late: Vec<_> = delays
+            .map(|delay| Duration::from_nanos(delay).saturating_sub(latency.mean))
+            .collect();
         (latency.distribution == LatencyDistribution::Constant && !late.is_empty())
             .then(|| Lateness::from_samples(late))
     }
@@ -79,7 +88,10 @@ mod tests {
     #[test]
     fn lateness_is_flagged_where_real_maelstrom_is_not_as_late() {
         let warning = |us, latency_ms| {
-            let lateness = Lateness { p99: Duration::from_micros(us), ..Lateness::default() };
+            let lateness = Lateness {
+                p99: Duration::from_micros(us),
+                ..Lateness::default()
+            };
             lateness.warning(Duration::from_millis(latency_ms))
         };
         assert_eq!(warning(2_700, 100), None);
@@ -95,7 +107,12 @@ mod tests {
         let late = (1..=100).rev().map(us).collect();
         assert_eq!(
             Lateness::from_samples(late),
-            Lateness { count: 100, p50: us(51), p99: us(100), max: us(100) }
+            Lateness {
+                count: 100,
+                p50: us(51),
+                p99: us(100),
+                max: us(100)
+            }
         );
         assert_eq!(Lateness::from_samples(Vec::new()), Lateness::default());
     }

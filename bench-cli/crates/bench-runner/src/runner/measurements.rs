@@ -21,7 +21,11 @@ impl Measurements {
         Measurements {
             operations: report.stats.invocations,
             server_messages: counts.servers.sent,
-            stable_latencies: report.workload.set.as_ref().and_then(|set| set.stable_latencies),
+            stable_latencies: report
+                .workload
+                .set
+                .as_ref()
+                .and_then(|set| set.stable_latencies),
         }
     }
 
@@ -32,7 +36,10 @@ impl Measurements {
     /// Returns whether the workload requires the nodes to share state, but the nodes of a multi-node cluster
     /// sent no messages to each other or to a service.
     pub fn never_communicated(&self, settings: &Settings) -> bool {
-        let shares_state = !matches!(settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
+        let shares_state = !matches!(
+            settings.workload,
+            WorkloadKind::Echo | WorkloadKind::UniqueIds
+        );
         shares_state && settings.node_count > 1 && self.server_messages == 0
     }
 }
@@ -44,7 +51,11 @@ mod tests {
     #[test]
     fn silence_matters_only_for_several_nodes_with_shared_state() {
         let silent = |workload, node_count, server_messages| {
-            Measurements { server_messages, ..Measurements::default() }.never_communicated(&Settings {
+            Measurements {
+                server_messages,
+                ..Measurements::default()
+            }
+            .never_communicated(&Settings {
                 workload,
                 node_count,
                 ..Settings::default()

@@ -188,17 +188,31 @@ pub fn execute(
     control: &RunControl,
     on_clock: &mut dyn FnMut(Option<&str>),
 ) -> ExecutedRun {
-    let needs_tracer =
-        spec.output_kill.is_some() || control.plan.as_ref().is_some_and(|plan| !plan.only_isolates());
-    let attempt = if needs_tracer || control.keeps_clock { Attempt::Only } else { Attempt::First };
+    let needs_tracer = spec.output_kill.is_some()
+        || control
+            .plan
+            .as_ref()
+            .is_some_and(|plan| !plan.only_isolates());
+    let attempt = if needs_tracer || control.keeps_clock {
+        Attempt::Only
+    } else {
+        Attempt::First
+    };
     let until_exact = |spec: &TestConfig, attempt, on_simulated: &mut dyn FnMut()| {
-        attempt::until_exact(spec, |testbed| run_once(spec, control, attempt, testbed, on_simulated))
-            .unwrap_or_else(|error| ExecutedRun::aborted(spec, control, error))
+        attempt::until_exact(spec, |testbed| {
+            run_once(spec, control, attempt, testbed, on_simulated)
+        })
+        .unwrap_or_else(|error| ExecutedRun::aborted(spec, control, error))
     };
     let run = until_exact(spec, attempt, &mut || on_clock(None));
-    let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&run.result, attempt) else { return run };
+    let (Err(RunError::NotSimulated(reason)), Attempt::First) = (&run.result, attempt) else {
+        return run;
+    };
     on_clock(Some(reason));
-    let spec = TestConfig { clock: ClockKind::Real, ..spec.clone() };
+    let spec = TestConfig {
+        clock: ClockKind::Real,
+        ..spec.clone()
+    };
     ExecutedRun {
         fallback: Some(reason.clone()),
         ..until_exact(&spec, Attempt::Fallback(reason), &mut || ())
@@ -210,9 +224,21 @@ pub fn execute(
 /// # Errors
 /// As for [`run`], and if the nodes cannot run in simulated time.
 pub fn run_without_fallback(spec: &TestConfig) -> Result<TestResult, RunError> {
-    let run = execute(spec, &RunControl { keeps_clock: true, ..RunControl::default() }, &mut |_| ());
-    match judge(&run.evidence, Policy::SEARCH).lead().and_then(|lead| lead.doubt) {
-        Some(doubt @ Circumstance::Polling) => Err(RunError::NotSimulated(doubt.reason().to_owned())),
+    let run = execute(
+        spec,
+        &RunControl {
+            keeps_clock: true,
+            ..RunControl::default()
+        },
+        &mut |_| (),
+    );
+    match judge(&run.evidence, Policy::SEARCH)
+        .lead()
+        .and_then(|lead| lead.doubt)
+    {
+        Some(doubt @ Circumstance::Polling) => {
+            Err(RunError::NotSimulated(doubt.reason().to_owned()))
+        }
         _ => run.result,
     }
 }
@@ -256,21 +282,38 @@ fn run_once(
     testbed.log_precautions(spec, &mut log)?;
     let mut recording = Recording::default();
     let signals = CaughtSignals::catch()?;
-    let mut outcome = driver::drive(spec, control, &store, &mut log, &mut recording, None, testbed);
+    let mut outcome = driver::drive(
+        spec,
+        control,
+        &store,
+        &mut log,
+        &mut recording,
+        None,
+        testbed,
+    );
     orphans::end_run(store.path());
     if let Err(error) = &outcome {
         let findings = findings_of(error, &store);
-        outcome = testbed.examine_crash(given, control, &recording.history, &findings).and(outcome);
+        outcome = testbed
+            .examine_crash(given, control, &recording.history, &findings)
+            .and(outcome);
     }
     // A caught signal takes precedence over any other outcome. It may have caused the error, and if it were
     // not reported now, the next run would not see it.
-    let outcome = signals.arrived().map_or(outcome, |signal| Err(RunError::Interrupted(signal)));
+    let outcome = signals
+        .arrived()
+        .map_or(outcome, |signal| Err(RunError::Interrupted(signal)));
     let mut run = record(given, control, outcome, recording, &log, &store);
-    if let Some(error) = why_discarded(&run, attempt, testbed).filter(|_| signals.arrived().is_none()) {
+    if let Some(error) =
+        why_discarded(&run, attempt, testbed).filter(|_| signals.arrived().is_none())
+    {
         std::fs::remove_dir_all(store.path())?;
         return Err(error);
     }
-    run.evidence = run.evidence.under(Circumstance::Polling, testbed.machine.first_poller().is_some());
+    run.evidence = run.evidence.under(
+        Circumstance::Polling,
+        testbed.machine.first_poller().is_some(),
+    );
     if is_simulated {
         on_simulated();
     }
@@ -282,19 +325,33 @@ fn run_once(
     }
     match &run.result {
         Ok(_) if control.is_disposable => {}
-        Ok(TestResult { results, cause, diagnosis, .. }) => {
+        Ok(TestResult {
+            results,
+            cause,
+            diagnosis,
+            ..
+        }) => {
             log.quiet_line(&results.pretty())?;
             log.quiet_line(&format!("{cause}\n{diagnosis}"))?;
         }
-        Err(_) => {
-            run.evidence.findings.iter().take(1).try_for_each(|first| log.quiet_line(&first.evidence))?
-        }
+        Err(_) => run
+            .evidence
+            .findings
+            .iter()
+            .take(1)
+            .try_for_each(|first| log.quiet_line(&first.evidence))?,
     }
     // A signal that came while the files were written must not get lost.
-    match signals.arrived().filter(|_| !matches!(run.result, Err(RunError::Interrupted(_)))) {
+    match signals
+        .arrived()
+        .filter(|_| !matches!(run.result, Err(RunError::Interrupted(_))))
+    {
         Some(signal) => {
             let interrupted = ExecutedRun::aborted(given, control, RunError::Interrupted(signal));
-            Ok(ExecutedRun { directory: run.directory, ..interrupted })
+            Ok(ExecutedRun {
+                directory: run.directory,
+                ..interrupted
+            })
         }
         None => Ok(run),
     }
@@ -311,17 +368,26 @@ fn record(
     spec: &TestConfig,
     control: &RunControl,
     outcome: Result<driver::DriverStats, RunError>,
-    Recording { history, journal, injections, power }: Recording,
+    Recording {
+        history,
+        journal,
+        injections,
+        power,
+    }: Recording,
     log: &Log,
     store: &Store,
 ) -> ExecutedRun {
-    let warning =
-        log.first_warning().filter(|_| outcome.is_err() || log.refused().is_empty()).map(str::to_owned);
+    let warning = log
+        .first_warning()
+        .filter(|_| outcome.is_err() || log.refused().is_empty())
+        .map(str::to_owned);
     let stats = match outcome {
         Ok(stats) => stats,
         Err(error) => {
-            let (evidence, partial) =
-                (Evidence::aborted(findings_of(&error, store)), Some((history, journal)));
+            let (evidence, partial) = (
+                Evidence::aborted(findings_of(&error, store)),
+                Some((history, journal)),
+            );
             let aborted = ExecutedRun::aborted(spec, control, error);
             return ExecutedRun {
                 evidence,
@@ -333,8 +399,13 @@ fn record(
             };
         }
     };
-    let Examined { report, mut evidence, counterexamples, cause, diagnosis } =
-        Examined::new(spec, control, &history, &stats, log.refused(), store.path());
+    let Examined {
+        report,
+        mut evidence,
+        counterexamples,
+        cause,
+        diagnosis,
+    } = Examined::new(spec, control, &history, &stats, log.refused(), store.path());
     evidence.findings.extend(power.limit);
     ExecutedRun {
         spec: spec.clone(),
@@ -372,36 +443,59 @@ fn why_discarded(run: &ExecutedRun, attempt: Attempt<'_>, testbed: &Testbed) -> 
         return Some(RunError::NotSimulated(reason.clone()));
     }
     // The simulation advances the clock in large steps for a node that polls. Where it can, real time decides instead.
-    let poller = testbed.machine.first_poller().filter(|_| matches!(attempt, Attempt::First))?;
+    let poller = testbed
+        .machine
+        .first_poller()
+        .filter(|_| matches!(attempt, Attempt::First))?;
     let reason = "it polls without sleeping, and the time steps for that may be why the run failed";
-    let error = RunError::of_node(&run.spec.names[poller], simtime::Error::NotSimulated(reason.to_owned()));
+    let error = RunError::of_node(
+        &run.spec.names[poller],
+        simtime::Error::NotSimulated(reason.to_owned()),
+    );
     (!judge(&run.evidence, Policy::STRICT).failures().is_empty()).then_some(error)
 }
 
 /// Adds to the evidence of a failure that the nodes met a file of an earlier run.
 fn add_leftovers(run: &mut ExecutedRun, spec: &TestConfig, testbed: &Testbed) {
     let judgement = judge(&run.evidence, Policy::STRICT_CHALLENGE);
-    let Some(lead) = judgement.lead().filter(|_| !judgement.failures().is_empty()) else { return };
-    let Some(warning) = testbed.leftover_warning(spec) else { return };
+    let Some(lead) = judgement
+        .lead()
+        .filter(|_| !judgement.failures().is_empty())
+    else {
+        return;
+    };
+    let Some(warning) = testbed.leftover_warning(spec) else {
+        return;
+    };
     run.evidence.findings.append_evidence(&lead.cause, &warning);
     if let Ok(result) = &mut run.result {
-        result.diagnosis = format!("{}\n\n{warning}", result.diagnosis).trim_start().to_owned();
+        result.diagnosis = format!("{}\n\n{warning}", result.diagnosis)
+            .trim_start()
+            .to_owned();
     }
 }
 
 /// Points [`DATA_VARIABLE`] at a new, empty directory if nodes may be killed and the user has not set it.
-fn with_data_folder(spec: &TestConfig, control: &RunControl, store: &Store) -> Result<TestConfig, RunError> {
+fn with_data_folder(
+    spec: &TestConfig,
+    control: &RunControl,
+    store: &Store,
+) -> Result<TestConfig, RunError> {
     let mut spec = spec.clone();
     let is_killed = spec.settings.nemesis.faults.contains(Fault::Kill)
         || spec.output_kill.is_some()
         || control.plan.as_deref().is_some_and(Plan::kills_nodes);
     let is_wanted = spec.node.env.contains(&empty_data_folder());
-    spec.node.env.retain(|variable| *variable != empty_data_folder());
+    spec.node
+        .env
+        .retain(|variable| *variable != empty_data_folder());
     let is_given = spec.node.env.iter().any(|(name, _)| name == DATA_VARIABLE);
     if !is_given && (is_wanted || is_killed && std::env::var_os(DATA_VARIABLE).is_none()) {
         let folder = store.file("data");
         std::fs::create_dir(&folder)?;
-        spec.node.env.push((DATA_VARIABLE.to_owned(), folder.display().to_string()));
+        spec.node
+            .env
+            .push((DATA_VARIABLE.to_owned(), folder.display().to_string()));
     }
     Ok(spec)
 }

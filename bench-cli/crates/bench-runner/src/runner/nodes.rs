@@ -35,7 +35,11 @@ impl Nodes {
     /// Creates `count` nodes, none of which has a process yet.
     pub(crate) fn new(count: usize) -> Nodes {
         let processes = (0..count).map(|_| None).collect();
-        Nodes { processes, deadlines: vec![None; count], workers: Workers::default() }
+        Nodes {
+            processes,
+            deadlines: vec![None; count],
+            workers: Workers::default(),
+        }
     }
 
     /// Returns the threads that execute nodes in simulated time.
@@ -55,7 +59,10 @@ impl Nodes {
 
     /// Iterates over the nodes that currently have a process.
     pub(crate) fn started(&self) -> impl Iterator<Item = (NodeId, &NodeProcess)> {
-        (0..).map(NodeId).zip(&self.processes).filter_map(|(node, process)| Some((node, process.as_ref()?)))
+        (0..)
+            .map(NodeId)
+            .zip(&self.processes)
+            .filter_map(|(node, process)| Some((node, process.as_ref()?)))
     }
 
     /// Returns the node's process, unless it is dead or runs in real time.
@@ -66,12 +73,16 @@ impl Nodes {
 
     /// Returns the next time at which a simulated node may wake or has output, or [`Time::NEVER`].
     pub(crate) fn next_deadline(&mut self) -> Time {
-        let deadlines = self.deadlines.iter_mut().zip(&mut self.processes).map(|(deadline, process)| {
-            *deadline.get_or_insert_with(|| {
-                let process = process.as_mut().and_then(NodeProcess::simulated);
-                process.map_or(Time::NEVER, |process| process.next_deadline())
-            })
-        });
+        let deadlines =
+            self.deadlines
+                .iter_mut()
+                .zip(&mut self.processes)
+                .map(|(deadline, process)| {
+                    *deadline.get_or_insert_with(|| {
+                        let process = process.as_mut().and_then(NodeProcess::simulated);
+                        process.map_or(Time::NEVER, |process| process.next_deadline())
+                    })
+                });
         deadlines.fold(Time::NEVER, Time::min)
     }
 
@@ -101,8 +112,13 @@ impl Nodes {
                 *now = next.min(self.next_deadline()).max(*now);
                 let mut ready = Vec::new();
                 for node in self.due(*now) {
-                    let Some(process) = self.simulated(node) else { continue };
-                    if process.run(*now).map_err(|error| RunError::of_node(names.of(node), error))? {
+                    let Some(process) = self.simulated(node) else {
+                        continue;
+                    };
+                    if process
+                        .run(*now)
+                        .map_err(|error| RunError::of_node(names.of(node), error))?
+                    {
                         ready.push(node);
                     }
                 }
@@ -114,10 +130,15 @@ impl Nodes {
     /// Polls the nodes' pipes, and returns the nodes that have output or can accept pending input. Returns no
     /// nodes after `timeout` or a signal.
     fn wait(&self, timeout: Duration) -> io::Result<Vec<NodeId>> {
-        let pipes = self.started().flat_map(|(node, process)| process.pipes().map(move |pipe| (node, pipe)));
+        let pipes = self
+            .started()
+            .flat_map(|(node, process)| process.pipes().map(move |pipe| (node, pipe)));
         let (nodes, mut pipes): (Vec<NodeId>, Vec<PollFd<'_>>) = pipes.unzip();
         system::poll(&mut pipes, timeout)?;
-        let ready = nodes.into_iter().zip(&pipes).filter(|(_, pipe)| !pipe.revents().is_empty());
+        let ready = nodes
+            .into_iter()
+            .zip(&pipes)
+            .filter(|(_, pipe)| !pipe.revents().is_empty());
         let mut ready: Vec<NodeId> = ready.map(|(node, _)| node).collect();
         ready.dedup();
         Ok(ready)
@@ -132,22 +153,32 @@ impl Nodes {
                 let _ = process.signal(Time::ZERO, Signal::KILL);
             }
         }
-        nodes.for_each(|node| (self.processes[node.index()], self.deadlines[node.index()]) = (None, None));
+        nodes.for_each(|node| {
+            (self.processes[node.index()], self.deadlines[node.index()]) = (None, None)
+        });
     }
 
     /// Returns the node's process. Panics if it has none.
     pub(crate) fn process(&mut self, node: NodeId) -> &mut NodeProcess {
         self.deadlines[node.index()] = None;
-        self.processes[node.index()].as_mut().expect("only a node that runs is sent messages, or has pipes")
+        self.processes[node.index()]
+            .as_mut()
+            .expect("only a node that runs is sent messages, or has pipes")
     }
 
     /// Returns the nodes whose stdout is closed or ignored. [`Nodes::wait`] does not notice when they exit.
     pub(crate) fn unread(&self) -> Vec<NodeId> {
-        self.started().filter(|(_, process)| !process.is_read()).map(|(node, _)| node).collect()
+        self.started()
+            .filter(|(_, process)| !process.is_read())
+            .map(|(node, _)| node)
+            .collect()
     }
 
     /// Returns the node's last output, which is empty if the node has no process.
     pub(crate) fn output_tail(&self, node: NodeId) -> OutputTail {
-        self.processes[node.index()].as_ref().map(NodeProcess::output_tail).unwrap_or_default()
+        self.processes[node.index()]
+            .as_ref()
+            .map(NodeProcess::output_tail)
+            .unwrap_or_default()
     }
 }

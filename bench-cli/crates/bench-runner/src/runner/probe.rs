@@ -34,8 +34,14 @@ use crate::wire::protocol_error::ProtocolError;
 
 /// Starts `node` as the first node of the cluster `names`, and returns how long it took to answer `init`.
 pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refusal>> {
-    start(node, names, Settings::default(), ClockKind::Real, driver::initialise_first)
-        .map_err(RunError::from)?
+    start(
+        node,
+        names,
+        Settings::default(),
+        ClockKind::Real,
+        driver::initialise_first,
+    )
+    .map_err(RunError::from)?
 }
 
 /// Starts each of `nodes` once, so that no measured run is its first start. macOS scans a new program then, which can
@@ -43,9 +49,16 @@ pub fn probe(node: &NodeCommand, names: &[String]) -> Result<Duration, Box<Refus
 #[doc(hidden)]
 pub fn warm_up<'a>(nodes: impl IntoIterator<Item = &'a NodeCommand>, names: &[String]) {
     static WARM: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
-    let is_new = |node: &&NodeCommand| WARM.lock().is_ok_and(|mut warm| warm.insert(node.bin.clone()));
-    let is_slow = |node: &NodeCommand| probe(node, names).is_err_and(|refusal| refusal.error.is_slow_start());
-    let _ = nodes.into_iter().filter(is_new).find(|node| is_slow(node) && is_slow(node));
+    let is_new = |node: &&NodeCommand| {
+        WARM.lock()
+            .is_ok_and(|mut warm| warm.insert(node.bin.clone()))
+    };
+    let is_slow =
+        |node: &NodeCommand| probe(node, names).is_err_and(|refusal| refusal.error.is_slow_start());
+    let _ = nodes
+        .into_iter()
+        .filter(is_new)
+        .find(|node| is_slow(node) && is_slow(node));
 }
 
 /// Calls `drive` with a silent configuration that has a temporary store.
@@ -59,10 +72,20 @@ fn start<T>(
     let folder = temporary_folder()?;
     // Without latency, two nodes that answer each other for ever would keep simulated time from advancing.
     let has_peer = clock == ClockKind::Simulated && names.len() > 1;
-    let mean = if has_peer { Duration::from_millis(50) } else { Duration::ZERO };
-    let latency = Latency { mean, distribution: LatencyDistribution::Constant };
+    let mean = if has_peer {
+        Duration::from_millis(50)
+    } else {
+        Duration::ZERO
+    };
+    let latency = Latency {
+        mean,
+        distribution: LatencyDistribution::Constant,
+    };
     let spec = TestConfig {
-        settings: Settings { latency, ..settings },
+        settings: Settings {
+            latency,
+            ..settings
+        },
         names: names.to_vec(),
         node: node.clone(),
         seed: 0,
@@ -70,7 +93,10 @@ fn start<T>(
         max_operations: None,
         output_kill: None,
         directory: folder.path().to_owned(),
-        verbosity: Verbosity { silent: true, ..Verbosity::default() },
+        verbosity: Verbosity {
+            silent: true,
+            ..Verbosity::default()
+        },
         plots: Plots::Skipped,
     };
     let store = Store::create(&spec.directory, spec.settings.workload)?;
@@ -96,7 +122,13 @@ pub fn simulates(node: &NodeCommand) -> Result<(), String> {
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     };
-    match start(node, &["n0".to_owned()], idle, ClockKind::Simulated, driver::drive_main_phase) {
+    match start(
+        node,
+        &["n0".to_owned()],
+        idle,
+        ClockKind::Simulated,
+        driver::drive_main_phase,
+    ) {
         Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
         _ => Ok(()),
     }
@@ -115,7 +147,13 @@ pub fn simulates_workload(node: &NodeCommand, settings: &Settings) -> Result<(),
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     };
-    match start(node, &names, brief, ClockKind::Simulated, driver::drive_main_phase) {
+    match start(
+        node,
+        &names,
+        brief,
+        ClockKind::Simulated,
+        driver::drive_main_phase,
+    ) {
         Ok(Ok(_)) => Ok(()),
         Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
         // The node may not support this workload, so fall back to checking an idle node.
@@ -135,8 +173,13 @@ pub fn simulates_cluster(node: &NodeCommand, settings: &Settings) -> Result<(), 
         time_limit: Duration::from_secs(2),
         ..Settings::default()
     };
-    match start(node, &node_names(settings.node_count), brief, ClockKind::Simulated, driver::drive_main_phase)
-    {
+    match start(
+        node,
+        &node_names(settings.node_count),
+        brief,
+        ClockKind::Simulated,
+        driver::drive_main_phase,
+    ) {
         Ok(Err(RunError::NotSimulated(reason))) => Err(reason),
         _ => Ok(()),
     }
@@ -163,7 +206,10 @@ pub struct ProbeFault {
 ///
 /// # Errors
 /// If the node cannot be set up, or crashes.
-pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<ProbeFault>, RunError> {
+pub fn try_workload(
+    node: &NodeCommand,
+    workload: WorkloadKind,
+) -> Result<Vec<ProbeFault>, RunError> {
     let settings = Settings {
         workload,
         concurrency: Concurrency::PerNode(4),
@@ -171,26 +217,39 @@ pub fn try_workload(node: &NodeCommand, workload: WorkloadKind) -> Result<Vec<Pr
         time_limit: Duration::from_secs(1),
         ..Settings::default()
     };
-    start(node, &["n0".to_owned()], settings, ClockKind::Real, |spec, store, log, testbed| {
-        let (history, breaches) = driver::drive_main_phase(spec, store, log, testbed)?;
-        // A node for the challenges may have a fixed hub, which is absent here.
-        let peers = node_names(Settings::default().node_count);
-        let is_for_peer =
-            |line: &ProtocolError| matches!(line, ProtocolError::Receiver(name, _) if peers.contains(name));
-        if let Some((_, line)) = log.refused().iter().find(|(_, line)| !is_for_peer(line)) {
-            return Ok(vec![ProbeFault { what: format!("it {}", line.what()), remedy: Some(line.advice()) }]);
-        }
-        if let Some((_, breach)) = breaches.first() {
-            return Ok(vec![ProbeFault {
-                what: format!("it {}", breach.what()),
-                remedy: Some(breach.advice()),
-            }]);
-        }
-        Ok(unanswered(&history).into_iter().map(|what| ProbeFault { what, remedy: None }).collect())
-    })?
+    start(
+        node,
+        &["n0".to_owned()],
+        settings,
+        ClockKind::Real,
+        |spec, store, log, testbed| {
+            let (history, breaches) = driver::drive_main_phase(spec, store, log, testbed)?;
+            // A node for the challenges may have a fixed hub, which is absent here.
+            let peers = node_names(Settings::default().node_count);
+            let is_for_peer = |line: &ProtocolError| matches!(line, ProtocolError::Receiver(name, _) if peers.contains(name));
+            if let Some((_, line)) = log.refused().iter().find(|(_, line)| !is_for_peer(line)) {
+                return Ok(vec![ProbeFault {
+                    what: format!("it {}", line.what()),
+                    remedy: Some(line.advice()),
+                }]);
+            }
+            if let Some((_, breach)) = breaches.first() {
+                return Ok(vec![ProbeFault {
+                    what: format!("it {}", breach.what()),
+                    remedy: Some(breach.advice()),
+                }]);
+            }
+            Ok(unanswered(&history)
+                .into_iter()
+                .map(|what| ProbeFault { what, remedy: None })
+                .collect())
+        },
+    )?
 }
 
 /// Returns the `init` message, as a line of JSON, that the first node of the cluster `names` receives.
 pub fn init_line(names: &[String]) -> String {
-    message::line(0, "c0", &names[0], &Body::init(NodeId(0), names, 1)).trim_end().to_owned()
+    message::line(0, "c0", &names[0], &Body::init(NodeId(0), names, 1))
+        .trim_end()
+        .to_owned()
 }

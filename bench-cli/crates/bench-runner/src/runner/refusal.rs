@@ -15,6 +15,10 @@ pub struct Refusal {
 
 impl From<RunError> for Box<Refusal> {
     fn from(error: RunError) -> Box<Refusal> {
-        Box::new(Refusal { error, warning: None, may_await_others: false })
+        Box::new(Refusal {
+            error,
+            warning: None,
+            may_await_others: false,
+        })
     }
 }

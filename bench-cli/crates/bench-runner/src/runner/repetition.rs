@@ -47,7 +47,11 @@ impl ExecutedRun {
         }
         let is_about_node = !self.evidence.findings.has(&Cause::Runner);
         // Skip the check for runs that are part of a sweep, since nobody would see its result.
-        let Some(first) = self.directory.as_ref().filter(|_| is_about_node && !orphans::is_marked()) else {
+        let Some(first) = self
+            .directory
+            .as_ref()
+            .filter(|_| is_about_node && !orphans::is_marked())
+        else {
             return Repetition::Unchecked;
         };
         let checked = || -> Result<Repetition, RunError> {
@@ -56,12 +60,16 @@ impl ExecutedRun {
             // Use a sibling of the first run's directory: a DATA_DIR of another length would shift the node's
             // memory addresses.
             let repetition = attempt::until_exact(&self.spec, |testbed| {
-                let store = Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
+                let store =
+                    Store::create_unlinked(&self.spec.directory, self.spec.settings.workload)?;
                 let repetition = self.compare(first, &store, testbed);
                 fs::remove_dir_all(store.path())?;
                 repetition
             });
-            signals.arrived().map(Repetition::Interrupted).map_or(repetition, Ok)
+            signals
+                .arrived()
+                .map(Repetition::Interrupted)
+                .map_or(repetition, Ok)
         };
         checked().unwrap_or_else(|error| {
             log::warn!("cannot check that the run repeats: {error}");
@@ -69,26 +77,54 @@ impl ExecutedRun {
         })
     }
 
-    fn compare(&self, first: &Path, store: &Store, testbed: &Testbed) -> Result<Repetition, RunError> {
-        let verbosity = Verbosity { silent: true, ..Verbosity::default() };
-        let spec = with_data_folder(&TestConfig { verbosity, ..self.spec.clone() }, &self.control, store)?;
+    fn compare(
+        &self,
+        first: &Path,
+        store: &Store,
+        testbed: &Testbed,
+    ) -> Result<Repetition, RunError> {
+        let verbosity = Verbosity {
+            silent: true,
+            ..Verbosity::default()
+        };
+        let spec = with_data_folder(
+            &TestConfig {
+                verbosity,
+                ..self.spec.clone()
+            },
+            &self.control,
+            store,
+        )?;
         let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
         let mut recording = super::Recording::default();
         let deadline = Instant::now() + MAX_DURATION;
-        let again =
-            driver::drive(&spec, &self.control, store, &mut log, &mut recording, Some(deadline), testbed);
+        let again = driver::drive(
+            &spec,
+            &self.control,
+            store,
+            &mut log,
+            &mut recording,
+            Some(deadline),
+            testbed,
+        );
         orphans::end_run(store.path());
         let is_cut = match &again {
             Err(RunError::Interrupted(signal)) => return Ok(Repetition::Interrupted(*signal)),
             Err(RunError::NotSimulated(_)) => return Ok(Repetition::Differs),
-            again => again.as_ref().is_err_and(|error| Findings::from_error(error).has(&Cause::Runner)),
+            again => again
+                .as_ref()
+                .is_err_and(|error| Findings::from_error(error).has(&Cause::Runner)),
         };
-        store.write_with(HISTORY_FILE, |out| history::file::write_edn(&recording.history, out))?;
-        Ok(match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {
-            Overlap::Whole | Overlap::Prefix if is_cut => Repetition::Unchecked,
-            Overlap::Whole if again.is_ok() == self.result.is_ok() => Repetition::Exact,
-            _ => Repetition::Differs,
-        })
+        store.write_with(HISTORY_FILE, |out| {
+            history::file::write_edn(&recording.history, out)
+        })?;
+        Ok(
+            match overlap(&first.join(HISTORY_FILE), &store.file(HISTORY_FILE))? {
+                Overlap::Whole | Overlap::Prefix if is_cut => Repetition::Unchecked,
+                Overlap::Whole if again.is_ok() == self.result.is_ok() => Repetition::Exact,
+                _ => Repetition::Differs,
+            },
+        )
     }
 }
 
@@ -109,7 +145,11 @@ fn overlap(first: &Path, second: &Path) -> io::Result<Overlap> {
             return Ok(Overlap::Diverges);
         }
     }
-    Ok(if expected.next().is_some() { Overlap::Prefix } else { Overlap::Whole })
+    Ok(if expected.next().is_some() {
+        Overlap::Prefix
+    } else {
+        Overlap::Whole
+    })
 }
 
 #[cfg(test)]
@@ -128,7 +168,11 @@ mod tests {
             ("a\nb\nc\n", Overlap::Diverges),
         ] {
             fs::write(&second, text).expect("a file");
-            assert_eq!(overlap(&first, &second).expect("two files"), expected, "{text:?}");
+            assert_eq!(
+                overlap(&first, &second).expect("two files"),
+                expected,
+                "{text:?}"
+            );
         }
     }
 }

@@ -15,28 +15,43 @@ pub struct AbortReason {
 
 impl From<&RunError> for AbortReason {
     fn from(error: &RunError) -> AbortReason {
-        AbortReason { reason: on_one_line(&error.brief()), is_slow_start: error.is_slow_start() }
+        AbortReason {
+            reason: on_one_line(&error.brief()),
+            is_slow_start: error.is_slow_start(),
+        }
     }
 }
 
 impl AbortReason {
     /// Converts the reason to the content of [`METRICS_FILE`](crate::store::METRICS_FILE).
     pub fn to_edn(&self) -> Value {
-        let fields =
-            [("reason", Value::Str(self.reason.clone())), ("slow-start", Value::Bool(self.is_slow_start))];
+        let fields = [
+            ("reason", Value::Str(self.reason.clone())),
+            ("slow-start", Value::Bool(self.is_slow_start)),
+        ];
         Value::record([("broke", Value::record(fields))])
     }
 
     /// Reads what [`AbortReason::to_edn`] wrote. Returns `None` for the metrics of a completed run.
     pub fn read(metrics: &Value) -> Option<AbortReason> {
-        let Value::Str(reason) = metrics.at(&[":broke", ":reason"])? else { return None };
+        let Value::Str(reason) = metrics.at(&[":broke", ":reason"])? else {
+            return None;
+        };
         let is_slow_start = metrics.at(&[":broke", ":slow-start"]) == Some(&Value::Bool(true));
-        Some(AbortReason { reason: reason.clone(), is_slow_start })
+        Some(AbortReason {
+            reason: reason.clone(),
+            is_slow_start,
+        })
     }
 }
 
 /// Collapses whitespace and truncates to 300 characters, so that `text` fits a table cell.
 pub fn on_one_line(text: &str) -> String {
     const MAX_CHARS: usize = 300;
-    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect()
+    text.split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .chars()
+        .take(MAX_CHARS)
+        .collect()
 }

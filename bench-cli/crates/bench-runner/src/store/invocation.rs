@@ -34,16 +34,21 @@ impl Invocation {
         let mut parts = words.splitn(2, |word| word == "--").map(<[String]>::to_vec);
         let metrics = recorded::metrics(folder);
         // The folder does not name its clock, but only a real one fires timers late.
-        let lateness =
-            metrics.as_ref().and_then(|metrics| metrics.at(&[":timer-lateness-us", ":max"])?.as_int());
+        let lateness = metrics
+            .as_ref()
+            .and_then(|metrics| metrics.at(&[":timer-lateness-us", ":max"])?.as_int());
         let is_simulated = lateness.is_none_or(|micros| micros == 0);
         let settings = settings::read(folder).or(metrics);
         Invocation {
             command: parts.next().unwrap_or_default(),
             trailing: parts.next().unwrap_or_default(),
-            engine: settings
-                .as_ref()
-                .map(|_| if is_simulated { EngineKind::Simulated } else { EngineKind::Embedded }),
+            engine: settings.as_ref().map(|_| {
+                if is_simulated {
+                    EngineKind::Simulated
+                } else {
+                    EngineKind::Embedded
+                }
+            }),
             settings,
             logged_nodes: node_logs::names(folder).len(),
         }
@@ -51,8 +56,10 @@ impl Invocation {
 
     /// Returns the value that the flag `--name` had in this run, if the folder records it.
     pub fn flag<T: FromStr>(&self, name: &str) -> Option<T> {
-        if let Some(edn::Value::Str(value)) =
-            self.settings.as_ref().and_then(|run| run.get(&format!(":{name}")))
+        if let Some(edn::Value::Str(value)) = self
+            .settings
+            .as_ref()
+            .and_then(|run| run.get(&format!(":{name}")))
         {
             return value.parse().ok();
         }
@@ -61,7 +68,9 @@ impl Invocation {
         let index = self.command.iter().rposition(|word| {
             *word == long
                 || word == short
-                || word.strip_prefix(&long).is_some_and(|rest| rest.starts_with('='))
+                || word
+                    .strip_prefix(&long)
+                    .is_some_and(|rest| rest.starts_with('='))
         })?;
         let value = match self.command[index].split_once('=') {
             Some((_, value)) => value,
@@ -81,18 +90,31 @@ impl Invocation {
         let args = self.node_args();
         match batcher::parse_command(&args) {
             Some((timeout, bin, args)) => (Some(bin.into()), args.to_vec(), Some(timeout)),
-            None => (self.flag("bin"), args, self.flag(settings::BATCHER_KEY).map(Duration::from_millis)),
+            None => (
+                self.flag("bin"),
+                args,
+                self.flag(settings::BATCHER_KEY).map(Duration::from_millis),
+            ),
         }
     }
 
     /// Returns the node's arguments: the words that are not a flag or its value, and all after `--`.
     pub fn node_args(&self) -> Vec<String> {
-        let options =
-            self.command.iter().position(|word| word == "test").map_or(&[][..], |at| &self.command[at..]);
-        let takes_value =
-            |word: &str| word.starts_with('-') && !word.contains('=') && !word.starts_with("--log-");
-        let free = options.windows(2).filter(|pair| !takes_value(&pair[0]) && !pair[1].starts_with('-'));
-        free.map(|pair| &pair[1]).chain(&self.trailing).cloned().collect()
+        let options = self
+            .command
+            .iter()
+            .position(|word| word == "test")
+            .map_or(&[][..], |at| &self.command[at..]);
+        let takes_value = |word: &str| {
+            word.starts_with('-') && !word.contains('=') && !word.starts_with("--log-")
+        };
+        let free = options
+            .windows(2)
+            .filter(|pair| !takes_value(&pair[0]) && !pair[1].starts_with('-'));
+        free.map(|pair| &pair[1])
+            .chain(&self.trailing)
+            .cloned()
+            .collect()
     }
 
     /// Returns the run's settings, or `None` if the folder does not record them.
@@ -100,7 +122,10 @@ impl Invocation {
         if self.command.is_empty() && self.flag::<String>("node-count").is_none() {
             return Ok(None);
         }
-        let mut settings = Settings { workload: WorkloadKind::LinKv, ..maelstrom::default_settings() };
+        let mut settings = Settings {
+            workload: WorkloadKind::LinKv,
+            ..maelstrom::default_settings()
+        };
         if self.logged_nodes > 0 {
             // `--nodes` names the nodes instead of counting them.
             settings.node_count = self.logged_nodes;
@@ -120,6 +145,8 @@ fn logged_command(log: &Path) -> Vec<String> {
     let mut bytes = Vec::new();
     let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
     let text = String::from_utf8_lossy(&bytes);
-    let line = text.split_once("Command line:").and_then(|(_, rest)| rest.trim_start().lines().next());
+    let line = text
+        .split_once("Command line:")
+        .and_then(|(_, rest)| rest.trim_start().lines().next());
     line.and_then(shlex::split).unwrap_or_default()
 }

@@ -76,8 +76,13 @@ impl Message {
 
     /// Hashes the body without its `msg_id`, in which the copies of a request may differ.
     pub(crate) fn content_hash(&self) -> u64 {
-        let (before, after) = self.body.split_once("\"msg_id\":").unwrap_or((&self.body, ""));
-        let after = after.trim_start_matches([' ', '-']).trim_start_matches(|c: char| c.is_ascii_digit());
+        let (before, after) = self
+            .body
+            .split_once("\"msg_id\":")
+            .unwrap_or((&self.body, ""));
+        let after = after
+            .trim_start_matches([' ', '-'])
+            .trim_start_matches(|c: char| c.is_ascii_digit());
         let mut hasher = FxHasher::default();
         hasher.write(before.as_bytes());
         hasher.write(after.as_bytes());
@@ -88,7 +93,10 @@ impl Message {
 impl Journal {
     /// Creates an empty journal. If `with_logs` is true, it also records the nodes' stderr, for `run.html`.
     pub(crate) fn new(with_logs: bool) -> Journal {
-        Journal { log_room: if with_logs { MAX_BYTES / 4 } else { 0 }, ..Journal::default() }
+        Journal {
+            log_room: if with_logs { MAX_BYTES / 4 } else { 0 },
+            ..Journal::default()
+        }
     }
 
     /// Creates the journal of a finished run, from messages in the order sent and on the history's clock.
@@ -111,7 +119,11 @@ impl Journal {
             }
             let text = line[..line.floor_char_boundary(MAX_LINE_BYTES)].to_owned();
             self.log_room = self.log_room.saturating_sub(OVERHEAD + text.len());
-            self.logs.push(LogLine { node, at: at.as_nanos(), text });
+            self.logs.push(LogLine {
+                node,
+                at: at.as_nanos(),
+                text,
+            });
         }
     }
 
@@ -130,18 +142,45 @@ impl Journal {
         reply: Option<Arc<str>>,
     ) {
         let (sent, delivered) = (sent.as_nanos(), Some(delivered.as_nanos()));
-        let message = Message { src, dest, sent, delivered, lost: None, body, reply };
+        let message = Message {
+            src,
+            dest,
+            sent,
+            delivered,
+            lost: None,
+            body,
+            reply,
+        };
         if self.reserve(&message) {
             self.add(message);
         }
     }
 
     /// Records lost messages, until the journal is full. `text` converts a payload to its JSON body.
-    pub fn lose<P>(&mut self, lost: impl IntoIterator<Item = Lost<P>>, text: impl Fn(P) -> Arc<str>) {
-        for Lost { src, dest, payload, sent, at, why } in lost {
+    pub fn lose<P>(
+        &mut self,
+        lost: impl IntoIterator<Item = Lost<P>>,
+        text: impl Fn(P) -> Arc<str>,
+    ) {
+        for Lost {
+            src,
+            dest,
+            payload,
+            sent,
+            at,
+            why,
+        } in lost
+        {
             let (sent, lost) = (sent.as_nanos(), Some((at.as_nanos(), why)));
-            let message =
-                Message { src, dest, sent, delivered: None, lost, body: text(payload), reply: None };
+            let message = Message {
+                src,
+                dest,
+                sent,
+                delivered: None,
+                lost,
+                body: text(payload),
+                reply: None,
+            };
             if self.reserve(&message) {
                 self.lost.push(message);
             }
@@ -151,15 +190,32 @@ impl Journal {
     /// Adds the size of a message to the journal's memory use, and returns whether that is still within the
     /// limit.
     fn reserve(&mut self, message: &Message<Address>) -> bool {
-        self.bytes += OVERHEAD + message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
+        self.bytes +=
+            OVERHEAD + message.body.len() + message.reply.as_ref().map_or(0, |reply| reply.len());
         self.bytes <= MAX_BYTES
     }
 
     fn add(&mut self, message: Message<Address>) {
         match (message.src, message.dest) {
             (Address::Node(src), Address::Node(_) | Address::Service(_)) => {
-                let Message { dest, sent, delivered, lost, body, reply, .. } = message;
-                self.add_from_node(Message { src, dest, sent, delivered, lost, body, reply });
+                let Message {
+                    dest,
+                    sent,
+                    delivered,
+                    lost,
+                    body,
+                    reply,
+                    ..
+                } = message;
+                self.add_from_node(Message {
+                    src,
+                    dest,
+                    sent,
+                    delivered,
+                    lost,
+                    body,
+                    reply,
+                });
             }
             _ => self.others.push(message),
         }
@@ -170,7 +226,10 @@ impl Journal {
             return self.messages.push(message);
         };
         self.bytes += message.body.len() + OVERHEAD * bodies.len();
-        self.messages.extend(bodies.into_iter().map(|body| Message { body: body.into(), ..message.clone() }));
+        self.messages.extend(bodies.into_iter().map(|body| Message {
+            body: body.into(),
+            ..message.clone()
+        }));
         self.batches.push(message);
     }
 
@@ -181,19 +240,30 @@ impl Journal {
 
     /// Finishes the journal when the run is over. Adds the undelivered messages, drops the messages of the
     /// clients that only set up the nodes, sorts by send time, and converts times to the history's clock.
-    pub fn complete<P: Payload>(&mut self, run: &mut Run<P>, now: Time, text: impl Fn(P) -> Arc<str>) {
+    pub fn complete<P: Payload>(
+        &mut self,
+        run: &mut Run<P>,
+        now: Time,
+        text: impl Fn(P) -> Arc<str>,
+    ) {
         self.lose(run.lost(now), text);
-        std::mem::take(&mut self.lost).into_iter().for_each(|message| self.add(message));
+        std::mem::take(&mut self.lost)
+            .into_iter()
+            .for_each(|message| self.add(message));
         let thread = |address: &mut Address| match address {
-            Address::Client(client) => {
-                run.thread_of(*client).map(|thread| *client = ClientId(thread as u32)).is_some()
-            }
+            Address::Client(client) => run
+                .thread_of(*client)
+                .map(|thread| *client = ClientId(thread as u32))
+                .is_some(),
             _ => true,
         };
-        self.others.retain_mut(|message| thread(&mut message.src) && thread(&mut message.dest));
+        self.others
+            .retain_mut(|message| thread(&mut message.src) && thread(&mut message.dest));
         sort_and_rebase(&mut self.messages, run);
         sort_and_rebase(&mut self.others, run);
-        self.logs.iter_mut().for_each(|line| line.at = run.relative(Time::from_nanos(line.at)));
+        self.logs
+            .iter_mut()
+            .for_each(|line| line.at = run.relative(Time::from_nanos(line.at)));
     }
 
     /// Returns the messages between clients and nodes, and the lost replies of services, in the order sent.
@@ -214,10 +284,16 @@ impl Journal {
             self.has_batches() && matches!(message.dest, Address::Node(dest) if dest != message.src)
         };
         let unbatched = self.messages.iter().filter(|message| !was_batched(message));
-        for Message { src, dest, body, .. } in unbatched.chain(&self.batches) {
+        for Message {
+            src, dest, body, ..
+        } in unbatched.chain(&self.batches)
+        {
             meter.add(Address::Node(*src), *dest, || compact_len(body));
         }
-        for Message { src, dest, body, .. } in &self.others {
+        for Message {
+            src, dest, body, ..
+        } in &self.others
+        {
             meter.add(*src, *dest, || compact_len(body));
         }
         meter.total()
@@ -249,10 +325,22 @@ impl Journal {
         history: &History,
         counterexample: &'a Counterexample,
     ) -> impl Iterator<Item = &'a Message> {
-        let operations = || counterexample.moments.iter().map(|witness| witness.operation);
-        let begin = operations().map(|index| history.began(index)).min().unwrap_or_default();
-        let end = operations().map(|index| history.event(index).time).max().unwrap_or(u64::MAX);
-        self.about(&counterexample.subjects).filter(move |message| (begin..=end).contains(&message.sent))
+        let operations = || {
+            counterexample
+                .moments
+                .iter()
+                .map(|witness| witness.operation)
+        };
+        let begin = operations()
+            .map(|index| history.began(index))
+            .min()
+            .unwrap_or_default();
+        let end = operations()
+            .map(|index| history.event(index).time)
+            .max()
+            .unwrap_or(u64::MAX);
+        self.about(&counterexample.subjects)
+            .filter(move |message| (begin..=end).contains(&message.sent))
     }
 
     /// Iterates over the messages whose text contains all `values`, and for which `matches` accepts the
@@ -273,35 +361,57 @@ impl Journal {
     /// Returns the last successful request that stored `values` in a service, and the later `write` to the
     /// same key that replaced them.
     pub fn overwritten<'a>(&'a self, values: &'a [Json]) -> Option<[&'a Message; 2]> {
-        let is_done =
-            |message: &&Message, by: &str| message.reply.as_ref().is_some_and(|reply| reply.contains(by));
-        let key = |message: &Message| Some(serde_json::from_str::<Json>(&message.body).ok()?["key"].clone());
-        let stored =
-            self.about(values).filter(|message| is_done(message, "write_ok") || is_done(message, "cas_ok"));
+        let is_done = |message: &&Message, by: &str| {
+            message
+                .reply
+                .as_ref()
+                .is_some_and(|reply| reply.contains(by))
+        };
+        let key = |message: &Message| {
+            Some(serde_json::from_str::<Json>(&message.body).ok()?["key"].clone())
+        };
+        let stored = self
+            .about(values)
+            .filter(|message| is_done(message, "write_ok") || is_done(message, "cas_ok"));
         let stored = stored.max_by_key(|message| message.delivered)?;
-        let later = self.messages.iter().filter(|message| message.delivered > stored.delivered);
-        let mut writes = later.filter(|message| message.dest == stored.dest && is_done(message, "write_ok"));
+        let later = self
+            .messages
+            .iter()
+            .filter(|message| message.delivered > stored.delivered);
+        let mut writes =
+            later.filter(|message| message.dest == stored.dest && is_done(message, "write_ok"));
         Some([stored, writes.find(|write| key(write) == key(stored))?])
     }
 
     /// Finds the first lost update in a key-value service. Returns one node's `write` or `cas`, and the
     /// `write` with which another node replaced it after a stale read.
     pub fn overwritten_unread(&self) -> Option<[&Message; 2]> {
-        let mut served: Vec<&Message> =
-            self.messages.iter().filter(|message| message.reply.is_some()).collect();
+        let mut served: Vec<&Message> = self
+            .messages
+            .iter()
+            .filter(|message| message.reply.is_some())
+            .collect();
         served.sort_by_key(|message| message.delivered);
         let (mut changes, mut reads) = (FxHashMap::default(), FxHashMap::default());
         for message in served {
             let json = |text: &str| serde_json::from_str::<Json>(text).unwrap_or_default();
-            let (body, reply) = (json(&message.body), message.reply.as_deref().map(json).unwrap_or_default());
+            let (body, reply) = (
+                json(&message.body),
+                message.reply.as_deref().map(json).unwrap_or_default(),
+            );
             let place = (message.dest, plain(&body["key"]));
             match reply["type"].as_str() {
                 Some("write_ok") => {
                     let change = changes.insert(place.clone(), (message, body["value"].clone()));
-                    let Some((change, value)) = change.filter(|(change, _)| change.src != message.src) else {
+                    let Some((change, value)) =
+                        change.filter(|(change, _)| change.src != message.src)
+                    else {
                         continue;
                     };
-                    if reads.get(&(message.src, place)).is_some_and(|read| *read != value) {
+                    if reads
+                        .get(&(message.src, place))
+                        .is_some_and(|read| *read != value)
+                    {
                         return Some([change, message]);
                     }
                 }
@@ -319,7 +429,8 @@ impl Journal {
 
     /// Returns whether any message contains all `values`, even as substrings of strings.
     pub fn mentions(&self, values: &[Json]) -> bool {
-        let has_all = |body: &Json, texts: &[String]| texts.iter().all(|text| has(body, text, true));
+        let has_all =
+            |body: &Json, texts: &[String]| texts.iter().all(|text| has(body, text, true));
         self.matching(values, has_all).next().is_some()
     }
 
@@ -358,7 +469,9 @@ pub const COUNTERS: [&str; 12] = [
 
 /// Formats a JSON value, without quotes if it is a string, so that `3` and `"3"` compare equal.
 pub fn plain(value: &Json) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// Returns whether the JSON text `body` contains all `values`, as [`plain`] formats them.
@@ -376,7 +489,9 @@ fn parts(body: &Json) -> Vec<(&str, &Json)> {
         Json::Array(items) => items.iter().map(|item| ("", item)).collect(),
         Json::Object(fields) => {
             let fields = fields.iter().map(|(name, field)| (name.as_str(), field));
-            fields.filter(|(name, _)| !COUNTERS.contains(name)).collect()
+            fields
+                .filter(|(name, _)| !COUNTERS.contains(name))
+                .collect()
         }
         _ => Vec::new(),
     }
@@ -388,8 +503,11 @@ fn has(body: &Json, value: &str, in_texts: bool) -> bool {
     let is_in = |text: &str| text == value || in_texts && text.contains(value);
     let parts = parts(body);
     // In a map such as {"16": 17}, the key is the workload's value, and the number is only metadata.
-    let fills = |name: &str, part: &Json| !in_texts && part.is_number() && name.parse::<i64>().is_ok();
-    parts.iter().any(|(name, part)| is_in(name) || !fills(name, part) && has(part, value, in_texts))
+    let fills =
+        |name: &str, part: &Json| !in_texts && part.is_number() && name.parse::<i64>().is_ok();
+    parts
+        .iter()
+        .any(|(name, part)| is_in(name) || !fills(name, part) && has(part, value, in_texts))
         || parts.is_empty() && is_in(&plain(body))
 }
 
@@ -401,7 +519,10 @@ fn has_together(body: &Json, key: &str, value: &str) -> bool {
     let may_have_key = body.is_object() || body.get(0).is_some_and(Json::is_string);
     let is_key = |part: &Json| !part.is_array() && !part.is_object() && plain(part) == key;
     let is_next_to = |own: usize| {
-        parts.iter().enumerate().any(|(place, (_, part))| place != own && has(part, value, false))
+        parts
+            .iter()
+            .enumerate()
+            .any(|(place, (_, part))| place != own && has(part, value, false))
     };
     parts.iter().enumerate().any(|(place, (name, part))| {
         *name == key && has(part, value, false)
@@ -418,10 +539,22 @@ mod tests {
     use super::*;
 
     /// Records a message from node `src`, sent and delivered at `now`, with an optional service reply.
-    fn note(journal: &mut Journal, now: u64, src: u32, dest: Address, body: &Json, reply: Option<Json>) {
+    fn note(
+        journal: &mut Journal,
+        now: u64,
+        src: u32,
+        dest: Address,
+        body: &Json,
+        reply: Option<Json>,
+    ) {
         let (src, now) = (Address::Node(NodeId(src)), Time::from_nanos(now));
         let text = |json: &Json| Arc::from(json.to_string());
-        journal.deliver((src, dest), (now, now), text(body), reply.as_ref().map(text));
+        journal.deliver(
+            (src, dest),
+            (now, now),
+            text(body),
+            reply.as_ref().map(text),
+        );
     }
 
     #[test]
@@ -433,8 +566,15 @@ mod tests {
             json!({"type": "gossip", "msg_id": 17, "values": {"16": 17}}),
             json!({"logs": {"3": [17]}}),
         ];
-        (0..).zip(&bodies).for_each(|(now, body)| note(&mut journal, now, 0, n1, body, None));
-        let sent = |values: &[Json]| journal.about(values).map(|message| message.sent).collect::<Vec<_>>();
+        (0..)
+            .zip(&bodies)
+            .for_each(|(now, body)| note(&mut journal, now, 0, n1, body, None));
+        let sent = |values: &[Json]| {
+            journal
+                .about(values)
+                .map(|message| message.sent)
+                .collect::<Vec<_>>()
+        };
         assert_eq!(sent(&[json!(17)]), [0, 2]);
         assert_eq!(sent(&[json!("3"), json!(17)]), [2]);
     }
@@ -445,11 +585,23 @@ mod tests {
         for (now, value) in [(0, json!([6, 7])), (1, json!([6])), (2, json!([6, 8]))] {
             let body = json!({"type": "write", "key": "all", "value": value});
             let lin_kv = Address::Service(Service::LinKv);
-            note(&mut journal, now, 0, lin_kv, &body, Some(json!({"type": "write_ok"})));
+            note(
+                &mut journal,
+                now,
+                0,
+                lin_kv,
+                &body,
+                Some(json!({"type": "write_ok"})),
+            );
         }
         for (value, expected) in [(7, Some([0, 1])), (8, None)] {
             let values = [json!(value)];
-            assert_eq!(journal.overwritten(&values).map(|all| all.map(|message| message.sent)), expected);
+            assert_eq!(
+                journal
+                    .overwritten(&values)
+                    .map(|all| all.map(|message| message.sent)),
+                expected
+            );
         }
     }
 
@@ -458,22 +610,52 @@ mod tests {
         let overwritten = |requests: &[(u32, Json, Json)]| {
             let mut journal = Journal::default();
             for ((node, body, reply), now) in requests.iter().zip(0..) {
-                note(&mut journal, now, *node, Address::Service(Service::SeqKv), body, Some(reply.clone()));
+                note(
+                    &mut journal,
+                    now,
+                    *node,
+                    Address::Service(Service::SeqKv),
+                    body,
+                    Some(reply.clone()),
+                );
             }
-            journal.overwritten_unread().map(|both| both.map(|message| message.sent))
+            journal
+                .overwritten_unread()
+                .map(|both| both.map(|message| message.sent))
         };
         let read = |node, value: i64| {
-            (node, json!({"type": "read", "key": "sum"}), json!({"type": "read_ok", "value": value}))
+            (
+                node,
+                json!({"type": "read", "key": "sum"}),
+                json!({"type": "read_ok", "value": value}),
+            )
         };
         let write = |node, value: i64| {
             let body = json!({"type": "write", "key": "sum", "value": value});
             (node, body, json!({"type": "write_ok"}))
         };
-        let missing = (1, json!({"type": "read", "key": "sum"}), json!({"type": "error", "code": 20}));
-        assert_eq!(overwritten(&[read(0, 5), read(1, 5), write(0, 7), write(1, 8)]), Some([2, 3]));
-        assert_eq!(overwritten(&[read(0, 5), write(0, 7), read(1, 7), write(1, 10)]), None);
-        assert_eq!(overwritten(&[missing, write(0, 7), write(1, 0)]), Some([1, 2]));
-        assert_eq!(overwritten(&[write(0, 7), write(1, 8)]), None, "each may hold the whole sum");
+        let missing = (
+            1,
+            json!({"type": "read", "key": "sum"}),
+            json!({"type": "error", "code": 20}),
+        );
+        assert_eq!(
+            overwritten(&[read(0, 5), read(1, 5), write(0, 7), write(1, 8)]),
+            Some([2, 3])
+        );
+        assert_eq!(
+            overwritten(&[read(0, 5), write(0, 7), read(1, 7), write(1, 10)]),
+            None
+        );
+        assert_eq!(
+            overwritten(&[missing, write(0, 7), write(1, 0)]),
+            Some([1, 2])
+        );
+        assert_eq!(
+            overwritten(&[write(0, 7), write(1, 8)]),
+            None,
+            "each may hold the whole sum"
+        );
     }
 
     #[test]

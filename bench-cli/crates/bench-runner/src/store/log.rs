@@ -79,7 +79,11 @@ impl Log {
 
     /// Prints the buffered lines, and stops buffering.
     pub fn release(&mut self) {
-        self.held.take().into_iter().flatten().for_each(|line| self.show(&line));
+        self.held
+            .take()
+            .into_iter()
+            .flatten()
+            .for_each(|line| self.show(&line));
     }
 
     pub(crate) fn mute(&mut self) {
@@ -172,5 +176,7 @@ impl Log {
 
 /// Formats the local date and time for a log line.
 fn now() -> impl std::fmt::Display {
-    ZonedDateTime::now().strftime("%Y-%m-%d %H:%M:%S,%3f").to_string()
+    ZonedDateTime::now()
+        .strftime("%Y-%m-%d %H:%M:%S,%3f")
+        .to_string()
 }

@@ -62,7 +62,11 @@ impl Store {
         // The directory is named after the current millisecond. If another run has taken that name, try
         // again.
         let path = loop {
-            let path = runs.join(ZonedDateTime::now().strftime("%Y%m%dT%H%M%S%.3f%z").to_string());
+            let path = runs.join(
+                ZonedDateTime::now()
+                    .strftime("%Y%m%dT%H%M%S%.3f%z")
+                    .to_string(),
+            );
             match fs::create_dir(&path) {
                 Ok(()) => break path,
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -92,7 +96,10 @@ impl Store {
 
     /// Atomically points the symlink `folder/name` at the run's directory, by a relative path.
     fn link(&self, folder: &Path, name: &str) -> io::Result<()> {
-        let (link, target) = (folder.join(name), self.path.strip_prefix(folder).unwrap_or(&self.path));
+        let (link, target) = (
+            folder.join(name),
+            self.path.strip_prefix(folder).unwrap_or(&self.path),
+        );
         let fresh = link.with_extension(format!("{}.new", std::process::id()));
         std::os::unix::fs::symlink(target, &fresh)
             .and_then(|()| fs::rename(&fresh, &link))
@@ -112,10 +119,12 @@ impl Store {
         write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
     ) -> io::Result<()> {
         let partial = self.file(&format!("{name}.partial"));
-        let result = File::create(&partial).map(BufWriter::new).and_then(|mut out| {
-            write(&mut out)?;
-            out.flush()
-        });
+        let result = File::create(&partial)
+            .map(BufWriter::new)
+            .and_then(|mut out| {
+                write(&mut out)?;
+                out.flush()
+            });
         result
             .and_then(|()| fs::rename(&partial, self.file(name)))
             .map_err(|error| with_path("write", &self.file(name), &error))
@@ -125,7 +134,11 @@ impl Store {
 /// Points the links `latest` at the run in the directory `run`.
 #[doc(hidden)]
 pub fn link_latest(run: &Path) -> io::Result<()> {
-    Store { root: run.ancestors().nth(2).unwrap_or(run).to_owned(), path: run.to_owned() }.link_latest()
+    Store {
+        root: run.ancestors().nth(2).unwrap_or(run).to_owned(),
+        path: run.to_owned(),
+    }
+    .link_latest()
 }
 
 /// Removes a run's directory, and the links that pointed at it.
@@ -134,7 +147,9 @@ pub fn remove_run(run: &Path) -> io::Result<()> {
     fs::remove_dir_all(run).map_err(|error| with_path("remove", run, &error))?;
     let folders = run.ancestors().skip(1).take(2);
     let links = folders.flat_map(|folder| ["latest", "current"].map(|name| folder.join(name)));
-    links.filter(|link| link.is_symlink() && !link.exists()).try_for_each(fs::remove_file)
+    links
+        .filter(|link| link.is_symlink() && !link.exists())
+        .try_for_each(fs::remove_file)
 }
 
 #[cfg(test)]

@@ -11,8 +11,10 @@ pub(crate) const FOLDER: &str = "node-logs";
 /// Lists the nodes that have a log in the run's `directory`, with n10 after n9.
 pub(crate) fn names(directory: &Path) -> Vec<String> {
     let name = |file: PathBuf| Some(file.file_name()?.to_str()?.strip_suffix(".log")?.to_owned());
-    let mut names: Vec<String> =
-        listing::paths(&directory.join(FOLDER)).into_iter().filter_map(name).collect();
+    let mut names: Vec<String> = listing::paths(&directory.join(FOLDER))
+        .into_iter()
+        .filter_map(name)
+        .collect();
     names.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     names
 }

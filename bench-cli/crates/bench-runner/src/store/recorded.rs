@@ -33,7 +33,11 @@ impl RecordedRun {
     /// # Errors
     /// If there is no history, or the history belongs to a different workload.
     pub fn read(path: &Path, workload: Option<WorkloadKind>) -> anyhow::Result<RecordedRun> {
-        let file = if path.is_dir() { folder_of_run(path).join("history.edn") } else { path.to_owned() };
+        let file = if path.is_dir() {
+            folder_of_run(path).join("history.edn")
+        } else {
+            path.to_owned()
+        };
         let folder = file.parent().unwrap_or(Path::new("")).to_owned();
         let mut run = RecordedRun {
             invocation: Invocation::read(&folder),
@@ -43,30 +47,48 @@ impl RecordedRun {
         };
         run.history = match fs::read(&file) {
             // A run that crashed before its first operation has no history, so use an empty one.
-            Err(_) if run.crash.is_some() => History::new(workload.or(run.workload()).unwrap_or_default()),
+            Err(_) if run.crash.is_some() => {
+                History::new(workload.or(run.workload()).unwrap_or_default())
+            }
             Err(_) if path.is_dir() && is_interrupted(&run.folder) => bail!(
                 "the run in {} was interrupted or is still going on: it has no history.edn, and its net-journal is \
                  incomplete; let Maelstrom run to its end",
                 run.folder.display()
             ),
             read => {
-                let problem =
-                    || format!("cannot read {}; name a run, its history.edn, or a store", file.display());
+                let problem = || {
+                    format!(
+                        "cannot read {}; name a run, its history.edn, or a store",
+                        file.display()
+                    )
+                };
                 run.parse(&file, read.with_context(problem)?, workload)?
             }
         };
-        run.history.set_nodes(&node_logs::names(&run.folder), usize::MAX);
+        run.history
+            .set_nodes(&node_logs::names(&run.folder), usize::MAX);
         Ok(run)
     }
 
-    fn parse(&self, file: &Path, bytes: Vec<u8>, workload: Option<WorkloadKind>) -> anyhow::Result<History> {
+    fn parse(
+        &self,
+        file: &Path,
+        bytes: Vec<u8>,
+        workload: Option<WorkloadKind>,
+    ) -> anyhow::Result<History> {
         let text = text::decode(bytes)
             .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
         if edn::parse(&text).is_ok_and(|value| value.get(":valid?").is_some()) {
             let history = file.with_file_name("history.edn");
-            bail!("{} has the results of a run; check its history: {}", file.display(), history.display());
+            bail!(
+                "{} has the results of a run; check its history: {}",
+                file.display(),
+                history.display()
+            );
         }
-        let Some(workload) = workload.or_else(|| history::file::workload_of(&text, self.workload())) else {
+        let Some(workload) =
+            workload.or_else(|| history::file::workload_of(&text, self.workload()))
+        else {
             bail!(
                 "{} has no read that tells whether it is of a set or of a counter; say which with -w g-set, \
                  -w g-counter or -w pn-counter",
@@ -101,7 +123,9 @@ impl RecordedRun {
 pub fn folder_of_run(folder: &Path) -> PathBuf {
     let has_history = |run: &Path| run.join("history.edn").exists() || crash(run).is_some();
     let has_begun = |run: &Path| run.join(net_journal::FOLDER).is_dir();
-    find_run(folder, has_history).or_else(|| find_run(folder, has_begun)).unwrap_or_else(|| folder.to_owned())
+    find_run(folder, has_history)
+        .or_else(|| find_run(folder, has_begun))
+        .unwrap_or_else(|| folder.to_owned())
 }
 
 fn find_run(folder: &Path, is_run: impl Fn(&Path) -> bool) -> Option<PathBuf> {
@@ -110,9 +134,17 @@ fn find_run(folder: &Path, is_run: impl Fn(&Path) -> bool) -> Option<PathBuf> {
         return Some(run);
     }
     // A store that was copied may have lost its `latest` links, so search its folders for the newest run.
-    let folders = |folder: &Path| listing::paths(folder).into_iter().filter(|path| path.is_dir());
-    let workloads = [folder.join("store"), folder.to_owned()].into_iter().flat_map(|store| folders(&store));
-    let runs = workloads.flat_map(|workload| folders(&workload)).filter(|run| is_run(run));
+    let folders = |folder: &Path| {
+        listing::paths(folder)
+            .into_iter()
+            .filter(|path| path.is_dir())
+    };
+    let workloads = [folder.join("store"), folder.to_owned()]
+        .into_iter()
+        .flat_map(|store| folders(&store));
+    let runs = workloads
+        .flat_map(|workload| folders(&workload))
+        .filter(|run| is_run(run));
     // Folders are named by their start time.
     runs.max_by_key(|run| run.file_name().map(ToOwned::to_owned))
 }
@@ -120,7 +152,10 @@ fn find_run(folder: &Path, is_run: impl Fn(&Path) -> bool) -> Option<PathBuf> {
 /// Returns whether Maelstrom never closed the journal in `folder`, which it does even if a node crashes.
 fn is_interrupted(folder: &Path) -> bool {
     !folder.join("results.edn").exists()
-        && matches!(Recording::read(folder), Err(net_journal::Error::Empty | net_journal::Error::Incomplete))
+        && matches!(
+            Recording::read(folder),
+            Err(net_journal::Error::Empty | net_journal::Error::Incomplete)
+        )
 }
 
 pub(super) fn metrics(folder: &Path) -> Option<edn::Value> {
@@ -133,6 +168,8 @@ pub fn crash(folder: &Path) -> Option<String> {
     if folder.join("results.edn").exists() {
         return None;
     }
-    let ours = metrics(folder).and_then(|metrics| AbortReason::read(&metrics)).map(|broken| broken.reason);
+    let ours = metrics(folder)
+        .and_then(|metrics| AbortReason::read(&metrics))
+        .map(|broken| broken.reason);
     ours.or_else(|| reported_crash(&folder.join(maelstrom_log::FILE)))
 }

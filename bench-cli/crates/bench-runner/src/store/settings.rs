@@ -17,12 +17,16 @@ pub const BATCHER_KEY: &str = "batcher-ms";
 
 /// Writes a map from each flag's name to its value, as typed on a command line.
 pub(crate) fn write(store: &Store, config: &TestConfig) -> io::Result<()> {
-    let settings = SettingDef::ALL.iter().map(|setting| (setting.flag(), setting.text_of(&config.settings)));
+    let settings = SettingDef::ALL
+        .iter()
+        .map(|setting| (setting.flag(), setting.text_of(&config.settings)));
     let entries = settings.chain([("seed".to_owned(), config.seed.to_string())]);
     let batcher = batcher::timeout_in(&config.node.env);
-    let entries =
-        entries.chain(batcher.map(|timeout| (BATCHER_KEY.to_owned(), timeout.as_millis().to_string())));
-    let lines: Vec<String> = entries.map(|(flag, text)| format!(":{flag} {}", Value::Str(text))).collect();
+    let entries = entries
+        .chain(batcher.map(|timeout| (BATCHER_KEY.to_owned(), timeout.as_millis().to_string())));
+    let lines: Vec<String> = entries
+        .map(|(flag, text)| format!(":{flag} {}", Value::Str(text)))
+        .collect();
     store.write(FILE, &format!("{{{}}}", lines.join(",\n ")))
 }
 

@@ -31,7 +31,8 @@ pub(crate) fn note(directory: &Path, status: ExitStatus) {
 
 /// Returns whether a node of the run in `directory` was terminated. Under Maelstrom, only the `log` tells.
 pub fn has_happened(directory: &Path, log: &str) -> bool {
-    directory.join(FILE).exists() || maelstrom_log::crash_status(log).is_some_and(is_termination_code)
+    directory.join(FILE).exists()
+        || maelstrom_log::crash_status(log).is_some_and(is_termination_code)
 }
 
 #[cfg(test)]
@@ -45,8 +46,9 @@ mod tests {
             note(run.path(), ExitStatus::from_raw(raw_status));
             assert_eq!(has_happened(run.path(), ""), expected, "{raw_status}");
         }
-        let log =
-            |status| format!("Test crashed!\nNode n1 crashed with exit status {status}. Before crashing");
+        let log = |status| {
+            format!("Test crashed!\nNode n1 crashed with exit status {status}. Before crashing")
+        };
         assert!(has_happened(Path::new("none"), &log(143)));
         assert!(!has_happened(Path::new("none"), &log(1)));
     }

@@ -42,21 +42,36 @@ impl StoredVerdict {
     /// Reads the verdict of the run in `folder`. Maelstrom and earlier releases stored none, so their runs are judged
     /// by their results and findings.
     pub fn read(folder: &Path) -> StoredVerdict {
-        let stored = text::read(&folder.join(FILE)).ok().and_then(|text| serde_json::from_str(&text).ok());
+        let stored = text::read(&folder.join(FILE))
+            .ok()
+            .and_then(|text| serde_json::from_str(&text).ok());
         stored.unwrap_or_else(|| StoredVerdict::from_results(folder))
     }
 
     fn from_results(folder: &Path) -> StoredVerdict {
         let (outcome, reason) = match (validity(folder), recorded::crash(folder)) {
             (None, Some(crash)) => (Outcome::Failed, crash),
-            (None, None) => {
-                (Outcome::Undecided, "it has no results; it is running or was interrupted".to_owned())
-            }
+            (None, None) => (
+                Outcome::Undecided,
+                "it has no results; it is running or was interrupted".to_owned(),
+            ),
             (validity, _) => {
                 let findings = Findings::read(folder).unwrap_or_default();
-                let judgement =
-                    judge(&Evidence { findings, validity, ..Evidence::default() }, Policy::CHALLENGE);
-                (judgement.answer().into(), judgement.lead().map(|lead| lead.headline()).unwrap_or_default())
+                let judgement = judge(
+                    &Evidence {
+                        findings,
+                        validity,
+                        ..Evidence::default()
+                    },
+                    Policy::CHALLENGE,
+                );
+                (
+                    judgement.answer().into(),
+                    judgement
+                        .lead()
+                        .map(|lead| lead.headline())
+                        .unwrap_or_default(),
+                )
             }
         };
         let sentence = match outcome {
@@ -84,15 +99,26 @@ mod tests {
     #[test]
     fn the_stored_verdict_outweighs_the_results() {
         let folder = tempfile::tempdir().unwrap();
-        assert_eq!(StoredVerdict::read(folder.path()).outcome, Outcome::Undecided);
+        assert_eq!(
+            StoredVerdict::read(folder.path()).outcome,
+            Outcome::Undecided
+        );
         for (file, text, outcome) in [
             ("results.edn", "{:valid? false}", Outcome::Failed),
             ("results.edn", "{:valid? :unknown}", Outcome::Undecided),
             ("results.edn", "{:valid? true}", Outcome::Passed),
-            (FILE, r#"{"outcome":"failed","sentence":"Test failed: x"}"#, Outcome::Failed),
+            (
+                FILE,
+                r#"{"outcome":"failed","sentence":"Test failed: x"}"#,
+                Outcome::Failed,
+            ),
         ] {
             std::fs::write(folder.path().join(file), text).unwrap();
-            assert_eq!(StoredVerdict::read(folder.path()).outcome, outcome, "{text}");
+            assert_eq!(
+                StoredVerdict::read(folder.path()).outcome,
+                outcome,
+                "{text}"
+            );
         }
     }
 }

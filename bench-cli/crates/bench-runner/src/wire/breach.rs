@@ -16,7 +16,12 @@ use crate::quote::quote;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Breach {
     /// A request got no answer but this `body`, whose `in_reply_to` is missing or wrong.
-    UnmatchedReply { request: String, msg_id: u64, in_reply_to: Json, body: String },
+    UnmatchedReply {
+        request: String,
+        msg_id: u64,
+        in_reply_to: Json,
+        body: String,
+    },
     /// A line has several messages. Holds the first that was dropped.
     SharedLine(String),
 }
@@ -30,16 +35,28 @@ impl Breach {
         values.next()?.ok()?;
         let rest = &line[values.byte_offset()..];
         let rest = &rest[rest.find('{')?..];
-        parse_line(rest).is_ok().then(|| Breach::SharedLine(quote(rest)))
+        parse_line(rest)
+            .is_ok()
+            .then(|| Breach::SharedLine(quote(rest)))
     }
 
     /// Describes what the node did, as a phrase to follow its name.
     pub(crate) fn what(&self) -> String {
         match self {
-            Breach::UnmatchedReply { request, in_reply_to: Json::Null, body, .. } => {
+            Breach::UnmatchedReply {
+                request,
+                in_reply_to: Json::Null,
+                body,
+                ..
+            } => {
                 format!("answered {request} without in_reply_to: {body}")
             }
-            Breach::UnmatchedReply { request, msg_id, in_reply_to, body } => {
+            Breach::UnmatchedReply {
+                request,
+                msg_id,
+                in_reply_to,
+                body,
+            } => {
                 format!(
                     "answered {request} with in_reply_to {} instead of {msg_id}: {body}",
                     short(in_reply_to)
@@ -84,7 +101,9 @@ struct Client {
 impl Client {
     /// Returns whether `reply` may be a late or repeated answer to some request.
     fn has_asked_for(&self, reply: &Head) -> bool {
-        let Some(id) = reply.in_reply_to.as_u64() else { return false };
+        let Some(id) = reply.in_reply_to.as_u64() else {
+            return false;
+        };
         match reply.r#type.strip_suffix("_ok") {
             Some(request) => self.asked.contains(&(id, request.to_owned())),
             None => self.asked.iter().any(|(asked, _)| *asked == id),
@@ -105,22 +124,34 @@ pub(crate) fn unmatched_replies<'a>(
         let head = || serde_json::from_str::<Head>(body).unwrap_or_default();
         match (src, dest) {
             (Address::Client(_), _) => {
-                let (Head { r#type, msg_id, .. }, client) = (head(), clients.entry(src).or_default());
+                let (Head { r#type, msg_id, .. }, client) =
+                    (head(), clients.entry(src).or_default());
                 client.pending = msg_id.as_u64().map(|id| (id, r#type));
                 client.asked.extend(client.pending.clone());
             }
             (Address::Node(node), Address::Client(_)) => {
                 let (reply, client) = (head(), clients.entry(dest).or_default());
                 let answered = reply.in_reply_to.as_u64();
-                let is_right = client.pending.take_if(|(id, _)| Some(*id) == answered).is_some();
+                let is_right = client
+                    .pending
+                    .take_if(|(id, _)| Some(*id) == answered)
+                    .is_some();
                 if is_right || client.has_asked_for(&reply) {
                     suspects.remove(&(dest, answered.unwrap_or_default()));
                 } else if let Some((msg_id, request)) = client.pending.clone()
-                    && (reply.r#type == "error" || reply.r#type.strip_suffix("_ok") == Some(&request))
+                    && (reply.r#type == "error"
+                        || reply.r#type.strip_suffix("_ok") == Some(&request))
                 {
                     let (in_reply_to, body) = (reply.in_reply_to, quote(body));
-                    let breach = Breach::UnmatchedReply { request, msg_id, in_reply_to, body };
-                    suspects.entry((dest, msg_id)).or_insert((index, node, breach));
+                    let breach = Breach::UnmatchedReply {
+                        request,
+                        msg_id,
+                        in_reply_to,
+                        body,
+                    };
+                    suspects
+                        .entry((dest, msg_id))
+                        .or_insert((index, node, breach));
                 }
             }
             _ => {}
@@ -149,20 +180,41 @@ mod tests {
             (node, client, r#"{"type":"add_ok","in_reply_to":1}"#),
             (client, node, r#"{"type":"read","msg_id":2}"#),
         ];
-        let messages = before.into_iter().chain(replies.iter().map(|reply| (node, client, *reply)));
-        unmatched_replies(messages).iter().map(|(_, breach)| breach.what()).collect()
+        let messages = before
+            .into_iter()
+            .chain(replies.iter().map(|reply| (node, client, *reply)));
+        unmatched_replies(messages)
+            .iter()
+            .map(|(_, breach)| breach.what())
+            .collect()
     }
 
     #[test]
     fn a_reply_that_its_client_cannot_match_is_a_breach() {
         for (reply, expected) in [
             (r#"{"type":"read_ok"}"#, "read without in_reply_to"),
-            (r#"{"type":"error","code":11,"in_reply_to":null}"#, "read without in_reply_to"),
-            (r#"{"type":"read_ok","in_reply_to":0}"#, "in_reply_to 0 instead of 2"),
-            (r#"{"type":"read_ok","in_reply_to":1}"#, "in_reply_to 1 instead of 2"),
-            (r#"{"type":"read_ok","in_reply_to":"2"}"#, r#"in_reply_to "2" instead of 2"#),
+            (
+                r#"{"type":"error","code":11,"in_reply_to":null}"#,
+                "read without in_reply_to",
+            ),
+            (
+                r#"{"type":"read_ok","in_reply_to":0}"#,
+                "in_reply_to 0 instead of 2",
+            ),
+            (
+                r#"{"type":"read_ok","in_reply_to":1}"#,
+                "in_reply_to 1 instead of 2",
+            ),
+            (
+                r#"{"type":"read_ok","in_reply_to":"2"}"#,
+                r#"in_reply_to "2" instead of 2"#,
+            ),
         ] {
-            assert!(said(&[reply]).contains(expected), "{reply}: {}", said(&[reply]));
+            assert!(
+                said(&[reply]).contains(expected),
+                "{reply}: {}",
+                said(&[reply])
+            );
         }
     }
 
@@ -173,7 +225,11 @@ mod tests {
             &[r#"{"type":"add_ok","in_reply_to":1}"#],
             &[r#"{"type":"error","code":0,"in_reply_to":1}"#],
             &[r#"{"type":"gossip"}"#],
-            &[r#"{"type":"read_ok"}"#, r#"{"type":"read_ok","in_reply_to":2}"#, r#"{"type":"read_ok"}"#],
+            &[
+                r#"{"type":"read_ok"}"#,
+                r#"{"type":"read_ok","in_reply_to":2}"#,
+                r#"{"type":"read_ok"}"#,
+            ],
         ] {
             assert_eq!(said(replies), "", "{replies:?}");
         }

@@ -81,10 +81,16 @@ pub fn parse_line(line: &str) -> Result<NodeMessage<'_>, BadLine> {
         && let Ok(envelope) = serde_json::from_str::<Envelope<'_>>(line)
         && envelope.body.get().starts_with('{')
     {
-        return Ok(NodeMessage { src: envelope.src, dest: envelope.dest, body: envelope.body.get().into() });
+        return Ok(NodeMessage {
+            src: envelope.src,
+            dest: envelope.dest,
+            body: envelope.body.get().into(),
+        });
     }
     let Json::Object(fields) = first_value(line)? else {
-        return Err(BadLine::Malformed("the message is not an object".to_owned()));
+        return Err(BadLine::Malformed(
+            "the message is not an object".to_owned(),
+        ));
     };
     from_fields(fields)
 }
@@ -120,9 +126,17 @@ fn from_fields(mut message: Object) -> Result<NodeMessage<'static>, BadLine> {
         Some(id) => problems.push(format!("id is {}, which is not an integer", short(&id))),
         None => {}
     }
-    problems.extend(message.keys().map(|key| format!("the key {key:?} is not allowed")));
+    problems.extend(
+        message
+            .keys()
+            .map(|key| format!("the key {key:?} is not allowed")),
+    );
     if problems.is_empty() {
-        return Ok(NodeMessage { src: src.into(), dest: dest.into(), body: body.as_str().into() });
+        return Ok(NodeMessage {
+            src: src.into(),
+            dest: dest.into(),
+            body: body.as_str().into(),
+        });
     }
     Err(BadLine::Malformed(problems.join("; ")))
 }
@@ -145,7 +159,10 @@ pub fn line(id: u64, src: &str, dest: &str, body: &Body) -> String {
 impl Payload for Body {
     fn init(node: NodeId, names: &[String], msg_id: u64) -> Body {
         let name = Json::from(&*names[node.index()]);
-        Body::request(&Call::new("init", [("node_id", name), ("node_ids", names.into())]), msg_id)
+        Body::request(
+            &Call::new("init", [("node_id", name), ("node_ids", names.into())]),
+            msg_id,
+        )
     }
 
     fn request(call: &Call, msg_id: u64) -> Body {
@@ -164,13 +181,19 @@ impl Payload for Body {
     fn reply(self) -> Reply {
         let mut body = self.body();
         if self.0.len() > MAX_TEXT_BYTES {
-            body = body.into_iter().map(|(key, value)| (truncate_text(key), truncate_texts(value))).collect();
+            body = body
+                .into_iter()
+                .map(|(key, value)| (truncate_text(key), truncate_texts(value)))
+                .collect();
         }
         if body.get("type").and_then(Json::as_str) != Some("error") {
             return Reply::Body(body);
         }
         let code = body.get("code").and_then(Json::as_i64);
-        Reply::Error { code, text: body.get("text").map_or(Value::Nil, to_edn) }
+        Reply::Error {
+            code,
+            text: body.get("text").map_or(Value::Nil, to_edn),
+        }
     }
 
     fn elements(&self, msg_id: u64, field: &str) -> Option<Vec<Element>> {
@@ -190,7 +213,9 @@ impl Payload for Body {
             _ => return None,
         };
         let is_answer = (read.r#type, read.in_reply_to) == ("read_ok", msg_id);
-        let elements = elements.into_iter().map(|element| Element::from_int(element.into()));
+        let elements = elements
+            .into_iter()
+            .map(|element| Element::from_int(element.into()));
         if is_answer { elements.collect() } else { None }
     }
 
@@ -213,7 +238,11 @@ impl Payload for Body {
 
     /// Parses the body. Returns an empty object if the text is not a JSON object.
     fn body(&self) -> Object {
-        if let Ok(Json::Object(body)) = first_value(&self.0) { body } else { Object::new() }
+        if let Ok(Json::Object(body)) = first_value(&self.0) {
+            body
+        } else {
+            Object::new()
+        }
     }
 
     fn of_service(body: &Json) -> Body {
@@ -229,9 +258,10 @@ fn truncate_texts(value: Json) -> Json {
             Json::String(truncate_text(number.to_string()))
         }
         Json::Array(items) => items.into_iter().map(truncate_texts).collect(),
-        Json::Object(fields) => {
-            fields.into_iter().map(|(key, value)| (truncate_text(key), truncate_texts(value))).collect()
-        }
+        Json::Object(fields) => fields
+            .into_iter()
+            .map(|(key, value)| (truncate_text(key), truncate_texts(value)))
+            .collect(),
         other => other,
     }
 }
@@ -246,7 +276,11 @@ fn truncate_text(text: String) -> String {
     let mut hasher = DefaultHasher::new();
     text.hash(&mut hasher);
     let start = &text[..text.floor_char_boundary(PREFIX_BYTES)];
-    format!("{start}… ({} bytes, hash {:x})", text.len(), hasher.finish())
+    format!(
+        "{start}… ({} bytes, hash {:x})",
+        text.len(),
+        hasher.finish()
+    )
 }
 
 #[cfg(test)]
@@ -261,23 +295,40 @@ mod tests {
         let reply = |body: &str| Body::from(body).reply();
         assert_eq!(
             reply(r#"{"type":"error","in_reply_to":1,"code":11,"text":"later"}"#),
-            Reply::Error { code: Some(11), text: Value::Str("later".into()) }
+            Reply::Error {
+                code: Some(11),
+                text: Value::Str("later".into())
+            }
         );
         let without = reply(r#"{"type":"error","in_reply_to":1,"code":"x"}"#);
-        assert_eq!(without, Reply::Error { code: None, text: Value::Nil });
-        assert!(matches!(reply(r#"{"type":"read_ok","messages":[1]}"#), Reply::Body(_)));
+        assert_eq!(
+            without,
+            Reply::Error {
+                code: None,
+                text: Value::Nil
+            }
+        );
+        assert!(matches!(
+            reply(r#"{"type":"read_ok","messages":[1]}"#),
+            Reply::Body(_)
+        ));
     }
 
     #[test]
     fn long_texts_in_replies_are_cut_and_stay_different() {
         let reply = |last: char| {
             let long = "é".repeat(MAX_TEXT_BYTES) + &last.to_string();
-            let Reply::Body(body) = Body::from(&*format!(r#"{{"value":["{long}",1]}}"#)).reply() else {
+            let Reply::Body(body) = Body::from(&*format!(r#"{{"value":["{long}",1]}}"#)).reply()
+            else {
                 panic!("not a body")
             };
             body["value"].to_string()
         };
-        assert!(reply('a').contains("é… (131073 bytes, hash "), "{}", reply('a'));
+        assert!(
+            reply('a').contains("é… (131073 bytes, hash "),
+            "{}",
+            reply('a')
+        );
         assert!(reply('a').len() < 300 && reply('a') == reply('a') && reply('a') != reply('b'));
     }
 
@@ -285,7 +336,10 @@ mod tests {
     fn usual_reads_are_read_without_a_tree() {
         let elements = |body: &str, field| Body::from(body).elements(7, field);
         let read = r#"{"type":"read_ok","messages":[3,1],"msg_id":4,"in_reply_to":7}"#;
-        assert_eq!(elements(read, "messages"), Some([3, 1].map(Element::generated).into()));
+        assert_eq!(
+            elements(read, "messages"),
+            Some([3, 1].map(Element::generated).into())
+        );
         assert_eq!(elements(read, "value"), None);
         for other in [
             r#"{"type":"read_ok","messages":[1],"in_reply_to":8}"#,
@@ -303,7 +357,10 @@ mod tests {
     #[test]
     fn in_reply_to_is_found_among_other_fields() {
         let answers = |body: &str| Body::from(body).in_reply_to();
-        assert_eq!(answers(r#"{"messages":[1,2],"in_reply_to":7,"type":"read_ok"}"#), Some(7));
+        assert_eq!(
+            answers(r#"{"messages":[1,2],"in_reply_to":7,"type":"read_ok"}"#),
+            Some(7)
+        );
         assert_eq!(answers(r#"{"in_reply_to":1,"in_reply_to":7}"#), Some(7));
         assert_eq!(answers(r#"{"type":"gossip"}"#), None);
         assert_eq!(answers(r#"{"in_reply_to":"7"}"#), None);
@@ -312,7 +369,10 @@ mod tests {
     #[test]
     fn the_kind_is_the_outermost_type() {
         let kind = |body: &str| Body::from(body).kind().map(Cow::into_owned);
-        assert_eq!(kind(r#"{"entry":{"type":"write"},"type":"append"}"#).as_deref(), Some("append"));
+        assert_eq!(
+            kind(r#"{"entry":{"type":"write"},"type":"append"}"#).as_deref(),
+            Some("append")
+        );
         assert_eq!(kind(r#"{"type":"a","type":"b"}"#).as_deref(), Some("b"));
         assert_eq!(kind(r#"{"type":1}"#), None);
     }
@@ -329,7 +389,10 @@ mod tests {
                 Body::request(&Call::new("add", [("delta", (-3).into())]), 2),
                 r#"{"type":"add","delta":-3,"msg_id":2}"#,
             ),
-            (Body::request(&Call::plain("read"), 1), r#"{"type":"read","msg_id":1}"#),
+            (
+                Body::request(&Call::plain("read"), 1),
+                r#"{"type":"read","msg_id":1}"#,
+            ),
         ] {
             assert_eq!(&*request.0, expected);
         }
@@ -338,7 +401,10 @@ mod tests {
     #[test]
     fn a_written_line_reads_back() {
         let out = line(9, "c4", "n0", &r#"{"type":"read"}"#.into());
-        assert_eq!(out, "{\"id\":9,\"src\":\"c4\",\"dest\":\"n0\",\"body\":{\"type\":\"read\"}}\n");
+        assert_eq!(
+            out,
+            "{\"id\":9,\"src\":\"c4\",\"dest\":\"n0\",\"body\":{\"type\":\"read\"}}\n"
+        );
         assert!(parse_line(&out).is_ok());
     }
 
@@ -363,24 +429,49 @@ mod tests {
             r#"{"src":"n0","dest":"c1","body":{"type":"y"},"body":{"type":"x"}},"#.to_owned(),
             r#"{"src":"n0","dest":"c1","body":{"type":"y","type":"x"}},"#.to_owned(),
             r#"{"id":7,"src":"n0","dest":"c1","body":{"type":"x"}}"#.to_owned(),
-            r#"{"id":-123456789012345678901234567890,"src":"n0","dest":"c1","body":{"type":"x"}}"#.to_owned(),
+            r#"{"id":-123456789012345678901234567890,"src":"n0","dest":"c1","body":{"type":"x"}}"#
+                .to_owned(),
         ] {
             assert_eq!(body(&line), r#"{"type":"x"}"#, "{line}");
         }
         for (line, expected) in [
-            ("{\"src\":\"n0\",\"dest\":\"c1\",\"body\":{\"a\":\"b\tc\"}}", r#"{"a":"b\tc"}"#),
+            (
+                "{\"src\":\"n0\",\"dest\":\"c1\",\"body\":{\"a\":\"b\tc\"}}",
+                r#"{"a":"b\tc"}"#,
+            ),
             (r#"{"src":"n0","dest":"c1"}"#, "{}"),
             (r#"{"src":"n0","dest":"c1","body":null}"#, "{}"),
             (r#"{"src":"n0","dest":"c1","body":[]}"#, "{}"),
             (r#"{"src":"n0","dest":"c1","body":""}"#, "{}"),
-            (r#"{"id":null,"src":"n0","dest":"c1","body":{}}"#, "id is null, which is not an integer"),
-            (r#"{"id":1.0,"src":"n0","dest":"c1","body":{}}"#, "id is 1.0, which is not an integer"),
-            (r#"{"id":"1","src":"n0","dest":"c1","body":{}}"#, r#"id is "1", which is not an integer"#),
-            (r#"{"src":"n0","dest":"c1","body":3}"#, "body is 3, which is not an object"),
-            (r#"{"src":null,"body":{}}"#, "src is null, which is not a string; the key \"dest\" is missing"),
-            (r#"{"src":"n0","dest":"c1","body":{},"type":"x"}"#, "the key \"type\" is not allowed"),
+            (
+                r#"{"id":null,"src":"n0","dest":"c1","body":{}}"#,
+                "id is null, which is not an integer",
+            ),
+            (
+                r#"{"id":1.0,"src":"n0","dest":"c1","body":{}}"#,
+                "id is 1.0, which is not an integer",
+            ),
+            (
+                r#"{"id":"1","src":"n0","dest":"c1","body":{}}"#,
+                r#"id is "1", which is not an integer"#,
+            ),
+            (
+                r#"{"src":"n0","dest":"c1","body":3}"#,
+                "body is 3, which is not an object",
+            ),
+            (
+                r#"{"src":null,"body":{}}"#,
+                "src is null, which is not a string; the key \"dest\" is missing",
+            ),
+            (
+                r#"{"src":"n0","dest":"c1","body":{},"type":"x"}"#,
+                "the key \"type\" is not allowed",
+            ),
             ("[]", "the message is not an object"),
-            ("NaN", "not well-formed JSON: expected value at line 1 column 1"),
+            (
+                "NaN",
+                "not well-formed JSON: expected value at line 1 column 1",
+            ),
         ] {
             assert_eq!(body(line), expected, "{line}");
         }
@@ -390,7 +481,9 @@ mod tests {
             "]".repeat(1_000)
         );
         assert!(
-            body(&deep).starts_with("not well-formed JSON: arrays and objects nest deeper than 1000 levels")
+            body(&deep).starts_with(
+                "not well-formed JSON: arrays and objects nest deeper than 1000 levels"
+            )
         );
     }
 
@@ -433,11 +526,19 @@ mod tests {
             Just("nan"),
             Just("{}"),
         ];
-        let key = prop_oneof![Just("src"), Just("dest"), Just("body"), Just("id"), Just("more")];
+        let key = prop_oneof![
+            Just("src"),
+            Just("dest"),
+            Just("body"),
+            Just("id"),
+            Just("more")
+        ];
         let end = prop_oneof![Just(""), Just(","), Just(" {}"), Just("\r")];
         let message = (prop::collection::vec((key, value), 0..6), end).prop_map(|(fields, end)| {
-            let fields: Vec<String> =
-                fields.iter().map(|(key, value)| format!("\"{key}\":{value}")).collect();
+            let fields: Vec<String> = fields
+                .iter()
+                .map(|(key, value)| format!("\"{key}\":{value}"))
+                .collect();
             format!(r#"{{"src":"n0","dest":"c1",{}}}{end}"#, fields.join(","))
         });
         prop_oneof![4 => message, 1 => ".{0,40}", 1 => any::<Vec<u8>>().prop_map(|bytes| String::from_utf8_lossy(&bytes).into_owned())]

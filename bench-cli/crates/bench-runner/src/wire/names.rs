@@ -12,7 +12,10 @@ pub struct AddressBook {
 
 impl AddressBook {
     pub fn new(names: &[String]) -> AddressBook {
-        AddressBook { names: names.to_vec(), by_name: names.iter().cloned().zip((0..).map(NodeId)).collect() }
+        AddressBook {
+            names: names.to_vec(),
+            by_name: names.iter().cloned().zip((0..).map(NodeId)).collect(),
+        }
     }
 
     /// Iterates over all nodes in index order.
@@ -29,7 +32,9 @@ impl AddressBook {
     pub fn address(&self, name: &str) -> Option<Address> {
         let node = || self.by_name.get(name).map(|&node| Address::Node(node));
         let service = || name.parse().ok().map(Address::Service);
-        node().or_else(|| client(name).map(Address::Client)).or_else(service)
+        node()
+            .or_else(|| client(name).map(Address::Client))
+            .or_else(service)
     }
 
     /// Returns the name of a node, client or service.

@@ -47,7 +47,9 @@ impl ProtocolError {
         match problem {
             _ if line.trim().is_empty() => ProtocolError::Empty,
             _ if line.starts_with(BYTE_ORDER_MARK) => ProtocolError::ByteOrderMark,
-            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => ProtocolError::Unfinished(shown),
+            BadLine::NotJson(NotJson::Syntax(error)) if error.is_eof() => {
+                ProtocolError::Unfinished(shown)
+            }
             BadLine::NotJson(_) => ProtocolError::NotJson(shown),
             BadLine::Malformed(reason) => ProtocolError::Malformed(reason.clone(), shown),
         }
@@ -59,7 +61,8 @@ impl ProtocolError {
         match self {
             ProtocolError::Empty => "printed an empty line to STDOUT".to_owned(),
             ProtocolError::ByteOrderMark => {
-                "printed a byte order mark to STDOUT: an invisible character before the message".to_owned()
+                "printed a byte order mark to STDOUT: an invisible character before the message"
+                    .to_owned()
             }
             ProtocolError::Unfinished(line) | ProtocolError::NotJson(line) => {
                 format!("printed a line to STDOUT which was not well-formed JSON: {line}")
@@ -70,18 +73,27 @@ impl ProtocolError {
             ProtocolError::NoMessage(known) => {
                 format!("printed a line to STDOUT that is not a message: {known}")
             }
-            ProtocolError::Sender(name) => format!("sent a message as {name:?}, which is not on the network"),
+            ProtocolError::Sender(name) => {
+                format!("sent a message as {name:?}, which is not on the network")
+            }
             ProtocolError::Receiver(name, line) => {
                 format!("sent a message to {name:?}, which is not on the network: {line}")
             }
             ProtocolError::Late(request, timeout) | ProtocolError::Resumed(request, timeout) => {
                 let timeout = humantime::format_duration(*timeout);
-                let stopped =
-                    if let ProtocolError::Resumed(..) = self { "resumed after --nemesis, and " } else { "" };
-                format!("{stopped}answered {request} after more than {timeout}, when its client had left")
+                let stopped = if let ProtocolError::Resumed(..) = self {
+                    "resumed after --nemesis, and "
+                } else {
+                    ""
+                };
+                format!(
+                    "{stopped}answered {request} after more than {timeout}, when its client had left"
+                )
             }
             ProtocolError::SecondInit => "answered init twice".to_owned(),
-            ProtocolError::Unwanted(line) => format!("sent a message to a client that had left: {line}"),
+            ProtocolError::Unwanted(line) => {
+                format!("sent a message to a client that had left: {line}")
+            }
         }
     }
 
@@ -91,7 +103,9 @@ impl ProtocolError {
             ProtocolError::Empty | ProtocolError::NotJson(_) | ProtocolError::NoMessage(_) => {
                 "Print only messages to STDOUT, and everything else to STDERR."
             }
-            ProtocolError::ByteOrderMark => "Write UTF-8 without it. In C#, that is new UTF8Encoding(false).",
+            ProtocolError::ByteOrderMark => {
+                "Write UTF-8 without it. In C#, that is new UTF8Encoding(false)."
+            }
             ProtocolError::Unfinished(_) => {
                 "The line ends before its message does. Write each message as one line, with a newline only at its end."
             }
@@ -101,8 +115,12 @@ impl ProtocolError {
             ProtocolError::Sender(_) | ProtocolError::Receiver(..) => {
                 "The names of all nodes are in node_ids of init."
             }
-            ProtocolError::Late(..) => "Answer a client first, and wait for other nodes after that.",
-            ProtocolError::Resumed(..) => "The node is not to blame. Use a shorter --nemesis-interval.",
+            ProtocolError::Late(..) => {
+                "Answer a client first, and wait for other nodes after that."
+            }
+            ProtocolError::Resumed(..) => {
+                "The node is not to blame. Use a shorter --nemesis-interval."
+            }
             ProtocolError::Unwanted(_) | ProtocolError::SecondInit => "Answer each request once.",
         }
     }
@@ -130,18 +148,35 @@ mod tests {
         const MESSAGE: &str = r#"{"src":"n0","dest":"c1","body":{}}"#;
         for (line, what, advice) in [
             ("", "an empty line", "everything else to STDERR"),
-            ("got 5 from c3", "not well-formed JSON: got 5 from c3", "everything else to STDERR"),
-            (&MESSAGE[..20], "not well-formed JSON: {\"src\"", "a newline only at its end"),
-            (&format!("\u{feff}{MESSAGE}"), "an invisible character before the message", "UTF-8 without it"),
+            (
+                "got 5 from c3",
+                "not well-formed JSON: got 5 from c3",
+                "everything else to STDERR",
+            ),
+            (
+                &MESSAGE[..20],
+                "not well-formed JSON: {\"src\"",
+                "a newline only at its end",
+            ),
+            (
+                &format!("\u{feff}{MESSAGE}"),
+                "an invisible character before the message",
+                "UTF-8 without it",
+            ),
             (
                 "{\"src\":\"n0\"}",
                 "a malformed message to STDOUT (the key \"dest\" is missing)",
                 "has the form",
             ),
         ] {
-            let refused =
-                ProtocolError::because(line, &message::parse_line(line).expect_err("not a message"));
-            assert!(refused.what().contains(what) && refused.advice().contains(advice), "{refused:?}");
+            let refused = ProtocolError::because(
+                line,
+                &message::parse_line(line).expect_err("not a message"),
+            );
+            assert!(
+                refused.what().contains(what) && refused.advice().contains(advice),
+                "{refused:?}"
+            );
         }
     }
 }

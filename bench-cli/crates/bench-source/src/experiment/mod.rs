@@ -60,7 +60,11 @@ pub struct Found {
 
 impl Found {
     fn batch_timer(notes: Vec<String>) -> Found {
-        Found { timer: Timer::Batch, notes, delays_values: false }
+        Found {
+            timer: Timer::Batch,
+            notes,
+            delays_values: false,
+        }
     }
 
     fn no_timer(evidence: &str) -> Found {
@@ -110,13 +114,19 @@ impl Effect<'_> {
     }
 
     fn weighted_saving(&self) -> f64 {
-        if self.adds_latency() { WEIGHT_WITH_LATENCY * self.saving() } else { self.saving() }
+        if self.adds_latency() {
+            WEIGHT_WITH_LATENCY * self.saving()
+        } else {
+            self.saving()
+        }
     }
 
     /// Returns whether nothing in the trials tells this constant from the `best` one.
     fn is_tied_with(&self, best: &Effect<'_>) -> bool {
         let saves_as_much = best.saving() < MIN_EFFECT || self.saving() >= TIE * best.saving();
-        self.adds_latency() == best.adds_latency() && self.size() >= TIE * best.size() && saves_as_much
+        self.adds_latency() == best.adds_latency()
+            && self.size() >= TIE * best.size()
+            && saves_as_much
     }
 
     pub fn describe(&self) -> String {
@@ -139,15 +149,24 @@ pub enum Effort {
 
 impl Source {
     /// Varies the constant that is the batch timeout, unless the node reads that from its environment, or has none.
-    pub fn find_timeout(&mut self, conditions: &Conditions<'_>, effort: Effort) -> anyhow::Result<Found> {
+    pub fn find_timeout(
+        &mut self,
+        conditions: &Conditions<'_>,
+        effort: Effort,
+    ) -> anyhow::Result<Found> {
         let (mut found, varied) = match (effort, &self.candidates()[..]) {
             (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
                 (Found::batch_timer(Vec::new()), None)
             }
-            (_, []) => (Found::no_timer("the source has no constant that could be one"), None),
+            (_, []) => (
+                Found::no_timer("the source has no constant that could be one"),
+                None,
+            ),
             (Effort::ReadOnly, all) => {
-                let note =
-                    format!("the batch timeout would be found among:{}", self.list(BATCH_TIMEOUT, all));
+                let note = format!(
+                    "the batch timeout would be found among:{}",
+                    self.list(BATCH_TIMEOUT, all)
+                );
                 (Found::batch_timer(vec![note]), None)
             }
             (Effort::Experiment, _) => {
@@ -169,27 +188,36 @@ impl Source {
 
     /// Lists numbers whose unit is unknown, on lines that may start a timer.
     fn possible_timers(&self) -> Option<String> {
-        const WORDS: [&str; 8] =
-            ["sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay"];
+        const WORDS: [&str; 8] = [
+            "sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay",
+        ];
         let is_possible = |constant: &&Constant| {
             matches!(constant.form, Form::Number { value, unit: None, .. } if value > 0.0)
-                && WORDS.iter().any(|word| self.code(constant, None).to_lowercase().contains(word))
+                && WORDS
+                    .iter()
+                    .any(|word| self.code(constant, None).to_lowercase().contains(word))
         };
         let possible: Vec<&Constant> = self.constants.iter().filter(is_possible).take(6).collect();
         let list = self.list(BATCH_TIMEOUT, &possible);
         (!list.is_empty()).then(|| {
-            format!("if one of these numbers is its timer, add that flag, followed by :ms or :s{list}")
+            format!(
+                "if one of these numbers is its timer, add that flag, followed by :ms or :s{list}"
+            )
         })
     }
 
-    fn find_by_experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<(Found, Option<Varied>)> {
+    fn find_by_experiment(
+        &self,
+        conditions: &Conditions<'_>,
+    ) -> anyhow::Result<(Found, Option<Varied>)> {
         let Experiment { effects, untried } = self.experiment(conditions)?;
         let Some((best, others)) = effects.split_first() else {
             if self.mentions_variable() {
                 return Ok((Found::batch_timer(Vec::new()), None));
             }
-            let mut found =
-                Found::no_timer("doubling none of the node's durations changes its messages or its latency");
+            let mut found = Found::no_timer(
+                "doubling none of the node's durations changes its messages or its latency",
+            );
             found.notes.extend(untried);
             return Ok((found, None));
         };
@@ -203,14 +231,22 @@ impl Source {
             .map(|other| format!("also matters: --vary {}", self.described(other)))
             .collect();
         Ok((
-            Found { timer: Timer::Batch, notes, delays_values: best.adds_latency() },
+            Found {
+                timer: Timer::Batch,
+                notes,
+                delays_values: best.adds_latency(),
+            },
             Some(self.as_timeout(best.constant)?),
         ))
     }
 
     fn described(&self, effect: &Effect<'_>) -> String {
         let place = self.vary(&Varied::new(BATCH_TIMEOUT, effect.constant, None));
-        format!("{place}  {} ({})", self.code(effect.constant, None), effect.describe())
+        format!(
+            "{place}  {} ({})",
+            self.code(effect.constant, None),
+            effect.describe()
+        )
     }
 
     fn as_timeout(&self, constant: &Constant) -> anyhow::Result<Varied> {
@@ -240,7 +276,9 @@ impl Source {
 
     /// Returns whether the node may read its batch timeout from the environment.
     pub fn mentions_variable(&self) -> bool {
-        self.files.iter().any(|file| mentions_variable(&file.searchable(), file.language))
+        self.files
+            .iter()
+            .any(|file| mentions_variable(&file.searchable(), file.language))
     }
 
     /// Finds the timers that values wait for only if they are shorter than `wait_ms`. A batch that is full sooner hides them.
@@ -254,38 +292,73 @@ impl Source {
         const MAX_FACTOR: f64 = 0.25;
         let mut trials = Vec::new();
         for constant in constants {
-            let to_half_of_wait = constant.ms().map_or(MAX_FACTOR, |ms| wait_ms as f64 / 2.0 / ms);
+            let to_half_of_wait = constant
+                .ms()
+                .map_or(MAX_FACTOR, |ms| wait_ms as f64 / 2.0 / ms);
             trials.push(Trial::Scaled(constant, to_half_of_wait.min(MAX_FACTOR)));
         }
-        let changes = self.compare(Trial::AsWritten, &trials, conditions, clock)?.changes;
+        let changes = self
+            .compare(Trial::AsWritten, &trials, conditions, clock)?
+            .changes;
         let effects = constants
             .iter()
             .zip(changes)
-            .filter_map(|(constant, change)| Some(Effect { constant, change: change.ok()?.reversed() }));
-        Ok(ranked(effects.filter(Effect::adds_latency).collect(), clock))
+            .filter_map(|(constant, change)| {
+                Some(Effect {
+                    constant,
+                    change: change.ok()?.reversed(),
+                })
+            });
+        Ok(ranked(
+            effects.filter(Effect::adds_latency).collect(),
+            clock,
+        ))
     }
 
     /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
     fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Experiment<'_>> {
         let all = self.candidates();
         let ask = |why: &str, constants: &[&Constant]| {
-            UsageError::new(format!("{why}; name the batch timeout:{}", self.list(BATCH_TIMEOUT, constants)))
+            UsageError::new(format!(
+                "{why}; name the batch timeout:{}",
+                self.list(BATCH_TIMEOUT, constants)
+            ))
         };
         let clock = fastest_clock();
         let is_mentioned = self.mentions_variable();
         if is_mentioned {
             // Far apart, since a node may not batch at all at the shorter one.
-            let changes =
-                self.compare(Trial::Variable(100), &[Trial::Variable(800)], conditions, clock)?.changes;
-            if changes[0].as_ref().ok().is_none_or(|change| change.size() >= MIN_EFFECT_OF_VARIABLE) {
+            let changes = self
+                .compare(
+                    Trial::Variable(100),
+                    &[Trial::Variable(800)],
+                    conditions,
+                    clock,
+                )?
+                .changes;
+            if changes[0]
+                .as_ref()
+                .ok()
+                .is_none_or(|change| change.size() >= MIN_EFFECT_OF_VARIABLE)
+            {
                 return Ok(Experiment::default());
             }
         }
-        ensure!(all.len() <= MAX_CANDIDATES, ask("the node has too many durations to try each", &all));
-        let trials: Vec<Trial<'_>> = all.iter().map(|constant| Trial::Scaled(constant, 2.0)).collect();
-        let Comparison { changes, wait_ms } = self.compare(Trial::AsWritten, &trials, conditions, clock)?;
+        ensure!(
+            all.len() <= MAX_CANDIDATES,
+            ask("the node has too many durations to try each", &all)
+        );
+        let trials: Vec<Trial<'_>> = all
+            .iter()
+            .map(|constant| Trial::Scaled(constant, 2.0))
+            .collect();
+        let Comparison { changes, wait_ms } =
+            self.compare(Trial::AsWritten, &trials, conditions, clock)?;
         let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
-            Some(Effect { constant, change: *change.as_ref().ok()? })
+            Some(Effect {
+                constant,
+                change: *change.as_ref().ok()?,
+            })
         };
         let mut effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
         if let Some(wait_ms) = wait_ms
@@ -297,7 +370,11 @@ impl Source {
             }
         }
         let untried = all.iter().zip(changes).find_map(|(constant, change)| {
-            Some(format!("`{}` could not be doubled: {:#}", self.code(constant, None), change.err()?))
+            Some(format!(
+                "`{}` could not be doubled: {:#}",
+                self.code(constant, None),
+                change.err()?
+            ))
         });
         if let Some(best) = effects.first() {
             let tied: Vec<&Constant> = effects
@@ -306,7 +383,8 @@ impl Source {
                 .map(|effect| effect.constant)
                 .collect();
             // Where latency is measured and does not rise, the choice costs nothing, so either constant will do.
-            let is_free = !best.adds_latency() && conditions.settings.workload.has_stable_latencies();
+            let is_free =
+                !best.adds_latency() && conditions.settings.workload.has_stable_latencies();
             ensure!(
                 tied.len() == 1 || is_free,
                 ask(
@@ -322,7 +400,11 @@ impl Source {
 /// Drops the effects that may be noise, and sorts the others, the likeliest batch timeout first.
 fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
     // In real time, each launch shifts the timers differently, even with one seed.
-    let least = if clock == ClockKind::Real { 2.0 * MIN_EFFECT } else { MIN_EFFECT };
+    let least = if clock == ClockKind::Real {
+        2.0 * MIN_EFFECT
+    } else {
+        MIN_EFFECT
+    };
     effects.retain(|effect| effect.size() >= least);
     if effects.iter().any(|effect| effect.saving() >= least) {
         effects.sort_by(|a, b| b.weighted_saving().total_cmp(&a.weighted_saving()));
@@ -344,7 +426,9 @@ fn mentions_variable(code: &str, language: Language) -> bool {
     let has_bare_names = language == Language::Other(true, "#");
     code.contains("process.env")
         || code.contains(&format!("env.{BATCH_TIMEOUT_VARIABLE}"))
-        || tokens(code, language).iter().any(|token| is_string(token) || has_bare_names && is_name(token))
+        || tokens(code, language)
+            .iter()
+            .any(|token| is_string(token) || has_bare_names && is_name(token))
 }
 
 #[cfg(test)]

@@ -67,7 +67,10 @@ impl Cost {
 
     /// Returns the change in the other direction.
     pub fn reversed(self) -> Cost {
-        Cost { messages: -self.messages, latency: -self.latency }
+        Cost {
+            messages: -self.messages,
+            latency: -self.latency,
+        }
     }
 
     /// Batching trades messages for latency, so changes in the other direction do not count.
@@ -89,7 +92,9 @@ pub(super) enum Trial<'a> {
 impl Trial<'_> {
     /// Returns how many times as long as a short trial this one should last.
     fn stretch(&self) -> f64 {
-        let Trial::Scaled(constant, factor) = self else { return 1.0 };
+        let Trial::Scaled(constant, factor) = self else {
+            return 1.0;
+        };
         let seconds = factor * constant.ms().unwrap_or_default() / 1e3;
         (PERIODS * seconds / OPERATIONS.as_secs_f64()).max(1.0)
     }
@@ -111,8 +116,8 @@ struct Figures {
 
 impl Figures {
     fn extrapolated(tally: Tally, settings: &Settings) -> Figures {
-        let stretch =
-            (settings.time_limit + settings.recovery).as_millis() as f64 / tally.elapsed_ms.max(1) as f64;
+        let stretch = (settings.time_limit + settings.recovery).as_millis() as f64
+            / tally.elapsed_ms.max(1) as f64;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
         Figures {
             msgs_per_op: tally.messages as f64 * stretch / operations,
@@ -128,13 +133,24 @@ impl Figures {
 
     fn log_latency(&self) -> Option<f64> {
         let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
-        self.latencies.map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
+        self.latencies
+            .map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
     }
 
     fn describe(&self) -> String {
-        let latencies = self.latencies.map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
-        let remark = if self.is_over_budget { ", had it gone on at its first rate" } else { "" };
-        format!("{:.2} msgs/op{}{remark}", self.msgs_per_op, latencies.unwrap_or_default())
+        let latencies = self
+            .latencies
+            .map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
+        let remark = if self.is_over_budget {
+            ", had it gone on at its first rate"
+        } else {
+            ""
+        };
+        format!(
+            "{:.2} msgs/op{}{remark}",
+            self.msgs_per_op,
+            latencies.unwrap_or_default()
+        )
     }
 }
 
@@ -171,15 +187,23 @@ impl Source {
         let short = short_settings(conditions.settings);
         let long = long_settings(&short, stretch, clock);
         let mut plan = vec![(baseline, &short)];
-        plan.extend(variants.iter().map(|&trial| (trial, if trial.is_long() { &long } else { &short })));
+        plan.extend(
+            variants
+                .iter()
+                .map(|&trial| (trial, if trial.is_long() { &long } else { &short })),
+        );
         if variants.iter().any(Trial::is_long) {
             plan.push((baseline, &long));
         }
         let edits = self.edits(conditions.values)?;
         let is_first_round = !matches!(variants, [Trial::Scaled(_, ..1.0), ..]);
-        let shows_figures =
-            matches!(baseline, Trial::AsWritten) && is_first_round && edits.is_empty() && !self.is_quiet;
-        let mut results = self.run_trials(&plan, &edits, conditions, clock, shows_figures)?.into_iter();
+        let shows_figures = matches!(baseline, Trial::AsWritten)
+            && is_first_round
+            && edits.is_empty()
+            && !self.is_quiet;
+        let mut results = self
+            .run_trials(&plan, &edits, conditions, clock, shows_figures)?
+            .into_iter();
         let short_baseline = match results.next().context("no trial has run")? {
             Ok(figures) => figures,
             Err(error) => {
@@ -189,20 +213,31 @@ impl Source {
                     }
                     // A copy of the files causes no storm.
                     Some(RunError::Limit { .. }) | None => Err(error),
-                    Some(_) => {
-                        Err(self.blame(error, self.node(baseline, &edits, conditions)?, &short, clock))
-                    }
+                    Some(_) => Err(self.blame(
+                        error,
+                        self.node(baseline, &edits, conditions)?,
+                        &short,
+                        clock,
+                    )),
                 };
             }
         };
         let measured: Vec<_> = results.by_ref().take(variants.len()).collect();
         let long_baseline = results.next();
-        let changes = variants.iter().zip(measured).map(|(trial, figures)| match &long_baseline {
-            Some(Ok(before)) if trial.is_long() => Ok(Cost::between(before, &figures?)),
-            Some(Err(error)) if trial.is_long() => Err(anyhow!("the node failed in a longer run: {error:#}")),
-            _ => Ok(Cost::between(&short_baseline, &figures?)),
-        });
-        Ok(Comparison { changes: changes.collect(), wait_ms: short_baseline.wait_ms })
+        let changes = variants
+            .iter()
+            .zip(measured)
+            .map(|(trial, figures)| match &long_baseline {
+                Some(Ok(before)) if trial.is_long() => Ok(Cost::between(before, &figures?)),
+                Some(Err(error)) if trial.is_long() => {
+                    Err(anyhow!("the node failed in a longer run: {error:#}"))
+                }
+                _ => Ok(Cost::between(&short_baseline, &figures?)),
+            });
+        Ok(Comparison {
+            changes: changes.collect(),
+            wait_ms: short_baseline.wait_ms,
+        })
     }
 
     /// Returns whether the search for the batch timeout has printed a short run of the source as it is written.
@@ -253,17 +288,25 @@ impl Source {
             let mut concurrent_runs = cores().get();
             if clock == ClockKind::Real {
                 let names = node_names(conditions.settings.node_count);
-                probe::warm_up(std::iter::once(&first_node).chain(nodes.iter().flatten()), &names);
+                probe::warm_up(
+                    std::iter::once(&first_node).chain(nodes.iter().flatten()),
+                    &names,
+                );
                 concurrent_runs *= REAL_RUNS_PER_CORE;
             }
             // As a job, the first trial takes up one of the concurrent runs.
             let first = Job::Running(early_start.unwrap_or_else(|| scope.spawn(run_first)));
-            let others = nodes.into_iter().map(Job::Waiting).take_while(|_| should_go_on());
+            let others = nodes
+                .into_iter()
+                .map(Job::Waiting)
+                .take_while(|_| should_go_on());
             in_parallel(
                 concurrent_runs,
                 std::iter::once(first).chain(others).zip(plan),
                 |(job, (_, settings))| match job {
-                    Job::Running(run) => run.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+                    Job::Running(run) => run
+                        .join()
+                        .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
                     Job::Waiting(node) => self.figures(node?, settings, clock),
                 },
                 |figures| {
@@ -284,17 +327,25 @@ impl Source {
         conditions: &Conditions<'_>,
     ) -> anyhow::Result<NodeCommand> {
         let base = self.built(edits, false)?;
-        let mut node = NodeCommand { bin: base.clone(), ..conditions.node.clone() };
-        let ms =
-            if let Trial::Variable(ms) = trial { Some(ms) } else { self.mentions_variable().then_some(100) };
+        let mut node = NodeCommand {
+            bin: base.clone(),
+            ..conditions.node.clone()
+        };
+        let ms = if let Trial::Variable(ms) = trial {
+            Some(ms)
+        } else {
+            self.mentions_variable().then_some(100)
+        };
         if let Some(ms) = ms {
             node.env.retain(|(name, _)| name != BATCH_TIMEOUT_VARIABLE);
-            node.env.push((BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
+            node.env
+                .push((BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
         }
         if let Trial::Scaled(constant, factor) = trial {
             node.bin = self.built(&[edits.to_vec(), constant.scaled(factor)?].concat(), false)?;
             ensure!(
-                self.checksum(&base).is_none_or(|same| self.checksum(&node.bin) != Some(same)),
+                self.checksum(&base)
+                    .is_none_or(|same| self.checksum(&node.bin) != Some(same)),
                 unreached("that constant")
             );
         }
@@ -311,8 +362,9 @@ impl Source {
     ) -> anyhow::Error {
         const WAY_ON: &str = "let it read BATCH_TIMEOUT_MS, and give only --bin";
         if !self.project.toolchain.works_in_place() {
-            let lacks_file =
-                error.downcast_ref().is_some_and(|error: &RunError| error.missing_file_hint().is_some());
+            let lacks_file = error
+                .downcast_ref()
+                .is_some_and(|error: &RunError| error.missing_file_hint().is_some());
             return if lacks_file {
                 error.context(format!(
                     "the node failed in a copy of its folder (if it works in its own, {WAY_ON})"
@@ -321,19 +373,26 @@ impl Source {
                 error
             };
         }
-        match self.built(&[], true).and_then(|bin| self.figures(NodeCommand { bin, ..node }, settings, clock))
+        match self
+            .built(&[], true)
+            .and_then(|bin| self.figures(NodeCommand { bin, ..node }, settings, clock))
         {
             Err(in_place) => in_place.context("the node failed as it is written"),
-            Ok(_) if !self.varied.is_empty() => {
-                error.context("the node works as it is written, but not with the first values of --param")
-            }
+            Ok(_) if !self.varied.is_empty() => error.context(
+                "the node works as it is written, but not with the first values of --param",
+            ),
             Ok(_) => error.context(format!(
                 "the node works in its own folder, but not in a copy of its files ({WAY_ON})"
             )),
         }
     }
 
-    fn figures(&self, node: NodeCommand, settings: &Settings, clock: ClockKind) -> anyhow::Result<Figures> {
+    fn figures(
+        &self,
+        node: NodeCommand,
+        settings: &Settings,
+        clock: ClockKind,
+    ) -> anyhow::Result<Figures> {
         measure(&self.folder, node, settings.clone(), clock)
     }
 }
@@ -355,7 +414,11 @@ fn short_settings(settings: &Settings) -> Settings {
 
 /// Returns the settings of a trial that should last `stretch` times as long as a short one.
 fn long_settings(short: &Settings, stretch: f64, clock: ClockKind) -> Settings {
-    let stretch = stretch.min(if clock == ClockKind::Real { MAX_STRETCH_IN_REAL_TIME } else { MAX_STRETCH });
+    let stretch = stretch.min(if clock == ClockKind::Real {
+        MAX_STRETCH_IN_REAL_TIME
+    } else {
+        MAX_STRETCH
+    });
     Settings {
         rate: (short.rate / stretch).max(MIN_RATE).min(short.rate),
         time_limit: OPERATIONS.mul_f64(stretch),
@@ -370,7 +433,11 @@ fn max_messages(settings: &Settings) -> u64 {
 }
 
 pub(super) fn fastest_clock() -> ClockKind {
-    if probe::can_simulate().is_ok() { ClockKind::Simulated } else { ClockKind::Real }
+    if probe::can_simulate().is_ok() {
+        ClockKind::Simulated
+    } else {
+        ClockKind::Real
+    }
 }
 
 /// Executes a run beside the folder of the `builds`.
@@ -380,8 +447,13 @@ fn measure(
     settings: Settings,
     clock: ClockKind,
 ) -> anyhow::Result<Figures> {
-    let mut folder = tempfile::Builder::new().prefix("trial-").tempdir_in(tree::parent(builds))?;
-    std::fs::write(folder.path().join(budget::FILE), max_messages(&settings).to_string())?;
+    let mut folder = tempfile::Builder::new()
+        .prefix("trial-")
+        .tempdir_in(tree::parent(builds))?;
+    std::fs::write(
+        folder.path().join(budget::FILE),
+        max_messages(&settings).to_string(),
+    )?;
     let config = TestConfig {
         names: node_names(settings.node_count),
         settings,
@@ -391,23 +463,36 @@ fn measure(
         max_operations: None,
         output_kill: None,
         directory: folder.path().to_owned(),
-        verbosity: Verbosity { silent: true, ..Verbosity::default() },
+        verbosity: Verbosity {
+            silent: true,
+            ..Verbosity::default()
+        },
         plots: Plots::Skipped,
     };
     let run = execute(
         &config,
-        &RunControl { keeps_clock: true, is_disposable: true, ..RunControl::default() },
+        &RunControl {
+            keeps_clock: true,
+            is_disposable: true,
+            ..RunControl::default()
+        },
         &mut |_| (),
     );
     // The error names a log.
     folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
-    if let Some(tally) = Tally::read(folder.path()).filter(|tally| tally.ending == Ending::OverBudget) {
+    if let Some(tally) =
+        Tally::read(folder.path()).filter(|tally| tally.ending == Ending::OverBudget)
+    {
         return Ok(Figures::extrapolated(tally, &config.settings));
     }
     let result = run.result?;
-    let routes = routes::exist_in(&result.history).then(|| routes::follow(&result.history, &result.journal));
+    let routes =
+        routes::exist_in(&result.history).then(|| routes::follow(&result.history, &result.journal));
     Ok(Figures {
-        msgs_per_op: run.measurements.msgs_per_op().context("the node was sent no operation")?,
+        msgs_per_op: run
+            .measurements
+            .msgs_per_op()
+            .context("the node was sent no operation")?,
         latencies: run.measurements.stable_latencies,
         wait_ms: routes.and_then(|routes| routes.ok()?.wait_in_each_node_ms()),
         is_over_budget: false,

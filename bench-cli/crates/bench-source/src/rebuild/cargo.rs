@@ -23,7 +23,9 @@ impl CargoBuild {
     /// `bin` are valid in the folder `here`.
     pub(super) fn new(path: &Path, here: &Path) -> Option<CargoBuild> {
         let target = path.ancestors().find(|folder| folder.ends_with("target"))?;
-        let root = target.parent().filter(|root| root.join("Cargo.toml").exists())?;
+        let root = target
+            .parent()
+            .filter(|root| root.join("Cargo.toml").exists())?;
         let built = path.strip_prefix(target).ok()?;
         let (profile, kind, name) = match built.to_str()?.split('/').collect::<Vec<_>>()[..] {
             [profile, name] => (profile, "bin", name),
@@ -37,11 +39,18 @@ impl CargoBuild {
             "--manifest-path {} --target-dir {} {} --profile {} --{kind} {}",
             shell::path(&relative(&root.join("Cargo.toml"), here)),
             shell::path(&linux),
-            fingerprint.map_or_else(|| "--workspace".to_owned(), |found| shell::join(&found.flags())),
+            fingerprint.map_or_else(
+                || "--workspace".to_owned(),
+                |found| shell::join(&found.flags())
+            ),
             shell::quote(if profile == "debug" { "dev" } else { profile }),
             shell::quote(name)
         );
-        Some(CargoBuild { root: root.to_owned(), arguments, bin: linux.join(built) })
+        Some(CargoBuild {
+            root: root.to_owned(),
+            arguments,
+            bin: linux.join(built),
+        })
     }
 }
 
@@ -56,43 +65,70 @@ impl Fingerprint {
     fn find(profile: &Path, kind: &str, name: &str, program: &Path) -> Option<Fingerprint> {
         let content = fs::read(program).ok()?;
         let builds = profile.join(if kind == "bin" { "deps" } else { "examples" });
-        listing::paths(&profile.join(".fingerprint")).into_iter().find_map(|folder| {
-            let record = fs::read(folder.join(format!("{kind}-{name}.json"))).ok()?;
-            let (package, hash) = folder.file_name()?.to_str()?.rsplit_once('-')?;
-            // Each set of features has a hash of its own. The program is a copy of one of these builds.
-            let build = fs::read(builds.join(format!("{}-{hash}", name.replace('-', "_")))).ok()?;
-            let record = serde_json::from_slice(&record).ok().filter(|_| build == content)?;
-            Some(Fingerprint { package: package.to_owned(), record })
-        })
+        listing::paths(&profile.join(".fingerprint"))
+            .into_iter()
+            .find_map(|folder| {
+                let record = fs::read(folder.join(format!("{kind}-{name}.json"))).ok()?;
+                let (package, hash) = folder.file_name()?.to_str()?.rsplit_once('-')?;
+                // Each set of features has a hash of its own. The program is a copy of one of these builds.
+                let build =
+                    fs::read(builds.join(format!("{}-{hash}", name.replace('-', "_")))).ok()?;
+                let record = serde_json::from_slice(&record)
+                    .ok()
+                    .filter(|_| build == content)?;
+                Some(Fingerprint {
+                    package: package.to_owned(),
+                    record,
+                })
+            })
     }
 
     fn flags(&self) -> Vec<String> {
         // These lists are JSON within a string.
         let list = |key: &str| -> Vec<String> {
-            self.record[key].as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default()
+            self.record[key]
+                .as_str()
+                .and_then(|text| serde_json::from_str(text).ok())
+                .unwrap_or_default()
         };
-        let (default, features): (Vec<_>, Vec<_>) =
-            list("features").into_iter().partition(|name| name == "default");
+        let (default, features): (Vec<_>, Vec<_>) = list("features")
+            .into_iter()
+            .partition(|name| name == "default");
         let mut flags = Vec::new();
-        if default.is_empty() && list("declared_features").iter().any(|name| name == "default") {
+        if default.is_empty()
+            && list("declared_features")
+                .iter()
+                .any(|name| name == "default")
+        {
             flags.push("--no-default-features".to_owned());
         }
         if !features.is_empty() {
             flags.extend(["--features".to_owned(), features.join(",")]);
         }
         // With `--workspace`, the features would apply to the other packages too.
-        let packages = if flags.is_empty() { vec!["--workspace"] } else { vec!["-p", &self.package] };
+        let packages = if flags.is_empty() {
+            vec!["--workspace"]
+        } else {
+            vec!["-p", &self.package]
+        };
         flags.extend(packages.into_iter().map(str::to_owned));
         let rustflags = self.portable_rustflags();
         if !rustflags.is_empty() {
-            flags.extend(["--config".to_owned(), format!("build.rustflags={}", Value::from(rustflags))]);
+            flags.extend([
+                "--config".to_owned(),
+                format!("build.rustflags={}", Value::from(rustflags)),
+            ]);
         }
         flags
     }
 
     /// Returns the `--cfg` and `-C` options of `RUSTFLAGS`, without those for the host's linker or processor.
     fn portable_rustflags(&self) -> Vec<String> {
-        let mut words = self.record["rustflags"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        let mut words = self.record["rustflags"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str);
         let mut options = Vec::new();
         while let Some(word) = words.next() {
             options.push(match word {
@@ -124,10 +160,23 @@ mod tests {
             fs::write(path, text).unwrap();
         };
         write("Cargo.toml", "");
-        let rustflags = ["--cfg", "loom", "-C", "link-arg=-ld_classic", "-Cpanic=abort", "-L", "/opt"];
+        let rustflags = [
+            "--cfg",
+            "loom",
+            "-C",
+            "link-arg=-ld_classic",
+            "-Cpanic=abort",
+            "-L",
+            "/opt",
+        ];
         let builds = [
             ("1", r#"["default"]"#, &[][..], "--workspace"),
-            ("2", r#"["a", "b"]"#, &[], "--no-default-features --features a,b -p my-app"),
+            (
+                "2",
+                r#"["a", "b"]"#,
+                &[],
+                "--no-default-features --features a,b -p my-app",
+            ),
             (
                 "3",
                 r#"["default"]"#,
@@ -138,14 +187,21 @@ mod tests {
         for (hash, features, rustflags, _) in builds {
             let declared = r#"["a", "b", "default"]"#;
             let record = json!({"features": features, "declared_features": declared, "rustflags": rustflags});
-            write(&format!("target/debug/.fingerprint/my-app-{hash}/bin-my-node.json"), &record.to_string());
+            write(
+                &format!("target/debug/.fingerprint/my-app-{hash}/bin-my-node.json"),
+                &record.to_string(),
+            );
             write(&format!("target/debug/deps/my_node-{hash}"), hash);
         }
         for (hash, _, _, flags) in builds {
             write("target/debug/my-node", hash);
-            let build = CargoBuild::new(&root.path().join("target/debug/my-node"), root.path()).unwrap();
+            let build =
+                CargoBuild::new(&root.path().join("target/debug/my-node"), root.path()).unwrap();
             let words = shlex::split(&build.arguments).unwrap();
-            assert_eq!(words[4..].join(" "), format!("{flags} --profile dev --bin my-node"));
+            assert_eq!(
+                words[4..].join(" "),
+                format!("{flags} --profile dev --bin my-node")
+            );
         }
     }
 }

@@ -29,15 +29,31 @@ impl Rebuild {
     }
 
     fn with_go(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<Rebuild> {
-        let GoBuild { command, cgo_root, checks } = GoBuild::new(executable, path, output, here)?;
+        let GoBuild {
+            command,
+            cgo_root,
+            checks,
+        } = GoBuild::new(executable, path, output, here)?;
         let needs = cgo_root
-            .map(|root| Needs { folders: [root].into(), ..toolchain::go::container() })
+            .map(|root| Needs {
+                folders: [root].into(),
+                ..toolchain::go::container()
+            })
             .unwrap_or_default();
-        Some(Rebuild { command, bin: relative(output, here), checks, needs })
+        Some(Rebuild {
+            command,
+            bin: relative(output, here),
+            checks,
+            needs,
+        })
     }
 
     fn with_cargo(path: &Path, here: &Path) -> Option<Rebuild> {
-        let CargoBuild { root, arguments, bin } = CargoBuild::new(path, here)?;
+        let CargoBuild {
+            root,
+            arguments,
+            bin,
+        } = CargoBuild::new(path, here)?;
         Some(Rebuild {
             command: format!("cargo build {arguments}"),
             bin,
@@ -49,6 +65,8 @@ impl Rebuild {
 
 /// Returns `path` as the user would type it in the folder `here`.
 pub fn relative(path: &Path, here: &Path) -> PathBuf {
-    path.strip_prefix(here)
-        .map_or_else(|_| path.to_owned(), |rest| Path::new(".").join(rest).components().collect())
+    path.strip_prefix(here).map_or_else(
+        |_| path.to_owned(),
+        |rest| Path::new(".").join(rest).components().collect(),
+    )
 }

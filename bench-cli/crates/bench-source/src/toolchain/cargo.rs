@@ -63,7 +63,9 @@ struct Dependency {
 impl Metadata {
     /// Reads the workspace around `path`. Without dependencies, Cargo writes no lock file.
     fn read(path: &Path) -> anyhow::Result<Metadata> {
-        let folder = path.ancestors().find(|above| above.join("Cargo.toml").exists());
+        let folder = path
+            .ancestors()
+            .find(|above| above.join("Cargo.toml").exists());
         let folder = folder.with_context(|| {
             UsageError::new(format!(
                 "{} has no Cargo.toml; add --build COMMAND and --bin FILE",
@@ -89,7 +91,11 @@ impl Target {
 /// Returns the variables with which any Cargo that runs in `folder` writes only into `copy`. The user's settings may
 /// name folders that all copies would share.
 pub(super) fn folders_within(copy: &Path, folder: &Path) -> Vec<(&'static str, PathBuf)> {
-    let asked = folder.join("Cargo.toml").exists().then(|| Metadata::read(folder).ok()).flatten();
+    let asked = folder
+        .join("Cargo.toml")
+        .exists()
+        .then(|| Metadata::read(folder).ok())
+        .flatten();
     let target = asked
         .map(|metadata| metadata.target_directory)
         .or(std::env::var_os("CARGO_TARGET_DIR").map(PathBuf::from));
@@ -107,7 +113,10 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
             && read(file).contains("fn main(")
     };
     let mut mains: Vec<PathBuf> = files.iter().filter(has_main).cloned().collect();
-    if let Some(metadata) = (!mains.is_empty()).then(|| Metadata::read(folder).ok()).flatten() {
+    if let Some(metadata) = (!mains.is_empty())
+        .then(|| Metadata::read(folder).ok())
+        .flatten()
+    {
         let targets = || {
             metadata
                 .packages
@@ -115,8 +124,15 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
                 .flat_map(|package| &package.targets)
                 .filter(|target| target.src_path.starts_with(folder))
         };
-        let kind = if targets().any(|target| target.is(&["bin"])) { "bin" } else { "example" };
-        mains = targets().filter(|target| target.is(&[kind])).map(|target| target.src_path.clone()).collect();
+        let kind = if targets().any(|target| target.is(&["bin"])) {
+            "bin"
+        } else {
+            "example"
+        };
+        mains = targets()
+            .filter(|target| target.is(&[kind]))
+            .map(|target| target.src_path.clone())
+            .collect();
     }
     mains
 }
@@ -124,9 +140,18 @@ fn binaries(folder: &Path, files: &[PathBuf]) -> Vec<PathBuf> {
 impl Cargo {
     /// Describes the binary whose main file is `file`, or else the only binary of its package.
     pub fn open(file: &Path) -> anyhow::Result<Project> {
-        let Metadata { mut packages, workspace_root, .. } = Metadata::read(file)?;
-        let folder_of =
-            |package: &Package| package.manifest_path.with_file_name("").components().collect::<PathBuf>();
+        let Metadata {
+            mut packages,
+            workspace_root,
+            ..
+        } = Metadata::read(file)?;
+        let folder_of = |package: &Package| {
+            package
+                .manifest_path
+                .with_file_name("")
+                .components()
+                .collect::<PathBuf>()
+        };
         let own = packages
             .iter()
             .filter(|package| file.starts_with(folder_of(package)))
@@ -138,16 +163,26 @@ impl Cargo {
             ))
         };
         let own = own.with_context(no_binary)?;
-        let binaries: Vec<&Target> = own.targets.iter().filter(|target| target.is(&["bin"])).collect();
-        let target =
-            own.targets.iter().find(|target| target.src_path == file && target.is(&["bin", "example"]));
-        let target =
-            target.or(binaries.first().copied().filter(|_| binaries.len() == 1)).with_context(no_binary)?;
+        let binaries: Vec<&Target> = own
+            .targets
+            .iter()
+            .filter(|target| target.is(&["bin"]))
+            .collect();
+        let target = own
+            .targets
+            .iter()
+            .find(|target| target.src_path == file && target.is(&["bin", "example"]));
+        let target = target
+            .or(binaries.first().copied().filter(|_| binaries.len() == 1))
+            .with_context(no_binary)?;
         let (name, main, folder) = (target.name.clone(), target.src_path.clone(), folder_of(own));
         let (manifest, kind) = (own.manifest_path.clone(), target.kind[0].clone());
 
-        let (mut roots, mut used, mut code) =
-            (BTreeSet::from([workspace_root.clone()]), vec![folder.clone()], vec![main]);
+        let (mut roots, mut used, mut code) = (
+            BTreeSet::from([workspace_root.clone()]),
+            vec![folder.clone()],
+            vec![main],
+        );
         let mut next = 0;
         while let Some(path) = used.get(next).cloned() {
             if !packages.iter().any(|package| folder_of(package) == path) {
@@ -175,13 +210,24 @@ impl Cargo {
         let crate_roots = code.len();
         let mut next = 0;
         while let Some(file) = code.get(next).cloned() {
-            let new = modules(&file, next < crate_roots).into_iter().filter(|module| !code.contains(module));
+            let new = modules(&file, next < crate_roots)
+                .into_iter()
+                .filter(|module| !code.contains(module));
             code.extend(new.collect::<Vec<_>>());
             next += 1;
         }
-        let toolchain = Cargo { workspace: workspace_root, roots, manifest, kind, modules: code };
-        let code: Vec<PathBuf> =
-            toolchain.modules.iter().filter_map(|file| file.canonicalize().ok()).collect();
+        let toolchain = Cargo {
+            workspace: workspace_root,
+            roots,
+            manifest,
+            kind,
+            modules: code,
+        };
+        let code: Vec<PathBuf> = toolchain
+            .modules
+            .iter()
+            .filter_map(|file| file.canonicalize().ok())
+            .collect();
         Ok(Project {
             folder,
             name,
@@ -195,17 +241,22 @@ impl Cargo {
     fn snapshot(&self, packages: &[Package], code: &[PathBuf]) -> anyhow::Result<Snapshot> {
         let mut snapshot = Snapshot::default();
         snapshot.roots.extend(
-            self.roots
-                .iter()
-                .cloned()
-                .chain(packages.iter().map(|package| parent(&package.manifest_path).to_owned())),
+            self.roots.iter().cloned().chain(
+                packages
+                    .iter()
+                    .map(|package| parent(&package.manifest_path).to_owned()),
+            ),
         );
         let targets = || packages.iter().flat_map(|package| &package.targets);
-        let mut files: BTreeSet<PathBuf> =
-            targets().map(|target| target.src_path.clone()).chain(self.modules.clone()).collect();
+        let mut files: BTreeSet<PathBuf> = targets()
+            .map(|target| target.src_path.clone())
+            .chain(self.modules.clone())
+            .collect();
         for root in &snapshot.roots {
             let below = tree::walk(&root.join("src"))?.into_iter();
-            files.extend(below.filter(|file| file.extension().is_some_and(|extension| extension == "rs")));
+            files.extend(
+                below.filter(|file| file.extension().is_some_and(|extension| extension == "rs")),
+            );
             files.extend(["Cargo.toml", "Cargo.lock"].map(|name| root.join(name)));
             // Such as the paths of `[patch]`, and the dependencies of other members.
             files.extend(
@@ -215,8 +266,9 @@ impl Cargo {
             );
         }
         files.iter().try_for_each(|file| snapshot.add(file))?;
-        let scripts =
-            targets().filter(|target| target.is(&["custom-build"])).map(|target| target.src_path.clone());
+        let scripts = targets()
+            .filter(|target| target.is(&["custom-build"]))
+            .map(|target| target.src_path.clone());
         snapshot.add_named(code.iter().cloned().chain(scripts).collect())?;
         snapshot.add_rest(parent(&self.manifest));
         Ok(snapshot)
@@ -226,11 +278,15 @@ impl Cargo {
 /// Shares the downloads of `cargo_home` with a container that builds the workspace `root`.
 pub(crate) fn container(root: &Path, cargo_home: Option<PathBuf>) -> Needs {
     let volume = |name| {
-        let cache = Some(cargo_home.as_ref()?.join(name)).filter(|cache: &PathBuf| cache.is_dir())?;
+        let cache =
+            Some(cargo_home.as_ref()?.join(name)).filter(|cache: &PathBuf| cache.is_dir())?;
         Some(shell::quote(&format!("{}:/usr/local/cargo/{name}", cache.display())).into_owned())
     };
     let mut volumes: Vec<String> = ["registry", "git"].into_iter().filter_map(volume).collect();
-    if ["rust-toolchain", "rust-toolchain.toml"].iter().any(|name| root.join(name).exists()) {
+    if ["rust-toolchain", "rust-toolchain.toml"]
+        .iter()
+        .any(|name| root.join(name).exists())
+    {
         volumes.push("bench-cli-rustup:/usr/local/rustup".to_owned());
     }
     Needs {
@@ -242,7 +298,9 @@ pub(crate) fn container(root: &Path, cargo_home: Option<PathBuf>) -> Needs {
 }
 
 pub(crate) fn cargo_home() -> Option<PathBuf> {
-    std::env::var_os("CARGO_HOME").map(PathBuf::from).or_else(|| Some(std::env::home_dir()?.join(".cargo")))
+    std::env::var_os("CARGO_HOME")
+        .map(PathBuf::from)
+        .or_else(|| Some(std::env::home_dir()?.join(".cargo")))
 }
 
 /// Returns the files of the modules that `file` declares.
@@ -254,13 +312,24 @@ fn modules(file: &Path, is_crate_root: bool) -> Vec<PathBuf> {
     };
     let module = |line: &str| {
         if let Some(path) = line.trim().strip_prefix("#[path") {
-            return file.with_file_name(path.split('"').nth(1)?).canonicalize().ok();
+            return file
+                .with_file_name(path.split('"').nth(1)?)
+                .canonicalize()
+                .ok();
         }
-        let name =
-            line.split_once("mod ").filter(|(before, _)| !before.contains("//"))?.1.split_once(';')?.0.trim();
-        [folder.join(format!("{name}.rs")), folder.join(name).join("mod.rs")]
-            .into_iter()
-            .find(|path| path.is_file() && name != "tests")
+        let name = line
+            .split_once("mod ")
+            .filter(|(before, _)| !before.contains("//"))?
+            .1
+            .split_once(';')?
+            .0
+            .trim();
+        [
+            folder.join(format!("{name}.rs")),
+            folder.join(name).join("mod.rs"),
+        ]
+        .into_iter()
+        .find(|path| path.is_file() && name != "tests")
     };
     read(file).lines().filter_map(module).collect()
 }
@@ -281,19 +350,45 @@ impl Toolchain for Cargo {
     fn released_inputs(&self, _: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
         Ok([
             self.modules.clone(),
-            self.roots.iter().map(|root| tree::walk(root)).collect::<anyhow::Result<Vec<_>>>()?.concat(),
+            self.roots
+                .iter()
+                .map(|root| tree::walk(root))
+                .collect::<anyhow::Result<Vec<_>>>()?
+                .concat(),
         ])
     }
 
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
-        let (Project { folder, name, snapshot, .. }, Cargo { manifest, kind, workspace, .. }) =
-            (build.project, self);
-        let own = build.cache.join(cache::digest([b"cargo", workspace.as_os_str().as_encoded_bytes()]));
-        let (_lock, copy, target) =
-            (cache::lock(&own)?, own.join(bench_runner::copies::COPY), own.join("target"));
+        let (
+            Project {
+                folder,
+                name,
+                snapshot,
+                ..
+            },
+            Cargo {
+                manifest,
+                kind,
+                workspace,
+                ..
+            },
+        ) = (build.project, self);
+        let own = build.cache.join(cache::digest([
+            b"cargo",
+            workspace.as_os_str().as_encoded_bytes(),
+        ]));
+        let (_lock, copy, target) = (
+            cache::lock(&own)?,
+            own.join(bench_runner::copies::COPY),
+            own.join("target"),
+        );
         snapshot.prune(&copy, Path::new("/"), &|file| file.ends_with("Cargo.lock"))?;
         snapshot.write(&copy, &build.edited, Times::OfCopy)?;
-        let profile = if build.profile == Profile::Release { "release" } else { "dev" };
+        let profile = if build.profile == Profile::Release {
+            "release"
+        } else {
+            "dev"
+        };
         // The user's folder selects the toolchain and Cargo's configuration.
         let mut cargo = Command::new("cargo");
         cargo
@@ -310,16 +405,32 @@ impl Toolchain for Cargo {
             &format!("--{kind}"),
             name,
         ]);
-        cargo.arg("--manifest-path").arg(cache::within(&copy, manifest)).arg("--target-dir").arg(&target);
+        cargo
+            .arg("--manifest-path")
+            .arg(cache::within(&copy, manifest))
+            .arg("--target-dir")
+            .arg(&target);
         let messages = output(&mut cargo, Some(&copy)).map_err(|error| {
             let has_script = snapshot.files().any(|(file, _)| file.ends_with("build.rs"));
-            if has_script { anyhow!("{error:#}\n{WITHOUT_GIT}") } else { error }
+            if has_script {
+                anyhow!("{error:#}\n{WITHOUT_GIT}")
+            } else {
+                error
+            }
         })?;
         let executable = |line: &str| {
-            Some(serde_json::from_str::<serde_json::Value>(line).ok()?["executable"].as_str()?.to_owned())
+            Some(
+                serde_json::from_str::<serde_json::Value>(line).ok()?["executable"]
+                    .as_str()?
+                    .to_owned(),
+            )
         };
         fs::copy(
-            messages.lines().rev().find_map(executable).context("cargo names no executable")?,
+            messages
+                .lines()
+                .rev()
+                .find_map(executable)
+                .context("cargo names no executable")?,
             build.program,
         )?;
         build.checksum()
@@ -335,9 +446,13 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("registry")).unwrap();
         fs::write(folder.path().join("rust-toolchain.toml"), "").unwrap();
-        let volumes = container(folder.path(), Some(folder.path().to_owned())).volumes.join(" ");
+        let volumes = container(folder.path(), Some(folder.path().to_owned()))
+            .volumes
+            .join(" ");
         assert!(
-            volumes.ends_with("/registry:/usr/local/cargo/registry bench-cli-rustup:/usr/local/rustup"),
+            volumes.ends_with(
+                "/registry:/usr/local/cargo/registry bench-cli-rustup:/usr/local/rustup"
+            ),
             "{volumes}"
         );
     }

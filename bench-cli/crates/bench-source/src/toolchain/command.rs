@@ -39,7 +39,11 @@ impl UserCommand {
         let folder = if path.is_file() { parent(path) } else { path }.to_owned();
         // As without --source, the command runs in the current folder, if that contains the source.
         let here = std::env::current_dir()?.canonicalize()?;
-        let root = if folder.starts_with(&here) { here } else { folder.clone() };
+        let root = if folder.starts_with(&here) {
+            here
+        } else {
+            folder.clone()
+        };
         let bin: PathBuf = root.join(bin).components().collect();
         ensure!(
             bin.starts_with(&root) && !bin.components().any(|part| part.as_os_str() == ".."),
@@ -63,7 +67,11 @@ impl UserCommand {
             .map_or(Ok(()), |whole| snapshot.add_content(whole))?;
         snapshot.add(path)?;
         for named in references::in_command(command.unwrap_or_default(), &root) {
-            if !snapshot.left_out.iter().any(|output| parent(&named).starts_with(output)) {
+            if !snapshot
+                .left_out
+                .iter()
+                .any(|output| parent(&named).starts_with(output))
+            {
                 snapshot.add(&named)?;
             }
         }
@@ -72,9 +80,11 @@ impl UserCommand {
         snapshot.add_named(own)?;
         // An old program must not pass for one that the command has failed to write. A script may be the user's wrapper.
         match command {
-            Some(_) if !is_script(&bin) => {
-                drop(snapshot.entries.remove(&bin.canonicalize().unwrap_or_default()))
-            }
+            Some(_) if !is_script(&bin) => drop(
+                snapshot
+                    .entries
+                    .remove(&bin.canonicalize().unwrap_or_default()),
+            ),
             _ => snapshot.add(&bin)?,
         }
         let this = UserCommand {
@@ -84,34 +94,61 @@ impl UserCommand {
             bin: bin.clone(),
         };
         let is_vendored = |file: &Path| {
-            file.strip_prefix(&folder).is_ok_and(|below| below.iter().any(|name| name == "vendor"))
+            file.strip_prefix(&folder)
+                .is_ok_and(|below| below.iter().any(|name| name == "vendor"))
         };
         let is_code = |file: &&PathBuf| {
             let is_in_reach = file
                 .strip_prefix(&folder)
-                .map_or(!file.starts_with(&root), |below| !below.ancestors().any(tree::is_hidden));
-            is_in_reach && Language::from_path(file).is_some() && !this.is_output(file) && !is_vendored(file)
+                .map_or(!file.starts_with(&root), |below| {
+                    !below.ancestors().any(tree::is_hidden)
+                });
+            is_in_reach
+                && Language::from_path(file).is_some()
+                && !this.is_output(file)
+                && !is_vendored(file)
         };
-        let code = snapshot.files().map(|(file, _)| file).filter(is_code).cloned().collect();
+        let code = snapshot
+            .files()
+            .map(|(file, _)| file)
+            .filter(is_code)
+            .cloned()
+            .collect();
         let name = stem(&bin);
-        Ok(Project { name, folder, code, snapshot, toolchain: Box::new(this) })
+        Ok(Project {
+            name,
+            folder,
+            code,
+            snapshot,
+            toolchain: Box::new(this),
+        })
     }
 
     /// Says how the copy differs from the user's folder, after a build has failed in it.
     fn differences(&self, snapshot: &Snapshot) -> String {
-        let names: Vec<String> =
-            snapshot.left_out.iter().take(5).map(|path| shown(path).display().to_string()).collect();
+        let names: Vec<String> = snapshot
+            .left_out
+            .iter()
+            .take(5)
+            .map(|path| shown(path).display().to_string())
+            .collect();
         let without = if names.is_empty() {
             String::new()
         } else {
             format!(", without the content of {}", names.join(", "))
         };
-        let has_cmake = snapshot.left_out.iter().any(|folder| folder.join("CMakeCache.txt").exists());
+        let has_cmake = snapshot
+            .left_out
+            .iter()
+            .any(|folder| folder.join("CMakeCache.txt").exists());
         let remedy = match has_cmake {
             true => "Let --build configure too, as in 'cmake -B build && cmake --build build'",
             false => "If it needs more, run this in a folder that contains all of it",
         };
-        format!("--build ran in a copy of {}{without}. {remedy}.", self.root.display())
+        format!(
+            "--build ran in a copy of {}{without}. {remedy}.",
+            self.root.display()
+        )
     }
 }
 
@@ -123,30 +160,54 @@ impl Toolchain for UserCommand {
         if let Some(command) = &self.command {
             let script = format!("{{ {}\n}} >&2", snapshot.relocated(command, &copy));
             let mut shell = Command::new("sh");
-            shell.args(["-c", &script]).current_dir(&root).env("PWD", &root);
+            shell
+                .args(["-c", &script])
+                .current_dir(&root)
+                .env("PWD", &root);
             let outcome = output(shell.envs(cargo::folders_within(&copy, &root)), Some(&copy));
             outcome.map_err(|error| anyhow!("{error:#}\n{}", self.differences(snapshot)))?;
         }
-        ensure!(built.is_file(), "--bin {} does not exist after the build", shown(&self.bin).display());
+        ensure!(
+            built.is_file(),
+            "--bin {} does not exist after the build",
+            shown(&self.bin).display()
+        );
         // The program may load files next to itself, as a script or the launcher of .NET does.
         if is_script(&built) {
-            return build.write_launcher("", &[built.display().to_string()]).map(|()| None);
+            return build
+                .write_launcher("", &[built.display().to_string()])
+                .map(|()| None);
         }
         symlink(&built, build.program)?;
         let mut checksum = crc32fast::Hasher::new();
-        let code: BTreeSet<PathBuf> = build.project.code.iter().map(|file| within(&copy, file)).collect();
+        let code: BTreeSet<PathBuf> = build
+            .project
+            .code
+            .iter()
+            .map(|file| within(&copy, file))
+            .collect();
         let is_product = |file: &PathBuf| !code.contains(file) && !references::is_build_file(file);
-        for product in tree::walk(&root).unwrap_or_default().into_iter().filter(is_product).chain([built]) {
+        for product in tree::walk(&root)
+            .unwrap_or_default()
+            .into_iter()
+            .filter(is_product)
+            .chain([built])
+        {
             checksum.update(&fs::read(product).unwrap_or_default());
         }
         Ok(Some(checksum.finalize()))
     }
 
     fn is_output(&self, file: &Path) -> bool {
-        let is_output_folder = |folder: &Path| OUTPUT_FOLDERS.iter().any(|name| folder.ends_with(name));
-        let mut folders = self.bin.ancestors().take_while(|above| !self.folder.starts_with(above));
+        let is_output_folder =
+            |folder: &Path| OUTPUT_FOLDERS.iter().any(|name| folder.ends_with(name));
+        let mut folders = self
+            .bin
+            .ancestors()
+            .take_while(|above| !self.folder.starts_with(above));
         self.command.is_some()
-            && (file == self.bin || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
+            && (file == self.bin
+                || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
     }
 
     fn activity(&self) -> Option<String> {
@@ -154,14 +215,18 @@ impl Toolchain for UserCommand {
     }
 
     fn needs(&self) -> Needs {
-        Needs { program: Some("the tools that build and run the node".to_owned()), ..Needs::default() }
+        Needs {
+            program: Some("the tools that build and run the node".to_owned()),
+            ..Needs::default()
+        }
     }
 
     fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
         let mut inputs = tree::walk(&self.root)?;
         inputs.retain(|file| self.command.is_none() || *file != self.bin);
-        let is_code =
-            |file: &&PathBuf| file.starts_with(&project.folder) && Language::from_path(file).is_some();
+        let is_code = |file: &&PathBuf| {
+            file.starts_with(&project.folder) && Language::from_path(file).is_some()
+        };
         Ok([inputs.iter().filter(is_code).cloned().collect(), inputs])
     }
 }

@@ -41,16 +41,27 @@ fn is_code(file: &Path) -> bool {
 }
 
 fn has_main(file: &Path) -> bool {
-    is_code(file) && read(file).lines().any(|line| line.starts_with("func main("))
+    is_code(file)
+        && read(file)
+            .lines()
+            .any(|line| line.starts_with("func main("))
 }
 
 /// Lists the files in `folder` that Go compiles on this machine. Without modules, Go needs no download to tell.
 fn compiled(folder: &Path) -> Vec<PathBuf> {
     let mut list = Command::new("go");
-    list.args(["list", "-e", "-f", "{{range .GoFiles}}{{.}}\n{{end}}{{range .CgoFiles}}{{.}}\n{{end}}"]);
+    list.args([
+        "list",
+        "-e",
+        "-f",
+        "{{range .GoFiles}}{{.}}\n{{end}}{{range .CgoFiles}}{{.}}\n{{end}}",
+    ]);
     match output(list.current_dir(folder).env("GO111MODULE", "off"), None) {
         Ok(names) => names.lines().map(|name| folder.join(name)).collect(),
-        Err(_) => listing::paths(folder).into_iter().filter(|file| is_code(file)).collect(),
+        Err(_) => listing::paths(folder)
+            .into_iter()
+            .filter(|file| is_code(file))
+            .collect(),
     }
 }
 
@@ -60,14 +71,26 @@ impl Go {
         let mut files = compiled(folder);
         let ignored = file.filter(|file| !files.iter().any(|other| other == file));
         files.extend(ignored.map(Path::to_owned));
-        let is_rival =
-            |other: &PathBuf| file.is_some_and(|file| other != file && has_main(file)) && has_main(other);
+        let is_rival = |other: &PathBuf| {
+            file.is_some_and(|file| other != file && has_main(file)) && has_main(other)
+        };
         let has_rivals = ignored.is_some() || files.iter().any(is_rival);
         files.retain(|other| !is_rival(other));
-        let is_package = !has_rivals && folder.ancestors().any(|above| above.join("go.mod").exists());
-        let name = |file: &PathBuf| file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let arguments: Vec<String> =
-            if is_package { vec![".".to_owned()] } else { files.iter().map(name).collect() };
+        let is_package = !has_rivals
+            && folder
+                .ancestors()
+                .any(|above| above.join("go.mod").exists());
+        let name = |file: &PathBuf| {
+            file.file_name()
+                .unwrap_or_default()
+                .to_string_lossy()
+                .into_owned()
+        };
+        let arguments: Vec<String> = if is_package {
+            vec![".".to_owned()]
+        } else {
+            files.iter().map(name).collect()
+        };
         let scratch = tempfile::tempdir()?;
         let listed = output(
             go(folder, scratch.path())?
@@ -79,17 +102,26 @@ impl Go {
             .lines()
             .filter_map(|line| Some((line.into(), Path::new(line).canonicalize().ok()?)))
             .collect();
-        let (inputs, mut snapshot) = (listed.values().cloned().collect::<BTreeSet<_>>(), Snapshot::default());
+        let (inputs, mut snapshot) = (
+            listed.values().cloned().collect::<BTreeSet<_>>(),
+            Snapshot::default(),
+        );
         inputs.iter().try_for_each(|file| snapshot.add(file))?;
         // The program knows the paths of the user's files, and not those of the overlay.
         let named = inputs.iter().flat_map(|file| snapshot.named_by(file));
-        snapshot.live = named.filter(|path| path.is_file() && !inputs.contains(path)).collect();
+        snapshot.live = named
+            .filter(|path| path.is_file() && !inputs.contains(path))
+            .collect();
         let has_linker_flags =
             output(go(folder, scratch.path())?.args(["env", "GOFLAGS"]), None)?.contains("ldflags");
         Ok(Project {
             folder: folder.to_owned(),
             name: stem(file.filter(|_| has_rivals).unwrap_or(folder)),
-            toolchain: Box::new(Go { arguments, listed, has_linker_flags }),
+            toolchain: Box::new(Go {
+                arguments,
+                listed,
+                has_linker_flags,
+            }),
             code: inputs.into_iter().filter(|file| is_code(file)).collect(),
             snapshot,
         })
@@ -98,9 +130,17 @@ impl Go {
 
 pub(crate) fn container() -> Needs {
     // With the host's modules, the build needs no network. The volume keeps the compiled standard library.
-    let volumes =
-        ["\"$(go env GOMODCACHE):/go/pkg/mod\"", "bench-cli-go:/root/.cache"].map(str::to_owned).into();
-    Needs { compiler: Some("docker.io/library/golang:1-bookworm"), volumes, ..Needs::default() }
+    let volumes = [
+        "\"$(go env GOMODCACHE):/go/pkg/mod\"",
+        "bench-cli-go:/root/.cache",
+    ]
+    .map(str::to_owned)
+    .into();
+    Needs {
+        compiler: Some("docker.io/library/golang:1-bookworm"),
+        volumes,
+        ..Needs::default()
+    }
 }
 
 /// Returns the `go` command for `folder`. A workspace's file is copied to `scratch`, since Go writes its sums beside it.
@@ -111,18 +151,27 @@ fn go(folder: &Path, scratch: &Path) -> anyhow::Result<Command> {
         // Go's tools end too soon to profit from collecting garbage. This saves a tenth of each build.
         go.env("GOGC", "400");
     }
-    let root = folder.ancestors().find(|above| above.join("go.work").exists());
+    let root = folder
+        .ancestors()
+        .find(|above| above.join("go.work").exists());
     if let Some(root) =
         root.filter(|root| std::env::var_os("GOWORK").is_none() && !root.join("vendor").exists())
     {
         let absolute = |word: &str| match root.join(word.trim_matches('"')) {
-            path if path.join("go.mod").exists() => format!("{:?}", path.canonicalize().unwrap_or(path)),
+            path if path.join("go.mod").exists() => {
+                format!("{:?}", path.canonicalize().unwrap_or(path))
+            }
             _ => word.to_owned(),
         };
         let text = read(&root.join("go.work"));
         let lines: Vec<String> = text
             .lines()
-            .map(|line| line.split_whitespace().map(absolute).collect::<Vec<_>>().join(" "))
+            .map(|line| {
+                line.split_whitespace()
+                    .map(absolute)
+                    .collect::<Vec<_>>()
+                    .join(" ")
+            })
             .collect();
         fs::write(scratch.join("go.work"), lines.join("\n") + "\n")?;
         fs::write(scratch.join("go.work.sum"), read(&root.join("go.work.sum")))?;
@@ -140,12 +189,22 @@ impl Toolchain for Go {
         }
         let mut programs = Vec::new();
         for (folder, mains) in &folders {
-            let mains: Vec<PathBuf> =
-                compiled(folder).into_iter().filter(|file| mains.contains(file)).collect();
-            programs.extend(if mains.len() == 1 { vec![folder.to_path_buf()] } else { mains });
+            let mains: Vec<PathBuf> = compiled(folder)
+                .into_iter()
+                .filter(|file| mains.contains(file))
+                .collect();
+            programs.extend(if mains.len() == 1 {
+                vec![folder.to_path_buf()]
+            } else {
+                mains
+            });
         }
         // Some authors exclude every `main` from the package, and build each by its name.
-        if programs.is_empty() { folders.into_values().flatten().collect() } else { programs }
+        if programs.is_empty() {
+            folders.into_values().flatten().collect()
+        } else {
+            programs
+        }
     }
 
     fn activity(&self) -> Option<String> {
@@ -165,21 +224,37 @@ impl Toolchain for Go {
     }
 
     fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
-        let manifests = project.snapshot.entries.keys().filter(|file| file.ends_with("go.mod"));
+        let manifests = project
+            .snapshot
+            .entries
+            .keys()
+            .filter(|file| file.ends_with("go.mod"));
         Ok([project.code.clone(), manifests.cloned().collect()])
     }
 
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
         let (scratch, folder) = (tempfile::tempdir()?, &build.project.folder);
-        build.project.snapshot.write(scratch.path(), &build.edited, Times::Kept)?;
-        let packages: BTreeSet<&Path> =
-            self.listed.keys().filter(|file| is_code(file)).map(|file| parent(file)).collect();
+        build
+            .project
+            .snapshot
+            .write(scratch.path(), &build.edited, Times::Kept)?;
+        let packages: BTreeSet<&Path> = self
+            .listed
+            .keys()
+            .filter(|file| is_code(file))
+            .map(|file| parent(file))
+            .collect();
         // An empty replacement hides a file, such as one that was added after the command began.
-        let others = packages.into_iter().flat_map(listing::paths).filter(|file| is_code(file));
-        let mut replaced: BTreeMap<PathBuf, PathBuf> = others.map(|file| (file, PathBuf::new())).collect();
+        let others = packages
+            .into_iter()
+            .flat_map(listing::paths)
+            .filter(|file| is_code(file));
+        let mut replaced: BTreeMap<PathBuf, PathBuf> =
+            others.map(|file| (file, PathBuf::new())).collect();
         for (file, canonical) in &self.listed {
             if file.ends_with("go.mod") {
-                let is_unchanged = build.project.snapshot.bytes(canonical) == fs::read(file).ok().as_deref();
+                let is_unchanged =
+                    build.project.snapshot.bytes(canonical) == fs::read(file).ok().as_deref();
                 ensure!(
                     is_unchanged,
                     "{} has changed since this command began; run it again",
@@ -190,11 +265,19 @@ impl Toolchain for Go {
             }
         }
         let overlay = scratch.path().join("overlay.json");
-        fs::write(&overlay, serde_json::json!({ "Replace": replaced }).to_string())?;
+        fs::write(
+            &overlay,
+            serde_json::json!({ "Replace": replaced }).to_string(),
+        )?;
         let mut go = go(folder, scratch.path())?;
-        go.args(["build", "-buildvcs=false", "-overlay"]).arg(overlay).arg("-o").arg(build.program);
+        go.args(["build", "-buildvcs=false", "-overlay"])
+            .arg(overlay)
+            .arg("-o")
+            .arg(build.program);
         // Linking without debug information takes half the time.
-        go.args((build.profile == Profile::Release && !self.has_linker_flags).then_some("-ldflags=-w"));
+        go.args(
+            (build.profile == Profile::Release && !self.has_linker_flags).then_some("-ldflags=-w"),
+        );
         let built = output(go.args(&self.arguments), Some(scratch.path()));
         // Go names files relative to the package, or to the overlay.
         let own = |line: &str| match line.split_once(".go:").and_then(|(file, rest)| {
@@ -209,7 +292,16 @@ impl Toolchain for Go {
             Some((file, rest)) => format!("{}:{rest}", shown(file).display()),
             None => line.to_owned(),
         };
-        built.map_err(|error| anyhow!(error.to_string().lines().map(own).collect::<Vec<_>>().join("\n")))?;
+        built.map_err(|error| {
+            anyhow!(
+                error
+                    .to_string()
+                    .lines()
+                    .map(own)
+                    .collect::<Vec<_>>()
+                    .join("\n")
+            )
+        })?;
         build.checksum()
     }
 }

@@ -90,8 +90,14 @@ impl Build<'_> {
 
     /// Writes the program as a shell script that starts `command`.
     fn write_launcher(&self, prelude: &str, command: &[String]) -> anyhow::Result<()> {
-        fs::write(self.program, format!("#!/bin/sh\n{prelude}exec {} \"$@\"\n", shell::join(command)))?;
-        Ok(fs::set_permissions(self.program, fs::Permissions::from_mode(0o755))?)
+        fs::write(
+            self.program,
+            format!("#!/bin/sh\n{prelude}exec {} \"$@\"\n", shell::join(command)),
+        )?;
+        Ok(fs::set_permissions(
+            self.program,
+            fs::Permissions::from_mode(0o755),
+        )?)
     }
 }
 
@@ -106,8 +112,14 @@ fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> 
     };
     if !output.status.success() {
         let text = String::from_utf8_lossy(&output.stderr);
-        let text = copy.map_or(text.to_string(), |copy| text.replace(&*copy.to_string_lossy(), ""));
-        bail!("the build failed ({}), so nothing was measured:\n{}", output.status, text.trim_end());
+        let text = copy.map_or(text.to_string(), |copy| {
+            text.replace(&*copy.to_string_lossy(), "")
+        });
+        bail!(
+            "the build failed ({}), so nothing was measured:\n{}",
+            output.status,
+            text.trim_end()
+        );
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -30,8 +30,10 @@ impl Breakdown {
         if faults(series).is_some() {
             return Vec::new();
         }
-        let traced =
-            series.by_x().into_iter().filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
+        let traced = series
+            .by_x()
+            .into_iter()
+            .filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
         traced
             .map(|point| Breakdown::new(series, point.x, point.label))
             .collect::<Option<_>>()
@@ -49,8 +51,9 @@ impl Breakdown {
 
     fn new(series: &Series<'_>, x: f64, label: String) -> Option<Breakdown> {
         let runs: Vec<&Routes> = series.at(x).filter_map(followed).flatten().collect();
-        let median =
-            |part: fn(&Routes) -> u64| Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median);
+        let median = |part: fn(&Routes) -> u64| {
+            Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median)
+        };
         let sum = |part: fn(&MessageUses) -> u64| runs.iter().map(|run| part(&run.messages)).sum();
         Some(Breakdown {
             x,
@@ -63,7 +66,12 @@ impl Breakdown {
                 new: sum(|uses| uses.new),
                 known: sum(|uses| uses.known),
                 empty: sum(|uses| uses.empty),
-                empty_type: runs.iter().max_by_key(|run| run.messages.empty)?.messages.empty_type.clone(),
+                empty_type: runs
+                    .iter()
+                    .max_by_key(|run| run.messages.empty)?
+                    .messages
+                    .empty_type
+                    .clone(),
             },
         })
     }
@@ -75,13 +83,19 @@ fn followed(record: &RunRecord) -> Option<&Followed> {
 
 /// Says why the values of some run of `series` were not followed.
 fn why_unknown(series: &Series<'_>) -> Option<String> {
-    let why = |record: &&RunRecord| followed(record)?.as_ref().err().map(|why| routes::unknown(why));
+    let why = |record: &&RunRecord| {
+        followed(record)?
+            .as_ref()
+            .err()
+            .map(|why| routes::unknown(why))
+    };
     series.records.iter().find_map(why)
 }
 
 /// Names what disturbs the runs of `series`, if anything does.
 fn faults(series: &Series<'_>) -> Option<&'static str> {
-    let any = |has: fn(&Settings) -> bool| series.records.iter().any(|record| has(record.settings()));
+    let any =
+        |has: fn(&Settings) -> bool| series.records.iter().any(|record| has(record.settings()));
     if any(|settings| settings.nemesis.faults == Faults::partition()) {
         return Some("partitions");
     }
@@ -91,9 +105,15 @@ fn faults(series: &Series<'_>) -> Option<&'static str> {
 
 /// Formats the range of `values` as `1 to 2`, or as one number if its ends round alike.
 fn span(values: impl IntoIterator<Item = f64>, decimals: usize) -> String {
-    let Some(Spread { min, max, .. }) = Spread::of(values) else { return String::new() };
+    let Some(Spread { min, max, .. }) = Spread::of(values) else {
+        return String::new();
+    };
     let (min, max) = (format!("{min:.decimals$}"), format!("{max:.decimals$}"));
-    if min == max { min } else { format!("{min} to {max}") }
+    if min == max {
+        min
+    } else {
+        format!("{min} to {max}")
+    }
 }
 
 /// Returns whether `values` differ by no more than noise and rounding would make them.
@@ -103,10 +123,20 @@ fn are_alike(values: impl IntoIterator<Item = f64>, rounding: f64) -> bool {
 
 /// Returns each wait as a multiple of its batch timeout. Returns `None` if the axis is another parameter, or the waits
 /// do not grow with the timeout.
-fn in_timeouts(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64) -> Option<Vec<f64>> {
-    let multiples: Vec<f64> = all.iter().filter(|one| one.x > 0.0).map(|one| wait(one) / one.x).collect();
-    let is_constant = are_alike(all.iter().map(wait), 1.0) && !are_alike(all.iter().map(|one| one.x), 0.0);
-    (series.axis == Parameter::BatchTimeout && !multiples.is_empty() && !is_constant).then_some(multiples)
+fn in_timeouts(
+    series: &Series<'_>,
+    all: &[Breakdown],
+    wait: fn(&Breakdown) -> f64,
+) -> Option<Vec<f64>> {
+    let multiples: Vec<f64> = all
+        .iter()
+        .filter(|one| one.x > 0.0)
+        .map(|one| wait(one) / one.x)
+        .collect();
+    let is_constant =
+        are_alike(all.iter().map(wait), 1.0) && !are_alike(all.iter().map(|one| one.x), 0.0);
+    (series.axis == Parameter::BatchTimeout && !multiples.is_empty() && !is_constant)
+        .then_some(multiples)
 }
 
 /// Formats a wait as `2.0 to 4.0 times the batch timeout`, or else in milliseconds.
@@ -119,8 +149,8 @@ fn duration(series: &Series<'_>, all: &[Breakdown], wait: fn(&Breakdown) -> f64)
 
 /// Says where the wait changes from one multiple of the batch timeout to another, if it does.
 fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
-    let multiples =
-        in_timeouts(series, all, Breakdown::wait_ms).filter(|all| !are_alike(all.iter().copied(), 0.1))?;
+    let multiples = in_timeouts(series, all, Breakdown::wait_ms)
+        .filter(|all| !are_alike(all.iter().copied(), 0.1))?;
     let squares = |part: &[f64]| {
         let mean = part.iter().sum::<f64>() / part.len() as f64;
         part.iter().map(|one| (one - mean).powi(2)).sum::<f64>()
@@ -131,7 +161,9 @@ fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     let [before, after] =
         [&multiples[..split], &multiples[split..]].map(|part| span(part.iter().copied(), 1));
     let (last, first) = (&batching[split - 1].label, &batching[split].label);
-    Some(format!("The factor is {before} up to {last}, and {after} from {first} on."))
+    Some(format!(
+        "The factor is {before} up to {last}, and {after} from {first} on."
+    ))
 }
 
 /// Says in one clause what causes the latency of `series`, whose line of the median is `fit`. Returns `None` unless
@@ -141,7 +173,9 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         let is_unranked = fit.is_some_and(|fit| fit.line.slope.abs() <= fit.line.slope_margin());
         let axis = series.axis.words();
         return is_unranked.then(|| {
-            format!("each run has other {faults}, and so few runs cannot say which {axis} is fastest")
+            format!(
+                "each run has other {faults}, and so few runs cannot say which {axis} is fastest"
+            )
         });
     }
     let all = Breakdown::all(series);
@@ -158,7 +192,10 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         [first, last] => format!("at {} and {}, ", first.label, last.label),
         _ => String::new(),
     };
-    Some(format!("{place}a typical value makes {hops} ({} ms), and waits in nodes for {wait}", network(&all)))
+    Some(format!(
+        "{place}a typical value makes {hops} ({} ms), and waits in nodes for {wait}",
+        network(&all)
+    ))
 }
 
 /// Adds the details to [`cause`], or says why the values were not followed. Returns `None` if no routes were recorded,
@@ -166,14 +203,27 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
 pub(super) fn explain(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
     let all = Breakdown::all(series);
     let cause = cause(series, fit).map(|cause| cause + ".");
-    let Some(longest) = all.last() else { return cause.or_else(|| why_unknown(series)) };
+    let Some(longest) = all.last() else {
+        return cause.or_else(|| why_unknown(series));
+    };
     let last_wait = all.iter().any(|one| one.last_wait_ms > 0.0).then(|| {
         let wait = duration(series, &all, |one| one.last_wait_ms);
         format!("Of that, it waits in the last node for {wait} before reads show it.")
     });
-    let sentences =
-        [cause, change(series, &all), last_wait, Some(longest.messages.sentence()), unseen(series, &all)];
-    Some(sentences.into_iter().flatten().collect::<Vec<_>>().join(" "))
+    let sentences = [
+        cause,
+        change(series, &all),
+        last_wait,
+        Some(longest.messages.sentence()),
+        unseen(series, &all),
+    ];
+    Some(
+        sentences
+            .into_iter()
+            .flatten()
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
 }
 
 /// Formats the time on the network, as one number if it hardly varies.
@@ -187,10 +237,12 @@ fn network(all: &[Breakdown]) -> String {
 /// Says by how much stable latency understates the time until the last node has a value, if that is noticeable.
 fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     const MIN_MS: f64 = 10.0;
-    let gaps = all
-        .iter()
-        .filter_map(|one| Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median));
-    let gap = Spread::of(gaps).map(|gaps| gaps.median).filter(|&gap| gap > MIN_MS)?;
+    let gaps = all.iter().filter_map(|one| {
+        Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median)
+    });
+    let gap = Spread::of(gaps)
+        .map(|gaps| gaps.median)
+        .filter(|&gap| gap > MIN_MS)?;
     Some(format!(
         "Maelstrom measures latency by reads. Values reach the last node about {gap:.0} ms later than it reports."
     ))
@@ -210,10 +262,17 @@ mod tests {
     fn swept(medians: [u64; 6], waits: [u64; 6], last_wait_percent: u64) -> Vec<RunRecord> {
         let run = |timeout: u64, median, waited_ms| {
             let routes = Routes {
-                median: Cost { hops: 2, waited_ms, network_ms: 200 },
+                median: Cost {
+                    hops: 2,
+                    waited_ms,
+                    network_ms: 200,
+                },
                 last_wait_ms: timeout * last_wait_percent / 100,
                 slowest: Slowest::default(),
-                messages: MessageUses { new: 1, ..MessageUses::default() },
+                messages: MessageUses {
+                    new: 1,
+                    ..MessageUses::default()
+                },
             };
             example(timeout, 1).with(|record| {
                 record.stable_mut().p50 = Duration::from_millis(median);
@@ -222,8 +281,10 @@ mod tests {
             })
         };
         let all = TIMEOUTS.into_iter().zip(medians).zip(waits);
-        all.flat_map(|((timeout, median), wait)| [median - 1, median + 1].map(|ms| run(timeout, ms, wait)))
-            .collect()
+        all.flat_map(|((timeout, median), wait)| {
+            [median - 1, median + 1].map(|ms| run(timeout, ms, wait))
+        })
+        .collect()
     }
 
     const TIMEOUTS: [u64; 6] = [50, 100, 150, 300, 500, 800];
@@ -236,8 +297,16 @@ mod tests {
     #[test]
     fn the_waits_of_all_timeouts_are_described() {
         for (waits, last_wait_percent, expected) in [
-            (TIMEOUTS, 0, "2 hops (200 ms), and waits in nodes for 1.0 times the batch timeout. 100 %"),
-            (TIMEOUTS, 50, "1.5 times the batch timeout. Of that, it waits in the last node for 0.5 times"),
+            (
+                TIMEOUTS,
+                0,
+                "2 hops (200 ms), and waits in nodes for 1.0 times the batch timeout. 100 %",
+            ),
+            (
+                TIMEOUTS,
+                50,
+                "1.5 times the batch timeout. Of that, it waits in the last node for 0.5 times",
+            ),
             (
                 [50, 100, 150, 150, 250, 400],
                 0,
@@ -252,8 +321,14 @@ mod tests {
 
     #[test]
     fn the_gap_to_stable_latency_is_explained_only_if_there_is_one() {
-        let said =
-            |intercept: u64| said(&swept(TIMEOUTS.map(|timeout| timeout + intercept), TIMEOUTS, 0)).unwrap();
+        let said = |intercept: u64| {
+            said(&swept(
+                TIMEOUTS.map(|timeout| timeout + intercept),
+                TIMEOUTS,
+                0,
+            ))
+            .unwrap()
+        };
         assert!(!said(200).contains("by reads") && !said(300).contains("by reads"));
         assert!(said(80).ends_with("about 120 ms later than it reports."));
     }
@@ -262,7 +337,9 @@ mod tests {
     fn time_behind_a_partition_is_not_counted_as_timeouts() {
         let partitioned = |medians| {
             let mut records = swept(medians, [6000; 6], 0);
-            records.iter_mut().for_each(|record| record.run.settings.nemesis.faults = Faults::partition());
+            records
+                .iter_mut()
+                .for_each(|record| record.run.settings.nemesis.faults = Faults::partition());
             said(&records)
         };
         assert_eq!(partitioned(TIMEOUTS), None);

@@ -13,7 +13,10 @@ impl Goal {
         record.causes().lead(Miss {
             has_failed: !record.is_ok(),
             load_of_messages: messages.map_or(0.0, |(sent, limit)| sent / limit),
-            is_too_slow: self.missed_by(&[record]).iter().any(|metric| metric.is_latency()),
+            is_too_slow: self
+                .missed_by(&[record])
+                .iter()
+                .any(|metric| metric.is_latency()),
         })
     }
 }

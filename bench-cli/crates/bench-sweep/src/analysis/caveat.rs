@@ -36,17 +36,26 @@ pub enum Caveat {
 impl Caveat {
     /// Returns `None` if the line holds in its whole range, and its slope is known well.
     pub fn of(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> Option<Caveat> {
-        let label =
-            |x: f64| series.at(x).next().map_or_else(|| x.to_string(), |run| series.axis.label(&run.run));
+        let label = |x: f64| {
+            series
+                .at(x)
+                .next()
+                .map_or_else(|| x.to_string(), |run| series.axis.label(&run.run))
+        };
         // A significant bend widens the margin, and more runs would not mend it.
         if fit.is_linear() != Some(false) && fit.is_uncertain() {
             let groups = Groups::of(&within(&series.points(quantile), fit.range()));
             return Some(match noisiest(&groups, &fit.line) {
                 Some(group) => Caveat::Noisy { at: label(group.x) },
-                None => Caveat::FewRuns { trend_ms: trend(&groups) },
+                None => Caveat::FewRuns {
+                    trend_ms: trend(&groups),
+                },
             });
         }
-        let Misses { holds, largest: (x, runs_ms) } = fit.misses.as_ref()?;
+        let Misses {
+            holds,
+            largest: (x, runs_ms),
+        } = fit.misses.as_ref()?;
         Some(Caveat::Off {
             range: describe_rest(holds, fit.range(), label),
             at: label(*x),
@@ -57,14 +66,28 @@ impl Caveat {
 
     /// Describes the configuration that the line misses most, if it is off.
     pub(super) fn largest_miss(&self) -> Option<String> {
-        let Caveat::Off { at, line_ms, runs_ms, .. } = self else { return None };
+        let Caveat::Off {
+            at,
+            line_ms,
+            runs_ms,
+            ..
+        } = self
+        else {
+            return None;
+        };
         // Adding zero turns -0 into 0.
-        Some(format!("at {at}: mean {runs_ms:.0} ms, fitted {} ms", line_ms.round() + 0.0))
+        Some(format!(
+            "at {at}: mean {runs_ms:.0} ms, fitted {} ms",
+            line_ms.round() + 0.0
+        ))
     }
 
     /// Returns the clause with its remedy. No sweep can add runs to a typed table, so that gets none.
     pub fn with_advice(&self, series: &Series<'_>) -> String {
-        let can_repeat = series.records.iter().all(|record| record.run.has_settings());
+        let can_repeat = series
+            .records
+            .iter()
+            .all(|record| record.run.has_settings());
         if can_repeat && !matches!(self, Caveat::Off { .. }) {
             format!("{self}; add --runs")
         } else {
@@ -77,14 +100,26 @@ impl fmt::Display for Caveat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Caveat::Off { range, .. } => {
-                let range = range.as_ref().map(|range| format!(" {range}")).unwrap_or_default();
-                write!(f, "not linear{range} ({})", self.largest_miss().unwrap_or_default())
+                let range = range
+                    .as_ref()
+                    .map(|range| format!(" {range}"))
+                    .unwrap_or_default();
+                write!(
+                    f,
+                    "not linear{range} ({})",
+                    self.largest_miss().unwrap_or_default()
+                )
             }
             Caveat::Noisy { at } => write!(f, "uncertain, since the runs at {at} differ"),
             Caveat::FewRuns { trend_ms: None } => f.write_str("uncertain with so few runs"),
-            Caveat::FewRuns { trend_ms: Some((first, last)) } => {
+            Caveat::FewRuns {
+                trend_ms: Some((first, last)),
+            } => {
                 let verb = if first < last { "rises" } else { "falls" };
-                write!(f, "{verb} from {first:.0} to {last:.0} ms, but the slope is uncertain")
+                write!(
+                    f,
+                    "{verb} from {first:.0} to {last:.0} ms, but the slope is uncertain"
+                )
             }
         }
     }
@@ -93,36 +128,59 @@ impl fmt::Display for Caveat {
 /// Says in one clause where all of `fits` hold, unless that is everywhere. Runs that are too noisy to tell do not count.
 #[doc(hidden)]
 pub fn where_lines_hold(series: &Series<'_>, fits: &[(Quantile, &Fit)]) -> Option<String> {
-    let label = |x: f64| series.at(x).next().map_or_else(|| x.to_string(), |run| series.axis.label(&run.run));
+    let label = |x: f64| {
+        series
+            .at(x)
+            .next()
+            .map_or_else(|| x.to_string(), |run| series.axis.label(&run.run))
+    };
     let is_off = |(quantile, fit): &&(Quantile, &Fit)| {
         matches!(Caveat::of(series, *quantile, fit), Some(Caveat::Off { .. }))
     };
     let whole = fits.iter().find(is_off)?.1.range();
     let mut shared = vec![whole.clone()];
-    for misses in fits.iter().filter(is_off).filter_map(|(_, fit)| fit.misses.as_ref()) {
-        let pairs = shared.iter().flat_map(|part| misses.holds.iter().map(move |other| (part, other)));
+    for misses in fits
+        .iter()
+        .filter(is_off)
+        .filter_map(|(_, fit)| fit.misses.as_ref())
+    {
+        let pairs = shared
+            .iter()
+            .flat_map(|part| misses.holds.iter().map(move |other| (part, other)));
         let overlaps = pairs.map(|(a, b)| a.start().max(*b.start())..=a.end().min(*b.end()));
         shared = overlaps.filter(|part| part.start() < part.end()).collect();
     }
     // Two timeouts always lie on a line.
     let points = series.points(fits[0].0);
-    shared.retain(|part| points.iter().any(|(x, _)| part.start() < x && x < part.end()));
+    shared.retain(|part| {
+        points
+            .iter()
+            .any(|(x, _)| part.start() < x && x < part.end())
+    });
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let Some(widest) = shared.iter().max_by(|a, b| width(a).total_cmp(&width(b))) else {
-        return Some(format!("not linear between {} and {}", label(*whole.start()), label(*whole.end())));
+        return Some(format!(
+            "not linear between {} and {}",
+            label(*whole.start()),
+            label(*whole.end())
+        ));
     };
     let start = label(*widest.start());
     let end = label(*widest.end());
-    Some(match (widest.start() == whole.start(), widest.end() == whole.end()) {
-        (true, _) => format!("linear up to {end}"),
-        (_, true) => format!("linear from {start} on"),
-        _ => format!("linear from {start} to {end}"),
-    })
+    Some(
+        match (widest.start() == whole.start(), widest.end() == whole.end()) {
+            (true, _) => format!("linear up to {end}"),
+            (_, true) => format!("linear from {start} on"),
+            _ => format!("linear from {start} to {end}"),
+        },
+    )
 }
 
 /// Returns the configuration whose scatter causes over half of the slope's variance, if there is one.
 fn noisiest<'a>(groups: &'a Groups, line: &Line) -> Option<&'a Group> {
-    let weight = |group: &Group| (line.slope_weight(group.x) / (1.0 - line.weight(group.x, group.x))).powi(2);
+    let weight = |group: &Group| {
+        (line.slope_weight(group.x) / (1.0 - line.weight(group.x, group.x))).powi(2)
+    };
     let mut repeated = groups.as_slice().iter().filter(|group| group.ys.len() > 1);
     repeated.find(|group| weight(group) * group.squares() > line.slope_error.powi(2) / 2.0)
 }
@@ -132,7 +190,8 @@ fn noisiest<'a>(groups: &'a Groups, line: &Line) -> Option<&'a Group> {
 fn trend(groups: &Groups) -> Option<(f64, f64)> {
     let groups = groups.as_slice();
     let is_below = |low: &Group, high: &Group| {
-        low.ys.iter().copied().fold(f64::MIN, f64::max) < high.ys.iter().copied().fold(f64::MAX, f64::min)
+        low.ys.iter().copied().fold(f64::MIN, f64::max)
+            < high.ys.iter().copied().fold(f64::MAX, f64::min)
     };
     let is_monotonic = groups.is_sorted_by(&is_below) || groups.is_sorted_by(|a, b| is_below(b, a));
     is_monotonic.then_some((groups.first()?.mean(), groups.last()?.mean()))
@@ -147,16 +206,22 @@ fn describe_rest(
     if let [head, tail] = parts
         && (head.start(), tail.end()) == (range.start(), range.end())
     {
-        return Some(format!("between {} and {}", label(*head.end()), label(*tail.start())));
+        return Some(format!(
+            "between {} and {}",
+            label(*head.end()),
+            label(*tail.start())
+        ));
     }
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let widest = parts.iter().max_by(|a, b| width(a).total_cmp(&width(b)))?;
     let (start, end) = (label(*widest.start()), label(*widest.end()));
-    Some(match (widest.start() == range.start(), widest.end() == range.end()) {
-        (true, _) => format!("above {end}"),
-        (_, true) => format!("below {start}"),
-        _ => format!("below {start} or above {end}"),
-    })
+    Some(
+        match (widest.start() == range.start(), widest.end() == range.end()) {
+            (true, _) => format!("above {end}"),
+            (_, true) => format!("below {start}"),
+            _ => format!("below {start} or above {end}"),
+        },
+    )
 }
 
 /// Returns the latency in milliseconds if all ok runs have the same, at two or more x.
@@ -179,8 +244,13 @@ pub(super) fn straight_part(
     xs.dedup();
     let (starts, ends) = (&xs[..xs.len().checked_sub(2)?], &xs[2..]);
     let (first, last) = fit.range().clone().into_inner();
-    let tails = evenly_spaced(starts.len(), MAX_TRIES).into_iter().map(|index| starts[index]..=last);
-    let heads = evenly_spaced(ends.len(), MAX_TRIES).into_iter().rev().map(|index| first..=ends[index]);
+    let tails = evenly_spaced(starts.len(), MAX_TRIES)
+        .into_iter()
+        .map(|index| starts[index]..=last);
+    let heads = evenly_spaced(ends.len(), MAX_TRIES)
+        .into_iter()
+        .rev()
+        .map(|index| first..=ends[index]);
     tails.chain(heads).find(|range| {
         let part = within(&points, range);
         Line::fit(&part).is_ok_and(|line| Misses::find(&Groups::of(&part), &line).is_none())
@@ -195,15 +265,23 @@ mod tests {
 
     /// Returns the caveat for the latencies of the runs at each timeout.
     fn said<const RUNS: usize>(runs: &[(u64, [u64; RUNS])]) -> Option<String> {
-        let records: Vec<RunRecord> =
-            runs.iter().flat_map(|&(timeout, runs)| runs.map(|ms| with_max(timeout, 1, ms))).collect();
+        let records: Vec<RunRecord> = runs
+            .iter()
+            .flat_map(|&(timeout, runs)| runs.map(|ms| with_max(timeout, 1, ms)))
+            .collect();
         let series = &Series::group(&records)[0];
-        Caveat::of(series, Quantile::Max, &Fit::of(series, Quantile::Max).unwrap())
-            .map(|caveat| caveat.to_string())
+        Caveat::of(
+            series,
+            Quantile::Max,
+            &Fit::of(series, Quantile::Max).unwrap(),
+        )
+        .map(|caveat| caveat.to_string())
     }
 
     fn of_means(means: [u64; 6]) -> Option<String> {
-        let runs = [50, 100, 150, 300, 500, 800].into_iter().zip(means.map(|ms| [ms - 2, ms, ms + 2]));
+        let runs = [50, 100, 150, 300, 500, 800]
+            .into_iter()
+            .zip(means.map(|ms| [ms - 2, ms, ms + 2]));
         said(&runs.collect::<Vec<_>>())
     }
 
@@ -218,7 +296,10 @@ mod tests {
                 [138, 175, 217, 188, 338, 485],
                 "not linear between 100 ms and 500 ms (at 300 ms: mean 188 ms, fitted 249 ms)",
             ),
-            ([100, 900, 100, 900, 100, 900], "not linear (at 500 ms: mean 100 ms, fitted 589 ms)"),
+            (
+                [100, 900, 100, 900, 100, 900],
+                "not linear (at 500 ms: mean 100 ms, fitted 589 ms)",
+            ),
         ] {
             assert_eq!(of_means(means).unwrap(), expected);
         }
@@ -240,12 +321,26 @@ mod tests {
             said(&[(1, [1759]), (2, [764]), (4, [485]), (16, [304])]).unwrap(),
             "falls from 1759 to 304 ms, but the slope is uncertain"
         );
-        assert_eq!(said(&[(100, [400]), (200, [900]), (300, [500])]).unwrap(), "uncertain with so few runs");
+        assert_eq!(
+            said(&[(100, [400]), (200, [900]), (300, [500])]).unwrap(),
+            "uncertain with so few runs"
+        );
     }
 
     #[test]
     fn single_runs_show_where_the_line_is_off() {
-        let runs = [(50, [454]), (100, [549]), (150, [603]), (300, [1196]), (500, [2077]), (800, [3373])];
-        assert!(said(&runs).unwrap().starts_with("not linear below 300 ms (at 50 ms"));
+        let runs = [
+            (50, [454]),
+            (100, [549]),
+            (150, [603]),
+            (300, [1196]),
+            (500, [2077]),
+            (800, [3373]),
+        ];
+        assert!(
+            said(&runs)
+                .unwrap()
+                .starts_with("not linear below 300 ms (at 50 ms")
+        );
     }
 }

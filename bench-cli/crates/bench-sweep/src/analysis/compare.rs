@@ -56,7 +56,10 @@ pub struct CompareOptions {
 impl Default for CompareOptions {
     /// Selects every metric that can have a limit.
     fn default() -> CompareOptions {
-        CompareOptions { figures: Metric::LIMITED.to_vec(), threshold: NEGLIGIBLE }
+        CompareOptions {
+            figures: Metric::LIMITED.to_vec(),
+            threshold: NEGLIGIBLE,
+        }
     }
 }
 
@@ -64,10 +67,24 @@ impl CompareOptions {
     /// Creates options that test the metrics which `limits` constrain, or the default metrics if there are
     /// none.
     pub fn of_limits(limits: &[Limits], threshold: f64) -> CompareOptions {
-        let limited: Vec<Metric> = limits.iter().flat_map(Limits::bounds).map(|(metric, _)| metric).collect();
-        let asked: Vec<Metric> = Metric::ALL.into_iter().filter(|metric| limited.contains(metric)).collect();
-        let metrics = if asked.is_empty() { CompareOptions::default().figures } else { asked };
-        CompareOptions { figures: metrics, threshold }
+        let limited: Vec<Metric> = limits
+            .iter()
+            .flat_map(Limits::bounds)
+            .map(|(metric, _)| metric)
+            .collect();
+        let asked: Vec<Metric> = Metric::ALL
+            .into_iter()
+            .filter(|metric| limited.contains(metric))
+            .collect();
+        let metrics = if asked.is_empty() {
+            CompareOptions::default().figures
+        } else {
+            asked
+        };
+        CompareOptions {
+            figures: metrics,
+            threshold,
+        }
     }
 }
 
@@ -153,7 +170,9 @@ impl Difference {
     fn conclude(&mut self, threshold: f64) {
         self.conclusion = match self.p {
             None => Conclusion::SingleRuns,
-            Some(p) if p >= SIGNIFICANCE || self.relative.abs() <= threshold => Conclusion::NotSignificant,
+            Some(p) if p >= SIGNIFICANCE || self.relative.abs() <= threshold => {
+                Conclusion::NotSignificant
+            }
             Some(_) if self.relative > 0.0 => Conclusion::Worse,
             Some(_) => Conclusion::Better,
         };
@@ -166,8 +185,12 @@ pub fn compare(
     baseline: &[Series<'_>],
     others: &[Vec<Series<'_>>],
 ) -> Vec<Vec<Difference>> {
-    let differences = |tests: Vec<Tested>| tests.into_iter().map(|tested| tested.difference).collect();
-    tests(options, baseline, others).into_iter().map(differences).collect()
+    let differences =
+        |tests: Vec<Tested>| tests.into_iter().map(|tested| tested.difference).collect();
+    tests(options, baseline, others)
+        .into_iter()
+        .map(differences)
+        .collect()
 }
 
 /// A difference with its test, which needs repetitions.
@@ -189,17 +212,25 @@ pub(crate) fn tests(
     let against = |other: &Vec<Series<'_>>| {
         let pairs = pairs(baseline, other);
         let differences = pairs.into_iter().flat_map(|(before, after)| {
-            Metric::ALL
-                .into_iter()
-                .flat_map(move |metric| compare_metric(before, after, (metric.def(), metric), options))
+            Metric::ALL.into_iter().flat_map(move |metric| {
+                compare_metric(before, after, (metric.def(), metric), options)
+            })
         });
         differences.collect()
     };
     let mut tested: Vec<Vec<Tested>> = others.iter().map(against).collect();
     for role in [Role::Primary, Role::Exploratory] {
-        holm_correct(tested.iter_mut().flatten().filter(|tested| tested.difference.role == role));
+        holm_correct(
+            tested
+                .iter_mut()
+                .flatten()
+                .filter(|tested| tested.difference.role == role),
+        );
     }
-    tested.iter_mut().flatten().for_each(|tested| tested.difference.conclude(options.threshold));
+    tested
+        .iter_mut()
+        .flatten()
+        .for_each(|tested| tested.difference.conclude(options.threshold));
     tested
 }
 
@@ -222,7 +253,11 @@ pub fn new_failures(baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<NewFai
         runs: one.runs[1].len(),
         configuration: one.name,
     };
-    configurations(baseline, other).into_iter().filter(Configuration::fails_anew).map(failure).collect()
+    configurations(baseline, other)
+        .into_iter()
+        .filter(Configuration::fails_anew)
+        .map(failure)
+        .collect()
 }
 
 /// Tests the values of `source`, on the scale and under the name of `metric`.
@@ -235,10 +270,14 @@ fn compare_metric(
     let pairs = Pair::all(before, after, source);
     let series = name(before, after);
     let tested = |x: Option<f64>, role, of: &[Pair]| {
-        let twins: Option<Vec<Pair>> =
-            of.iter().map(|pair| Pair::of_twins(before, after, source, pair.before.x)).collect();
+        let twins: Option<Vec<Pair>> = of
+            .iter()
+            .map(|pair| Pair::of_twins(before, after, source, pair.before.x))
+            .collect();
         let independent = TTest::new(of, metric);
-        let paired = twins.as_deref().and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
+        let paired = twins
+            .as_deref()
+            .and_then(|twins| Some((twins, TTest::paired(twins, metric)?)));
         let (of, test) = match paired {
             Some((twins, test)) if independent.is_none_or(|other| test.is_sharper_than(other)) => {
                 (twins, Some(test))
@@ -246,7 +285,9 @@ fn compare_metric(
             _ => (of, independent),
         };
         let runs = |side: fn(&Pair) -> &Group| of.iter().map(|pair| side(pair).ys.len()).sum();
-        let label = x.and_then(|x| before.at(x).next()).map(|record| before.axis.label(&record.run));
+        let label = x
+            .and_then(|x| before.at(x).next())
+            .map(|record| before.axis.label(&record.run));
         Tested {
             difference: Difference {
                 series: series.clone(),
@@ -265,29 +306,51 @@ fn compare_metric(
             inflation: inflation(after, of, metric),
         }
     };
-    let asked = if options.figures.contains(&metric) { Role::Primary } else { Role::Exploratory };
+    let asked = if options.figures.contains(&metric) {
+        Role::Primary
+    } else {
+        Role::Exploratory
+    };
     // The primary test is the one over all timeouts or, if there is only one timeout, that timeout's test.
     let all = (pairs.len() > 1).then(|| tested(None, asked, &pairs));
-    let of_each = if all.is_some() { Role::Exploratory } else { asked };
-    let each = pairs.iter().map(|pair| tested(Some(pair.before.x), of_each, std::slice::from_ref(pair)));
+    let of_each = if all.is_some() {
+        Role::Exploratory
+    } else {
+        asked
+    };
+    let each = pairs
+        .iter()
+        .map(|pair| tested(Some(pair.before.x), of_each, std::slice::from_ref(pair)));
     all.into_iter().chain(each).collect()
 }
 
 /// Returns the largest factor by which lateness can have raised the mean of `series` over the timeouts of `pairs`.
 fn inflation(series: &Series<'_>, pairs: &[Pair], metric: Metric) -> f64 {
-    let if_punctual = |Pair { after: Group { x, .. }, .. }: &Pair| {
-        let values = series.at(*x).filter_map(|run| lowest_if_punctual(metric, run).zip(metric.of(run)));
+    let if_punctual = |Pair {
+                           after: Group { x, .. },
+                           ..
+                       }: &Pair| {
+        let values = series
+            .at(*x)
+            .filter_map(|run| lowest_if_punctual(metric, run).zip(metric.of(run)));
         let (lowest, measured) = values.unzip();
-        Pair { before: Group { x: *x, ys: lowest }, after: Group { x: *x, ys: measured } }
+        Pair {
+            before: Group { x: *x, ys: lowest },
+            after: Group {
+                x: *x,
+                ys: measured,
+            },
+        }
     };
     1.0 + Pair::change(&pairs.iter().map(if_punctual).collect::<Vec<_>>(), metric)
 }
 
 /// Sets the p-values after Holm's correction, and the margins at the level to which Holm's method holds each test.
 fn holm_correct<'a>(tested: impl Iterator<Item = &'a mut Tested>) {
-    let with_p = |Tested { difference, test, .. }: &'a mut Tested| {
-        test.as_mut().map(|test| (test.p(), test, difference))
-    };
+    let with_p =
+        |Tested {
+             difference, test, ..
+         }: &'a mut Tested| { test.as_mut().map(|test| (test.p(), test, difference)) };
     let mut tested: Vec<_> = tested.filter_map(with_p).collect();
     tested.sort_by(|a, b| a.0.total_cmp(&b.0));
     let count = tested.len();

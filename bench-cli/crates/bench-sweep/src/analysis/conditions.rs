@@ -33,12 +33,18 @@ impl Conditions {
         let is_challenge = cluster(settings) == Cluster::CHALLENGE
             && settings.time_limit == default.time_limit
             && settings.recovery == default.recovery;
-        if is_challenge { Conditions::Challenge } else { Conditions::Regular }
+        if is_challenge {
+            Conditions::Challenge
+        } else {
+            Conditions::Regular
+        }
     }
 
     /// Returns the strictest conditions that all runs satisfy, or `Other` if there are no runs.
     pub fn of_all<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Conditions {
-        let conditions = records.into_iter().map(|record| Conditions::of(record.settings()));
+        let conditions = records
+            .into_iter()
+            .map(|record| Conditions::of(record.settings()));
         conditions.max().unwrap_or(Conditions::Other)
     }
 
@@ -50,7 +56,11 @@ impl Conditions {
 
 /// Extracts the settings that the models depend on.
 pub(super) fn cluster(settings: &Settings) -> Cluster {
-    Cluster { node_count: settings.node_count, rate: settings.rate, latency: settings.latency.mean }
+    Cluster {
+        node_count: settings.node_count,
+        rate: settings.rate,
+        latency: settings.latency.mean,
+    }
 }
 
 #[cfg(test)]
@@ -71,7 +81,10 @@ mod tests {
     #[test]
     fn only_the_challenge_is_the_challenge_and_models_want_regular_runs() {
         assert_eq!(with(|_| ()), Conditions::Challenge);
-        assert_eq!(with(|settings| settings.concurrency = Concurrency::Clients(25)), Conditions::Challenge);
+        assert_eq!(
+            with(|settings| settings.concurrency = Concurrency::Clients(25)),
+            Conditions::Challenge
+        );
         for regular in [
             with(|settings| settings.node_count = 5),
             with(|settings| settings.rate = 50.0),

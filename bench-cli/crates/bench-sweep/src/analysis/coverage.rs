@@ -15,9 +15,19 @@ impl Warning {
     #[doc(hidden)]
     pub fn of_nodes(series: &[Series<'_>]) -> Vec<Warning> {
         let warning = |Series { name, records, .. }: &Series<'_>| {
-            let warnings: Vec<&str> = records.iter().filter_map(|record| record.warning()).collect();
-            let text = format!("{name}: {} passed, but {}", count(warnings.len(), "run"), warnings.first()?);
-            Some(Warning { subject: Subject::Loss, text })
+            let warnings: Vec<&str> = records
+                .iter()
+                .filter_map(|record| record.warning())
+                .collect();
+            let text = format!(
+                "{name}: {} passed, but {}",
+                count(warnings.len(), "run"),
+                warnings.first()?
+            );
+            Some(Warning {
+                subject: Subject::Loss,
+                text,
+            })
         };
         series.iter().filter_map(warning).collect()
     }
@@ -26,10 +36,18 @@ impl Warning {
     pub(super) fn few_operations(Series { name, records, .. }: &Series<'_>) -> Option<Warning> {
         let finding = |record: &&RunRecord| {
             let is_simulated = record.run.engine == EngineKind::Simulated && !record.fell_back();
-            let clock = if is_simulated { ClockKind::Simulated } else { ClockKind::Real };
+            let clock = if is_simulated {
+                ClockKind::Simulated
+            } else {
+                ClockKind::Real
+            };
             few_operations(
                 record.settings(),
-                record.metrics()?.operations.known().filter(|_| record.run.has_settings())?,
+                record
+                    .metrics()?
+                    .operations
+                    .known()
+                    .filter(|_| record.run.has_settings())?,
                 clock,
             )
         };
@@ -46,16 +64,22 @@ impl Warning {
             first.sentence,
             first.evidence
         );
-        Some(Warning { subject: Subject::Latency, text })
+        Some(Warning {
+            subject: Subject::Latency,
+            text,
+        })
     }
 
     /// Warns if several engines or versions of one made these runs.
     #[doc(hidden)]
     pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
-        let engine = |record: &'a RunRecord| (record.run.engine, record.measured.engine_version.as_str());
+        let engine =
+            |record: &'a RunRecord| (record.run.engine, record.measured.engine_version.as_str());
         let engines: BTreeSet<_> = records.into_iter().map(engine).collect();
-        let names: Vec<String> =
-            engines.iter().map(|(kind, version)| format!("{kind} {version}").trim_end().to_owned()).collect();
+        let names: Vec<String> = engines
+            .iter()
+            .map(|(kind, version)| format!("{kind} {version}").trim_end().to_owned())
+            .collect();
         (names.len() > 1).then(|| {
             let text = format!(
                 "{} engines made these runs ({}), which may account for a difference between them; the columns engine \
@@ -82,11 +106,17 @@ mod tests {
             Warning::few_operations(&Series::group(&records)[0]).map(|warning| warning.to_string())
         };
         let text = warning(EngineKind::Embedded, 700).unwrap();
-        assert!(text.contains("700 of the 2000") && !text.contains("held"), "{text}");
+        assert!(
+            text.contains("700 of the 2000") && !text.contains("held"),
+            "{text}"
+        );
         assert_eq!(warning(EngineKind::Embedded, 1800), None);
         // 25 clients share 20 s. A record does not say whether they waited for the node or for the network.
         let text = warning(EngineKind::Simulated, 500).unwrap();
-        assert!(text.contains("one in 1000 ms") && !text.contains("held"), "{text}");
+        assert!(
+            text.contains("one in 1000 ms") && !text.contains("held"),
+            "{text}"
+        );
     }
 
     #[test]
@@ -95,6 +125,11 @@ mod tests {
             example(100, 1).with(|record| record.measured.engine_version = version.to_owned())
         };
         assert_eq!(Warning::mixed_engines(&[of("1"), of("1")]), None);
-        assert!(Warning::mixed_engines(&[of("1"), of("2")]).unwrap().to_string().starts_with("2 engines"));
+        assert!(
+            Warning::mixed_engines(&[of("1"), of("2")])
+                .unwrap()
+                .to_string()
+                .starts_with("2 engines")
+        );
     }
 }

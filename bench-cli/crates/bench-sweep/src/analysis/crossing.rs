@@ -32,18 +32,27 @@ impl Crossing {
         /// How far beyond the longest measured timeout a line is trusted, as a factor.
         const MAX_REACH: f64 = 4.0;
         let best = advice.best(Metric::MsgsPerOp);
-        let limits = [(Quantile::P50, advice.limits.median), (Quantile::Max, advice.limits.max)];
+        let limits = [
+            (Quantile::P50, advice.limits.median),
+            (Quantile::Max, advice.limits.max),
+        ];
         let candidates = fitted.filter(|(series, _)| {
-            series.axis == Parameter::BatchTimeout && best.is_none_or(|best| best.series == series.name)
+            series.axis == Parameter::BatchTimeout
+                && best.is_none_or(|best| best.series == series.name)
         });
         let crossings = candidates.filter_map(|(series, fits)| {
             let each = limits.iter().filter_map(|&(quantile, limit)| {
-                Crossing::new(series, quantile, fits[quantile as usize].1.as_ref().ok(), milliseconds(limit?))
+                Crossing::new(
+                    series,
+                    quantile,
+                    fits[quantile as usize].1.as_ref().ok(),
+                    milliseconds(limit?),
+                )
             });
             let first = each.min_by(|a, b| a.timeout_ms.total_cmp(&b.timeout_ms))?;
             let longest = series.x(series.records.last()?)?;
-            let is_useful =
-                first.timeout_ms > best.map_or(0.0, |best| best.x) && first.timeout_ms <= MAX_REACH * longest;
+            let is_useful = first.timeout_ms > best.map_or(0.0, |best| best.x)
+                && first.timeout_ms <= MAX_REACH * longest;
             is_useful.then_some((series.name.as_str(), first))
         });
         crossings.max_by(|a, b| a.1.timeout_ms.total_cmp(&b.1.timeout_ms))
@@ -51,10 +60,20 @@ impl Crossing {
 
     /// Takes the crossing from the line, unless that bends or contradicts the runs on either side. Then interpolates
     /// between these. The timeout is 0 if no timeout is known to meet the limit.
-    fn new(series: &Series<'_>, quantile: Quantile, fit: Option<&Fit>, limit_ms: f64) -> Option<Crossing> {
+    fn new(
+        series: &Series<'_>,
+        quantile: Quantile,
+        fit: Option<&Fit>,
+        limit_ms: f64,
+    ) -> Option<Crossing> {
         let groups = Groups::of(&series.points(quantile));
-        let means: Vec<(f64, f64)> = groups.as_slice().iter().map(|group| (group.x, group.mean())).collect();
-        let (below, above) = means.split_at(means.iter().take_while(|mean| mean.1 < limit_ms).count());
+        let means: Vec<(f64, f64)> = groups
+            .as_slice()
+            .iter()
+            .map(|group| (group.x, group.mean()))
+            .collect();
+        let (below, above) =
+            means.split_at(means.iter().take_while(|mean| mean.1 < limit_ms).count());
         let (below, above) = (below.last(), above.first());
         let between = below.map_or(0.0, |at| at.0)..=above.map_or(f64::INFINITY, |at| at.0);
         let of_line = fit
@@ -74,14 +93,29 @@ impl Crossing {
         };
         let is_inside = below.is_some() && above.is_some();
         let step = if timeout < 1000.0 { 1.0 } else { 10.0 };
-        Some(Crossing { quantile, limit_ms, timeout_ms: (timeout / step).round() * step, is_inside })
+        Some(Crossing {
+            quantile,
+            limit_ms,
+            timeout_ms: (timeout / step).round() * step,
+            is_inside,
+        })
     }
 }
 
 impl fmt::Display for Crossing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let reaches = if self.is_inside { "reaches" } else { "would reach" };
-        write!(f, "{} {reaches} {} ms near {} ms", self.quantile.label(), self.limit_ms, self.timeout_ms)
+        let reaches = if self.is_inside {
+            "reaches"
+        } else {
+            "would reach"
+        };
+        write!(
+            f,
+            "{} {reaches} {} ms near {} ms",
+            self.quantile.label(),
+            self.limit_ms,
+            self.timeout_ms
+        )
     }
 }
 
@@ -99,21 +133,44 @@ mod tests {
             with_max(timeout, n, latency(timeout) + u64::from(n) - 2)
                 .with(|record| record.metrics_mut().msgs_per_op = Some(1e3 / timeout as f64))
         };
-        let records: Vec<RunRecord> =
-            [200, 400, 600, 800].into_iter().flat_map(|timeout| [1, 2, 3].map(|n| run(timeout, n))).collect();
-        let limits = Limits { max: Some(Duration::from_millis(limit_ms)), ..Limits::default() };
+        let records: Vec<RunRecord> = [200, 400, 600, 800]
+            .into_iter()
+            .flat_map(|timeout| [1, 2, 3].map(|n| run(timeout, n)))
+            .collect();
+        let limits = Limits {
+            max: Some(Duration::from_millis(limit_ms)),
+            ..Limits::default()
+        };
         let runs = crate::analysis::SweepRuns::from_rows(&records);
         let conclusions = conclude(&runs, View::new(&[limits]));
-        conclusions.scenarios()[0].decisions()[0].crossing().map(|(_, crossing)| crossing.to_string())
+        conclusions.scenarios()[0].decisions()[0]
+            .crossing()
+            .map(|(_, crossing)| crossing.to_string())
     }
 
     #[test]
     fn a_line_is_followed_to_its_limit_but_not_against_the_runs() {
         let straight = |timeout| timeout + 105;
-        assert_eq!(said(straight, 600).unwrap(), "max reaches 600 ms near 495 ms");
-        assert_eq!(said(straight, 2005).unwrap(), "max would reach 2005 ms near 1900 ms");
-        assert_eq!(said(straight, 200).unwrap(), "max would reach 200 ms near 95 ms");
-        assert_eq!([said(straight, 100), said(straight, 9000), said(|_| 300, 600)], [None, None, None]);
+        assert_eq!(
+            said(straight, 600).unwrap(),
+            "max reaches 600 ms near 495 ms"
+        );
+        assert_eq!(
+            said(straight, 2005).unwrap(),
+            "max would reach 2005 ms near 1900 ms"
+        );
+        assert_eq!(
+            said(straight, 200).unwrap(),
+            "max would reach 200 ms near 95 ms"
+        );
+        assert_eq!(
+            [
+                said(straight, 100),
+                said(straight, 9000),
+                said(|_| 300, 600)
+            ],
+            [None, None, None]
+        );
         let knee = |timeout| if timeout < 800 { 500 } else { 1500 };
         assert_eq!(said(knee, 600).unwrap(), "max reaches 600 ms near 620 ms");
     }

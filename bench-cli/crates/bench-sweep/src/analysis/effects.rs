@@ -115,16 +115,23 @@ struct Design {
 impl Effects {
     /// Analyses each metric in [`Metric::LIMITED`], skipping those for which [`Effects::of`] returns `None`.
     pub fn all(series: &[Series<'_>]) -> Vec<Effects> {
-        Metric::LIMITED.into_iter().filter_map(|metric| Effects::of(series, metric)).collect()
+        Metric::LIMITED
+            .into_iter()
+            .filter_map(|metric| Effects::of(series, metric))
+            .collect()
     }
 
     /// Analyses the effects on `metric`. Returns `None` if fewer than two parameters vary among the ok runs,
     /// a value has no logarithm, or a non-numeric parameter has too many values.
     pub fn of(series: &[Series<'_>], metric: Metric) -> Option<Effects> {
         let records = series.iter().flat_map(|series| &series.records);
-        let records: Vec<(&RunRecord, f64)> =
-            records.filter_map(|&record| Some((record, metric.of(record)?))).collect();
-        if records.iter().any(|(_, value)| metric.logarithm(*value).is_none()) {
+        let records: Vec<(&RunRecord, f64)> = records
+            .filter_map(|&record| Some((record, metric.of(record)?)))
+            .collect();
+        if records
+            .iter()
+            .any(|(_, value)| metric.logarithm(*value).is_none())
+        {
             return None;
         }
         let runs: Vec<&RunSpec> = records.iter().map(|(record, _)| &record.run).collect();
@@ -142,19 +149,36 @@ impl Effects {
         {
             return None;
         }
-        let keys: Vec<Vec<&Option<Value>>> = values.iter().map(|values| values.keys().collect()).collect();
-        let levels: Vec<Vec<&RunSpec>> = values.iter().map(|values| levels(values, max_count)).collect();
-        let mut design = Design { counts: levels.iter().map(Vec::len).collect(), cells: BTreeMap::new() };
+        let keys: Vec<Vec<&Option<Value>>> = values
+            .iter()
+            .map(|values| values.keys().collect())
+            .collect();
+        let levels: Vec<Vec<&RunSpec>> = values
+            .iter()
+            .map(|values| levels(values, max_count))
+            .collect();
+        let mut design = Design {
+            counts: levels.iter().map(Vec::len).collect(),
+            cells: BTreeMap::new(),
+        };
         for (record, value) in records {
-            let index =
-                |(parameter, (values, levels)): (&Parameter, (&Vec<&Option<Value>>, &Vec<&RunSpec>))| {
-                    let index = values.binary_search(&&parameter.of(&record.run)).ok()?;
-                    Some(index * levels.len() / values.len())
-                };
-            let key = parameters.iter().zip(keys.iter().zip(&levels)).filter_map(index).collect();
+            let index = |(parameter, (values, levels)): (
+                &Parameter,
+                (&Vec<&Option<Value>>, &Vec<&RunSpec>),
+            )| {
+                let index = values.binary_search(&&parameter.of(&record.run)).ok()?;
+                Some(index * levels.len() / values.len())
+            };
+            let key = parameters
+                .iter()
+                .zip(keys.iter().zip(&levels))
+                .filter_map(index)
+                .collect();
             design.cells.entry(key).or_default().push(value);
         }
-        let fitted = design.fits(&design.mains(), |cell| (1.0, median(cell))).fit_all();
+        let fitted = design
+            .fits(&design.mains(), |cell| (1.0, median(cell)))
+            .fit_all();
         let mut coefficients = fitted.coefficients.iter().copied();
         let average = coefficients.next().unwrap_or_default();
         let main = |(index, (parameter, levels)): (usize, (Parameter, Vec<&RunSpec>))| {
@@ -168,17 +192,32 @@ impl Effects {
             };
             Main {
                 title: parameter.axis_title(levels[0]),
-                levels: levels.iter().copied().zip(deviations).enumerate().map(level).collect(),
+                levels: levels
+                    .iter()
+                    .copied()
+                    .zip(deviations)
+                    .enumerate()
+                    .map(level)
+                    .collect(),
                 parameter,
             }
         };
-        let mains = parameters.into_iter().zip(levels).enumerate().map(main).collect();
+        let mains = parameters
+            .into_iter()
+            .zip(levels)
+            .enumerate()
+            .map(main)
+            .collect();
         Some(design.analysis_of_variance(metric, mains))
     }
 
     /// Returns the display name of a term, such as `a × b`.
     pub fn name(&self, term: &Term) -> String {
-        term.of.iter().map(|&one| self.parameters[one].parameter.words()).collect::<Vec<_>>().join(" × ")
+        term.of
+            .iter()
+            .map(|&one| self.parameters[one].parameter.words())
+            .collect::<Vec<_>>()
+            .join(" × ")
     }
 }
 
@@ -200,14 +239,22 @@ fn max_levels(values: &[usize]) -> usize {
         mains + (mains * mains - squares) / 2
     };
     let largest = values.iter().copied().max().unwrap_or(2).min(MAX_COLUMNS);
-    (2..=largest).rev().find(|&max_count| columns(max_count) <= MAX_COLUMNS).unwrap_or(2)
+    (2..=largest)
+        .rev()
+        .find(|&max_count| columns(max_count) <= MAX_COLUMNS)
+        .unwrap_or(2)
 }
 
 /// Merges adjacent values into at most `max_count` levels, and returns a run from the middle of each level.
 fn levels<'a>(values: &Levels<'a>, max_count: usize) -> Vec<&'a RunSpec> {
-    let (runs, count) = (values.values().copied().collect::<Vec<_>>(), values.len().min(max_count));
+    let (runs, count) = (
+        values.values().copied().collect::<Vec<_>>(),
+        values.len().min(max_count),
+    );
     let first = |level: usize| (level * runs.len()).div_ceil(count);
-    (0..count).map(|level| runs[usize::midpoint(first(level), first(level + 1) - 1)]).collect()
+    (0..count)
+        .map(|level| runs[usize::midpoint(first(level), first(level + 1) - 1)])
+        .collect()
 }
 
 /// The normal equations of a design, from which any subset of its terms can be fitted.
@@ -220,8 +267,11 @@ struct Fits {
 impl Fits {
     /// Fits the intercept and the terms with the given indices.
     fn fit(&self, terms: impl IntoIterator<Item = usize>) -> Explained {
-        let columns = terms.into_iter().flat_map(|term| self.columns[term].clone());
-        self.equations.explained(&[0].into_iter().chain(columns).collect::<Vec<usize>>())
+        let columns = terms
+            .into_iter()
+            .flat_map(|term| self.columns[term].clone());
+        self.equations
+            .explained(&[0].into_iter().chain(columns).collect::<Vec<usize>>())
     }
 
     /// Returns, for each term, the sum of squares that it adds to the terms before it in `order`.
@@ -246,7 +296,13 @@ fn median(cell: &[f64]) -> f64 {
 }
 
 fn logarithms(metric: Metric, cell: &[f64]) -> Group {
-    Group { x: 0.0, ys: cell.iter().filter_map(|value| metric.logarithm(*value)).collect() }
+    Group {
+        x: 0.0,
+        ys: cell
+            .iter()
+            .filter_map(|value| metric.logarithm(*value))
+            .collect(),
+    }
 }
 
 impl Design {
@@ -257,7 +313,10 @@ impl Design {
 
     /// Returns the cells in which `parameter` has the given level.
     fn at(&self, parameter: usize, level: usize) -> impl Iterator<Item = &Vec<f64>> {
-        self.cells.iter().filter(move |(key, _)| key[parameter] == level).map(|(_, cell)| cell)
+        self.cells
+            .iter()
+            .filter(move |(key, _)| key[parameter] == level)
+            .map(|(_, cell)| cell)
     }
 
     /// Builds the normal equations for the intercept and `terms`. `value` maps the measurements in a cell to
@@ -265,7 +324,9 @@ impl Design {
     fn fits(&self, terms: &[Vec<usize>], value: impl Fn(&[f64]) -> (f64, f64)) -> Fits {
         let row = |(key, cell): (&Vec<usize>, &Vec<f64>)| {
             let mut row = vec![1.0];
-            terms.iter().for_each(|term| row.extend(self.columns(term, key)));
+            terms
+                .iter()
+                .for_each(|term| row.extend(self.columns(term, key)));
             let (weight, y) = value(cell);
             (row, weight, y)
         };
@@ -273,10 +334,16 @@ impl Design {
         let mut end = 1;
         let columns = terms.iter().map(|term| {
             let start = end;
-            end += term.iter().map(|&one| self.counts[one] - 1).product::<usize>();
+            end += term
+                .iter()
+                .map(|&one| self.counts[one] - 1)
+                .product::<usize>();
             start..end
         });
-        Fits { columns: columns.collect(), equations }
+        Fits {
+            columns: columns.collect(),
+            equations,
+        }
     }
 
     /// Returns a term's entries in the design matrix row of cell `key`. Uses effect coding: each level has
@@ -288,13 +355,26 @@ impl Design {
                 own if own == last => -1.0,
                 own => f64::from(u8::from(own == level)),
             };
-            columns.iter().flat_map(|column| (0..last).map(move |level| column * code(level))).collect()
+            columns
+                .iter()
+                .flat_map(|column| (0..last).map(move |level| column * code(level)))
+                .collect()
         })
     }
 
     fn analysis_of_variance(&self, metric: Metric, parameters: Vec<Main>) -> Effects {
-        let logs: Vec<Group> = self.cells.values().map(|cell| logarithms(metric, cell)).collect();
-        let all = Group { x: 0.0, ys: logs.iter().flat_map(|group| group.ys.iter().copied()).collect() };
+        let logs: Vec<Group> = self
+            .cells
+            .values()
+            .map(|cell| logarithms(metric, cell))
+            .collect();
+        let all = Group {
+            x: 0.0,
+            ys: logs
+                .iter()
+                .flat_map(|group| group.ys.iter().copied())
+                .collect(),
+        };
         let total = all.squares();
         let within: f64 = logs.iter().map(Group::squares).sum();
         let degrees_of_freedom = all.ys.len() - logs.len();
@@ -302,15 +382,24 @@ impl Design {
         let mut terms = self.mains();
         let mains = terms.len();
         terms.extend((0..mains).flat_map(|a| (a + 1..mains).map(move |b| vec![a, b])));
-        let fits = self.fits(&terms, |cell| (cell.len() as f64, logarithms(metric, cell).mean() - mean));
+        let fits = self.fits(&terms, |cell| {
+            (cell.len() as f64, logarithms(metric, cell).mean() - mean)
+        });
         let together = fits.fit(0..mains);
         let gains = terms.iter().enumerate().map(|(index, term)| {
             let (less, more) = if index < mains {
-                (fits.fit((0..mains).filter(|one| *one != index)), together.clone())
+                (
+                    fits.fit((0..mains).filter(|one| *one != index)),
+                    together.clone(),
+                )
             } else {
                 (together.clone(), fits.fit((0..mains).chain([index])))
             };
-            (term.clone(), (more.squares - less.squares).max(0.0), more.rank - less.rank)
+            (
+                term.clone(),
+                (more.squares - less.squares).max(0.0),
+                more.rank - less.rank,
+            )
         });
         let gains: Vec<(Vec<usize>, f64, usize)> = gains.collect();
         let error = if degrees_of_freedom > 0 {
@@ -323,13 +412,21 @@ impl Design {
         };
         let share = |squares: f64| if total > 0.0 { squares / total } else { 0.0 };
         let mut order: Vec<usize> = (0..terms.len()).collect();
-        order.sort_by(|&a, &b| (a >= mains).cmp(&(b >= mains)).then(gains[b].1.total_cmp(&gains[a].1)));
+        order.sort_by(|&a, &b| {
+            (a >= mains)
+                .cmp(&(b >= mains))
+                .then(gains[b].1.total_cmp(&gains[a].1))
+        });
         let sequential = fits.sequential_squares(&order);
         let unexplained = (total - within - sequential.iter().sum::<f64>()).max(0.0);
         let tests = gains.len();
         let term = |((of, squares, freedom), own)| {
             let verdict = verdict((squares, freedom), error, tests);
-            Term { of, share: share(own), verdict }
+            Term {
+                of,
+                share: share(own),
+                verdict,
+            }
         };
         Effects {
             figure: metric,
@@ -343,15 +440,25 @@ impl Design {
 
 /// Runs an F test of a sum of squares against `error`, with a Bonferroni correction for `tests` tests. Each
 /// sum of squares comes with its degrees of freedom.
-fn verdict((squares, freedom): (f64, usize), error: Option<(f64, usize)>, tests: usize) -> Significance {
+fn verdict(
+    (squares, freedom): (f64, usize),
+    error: Option<(f64, usize)>,
+    tests: usize,
+) -> Significance {
     if freedom == 0 {
         return Significance::Confounded;
     }
-    let Some((within, degrees_of_freedom)) = error else { return Significance::Untested };
+    let Some((within, degrees_of_freedom)) = error else {
+        return Significance::Untested;
+    };
     let (freedom, degrees_of_freedom) = (freedom as f64, degrees_of_freedom as f64);
     let ratio = (squares / freedom) / (within / degrees_of_freedom);
     // Without noise the ratio is not finite. The `EPSILON` check below rejects mere rounding error.
-    let p = if ratio.is_finite() { f_tail(ratio, (freedom, degrees_of_freedom)) } else { 0.0 };
+    let p = if ratio.is_finite() {
+        f_tail(ratio, (freedom, degrees_of_freedom))
+    } else {
+        0.0
+    };
     if p * (tests as f64) < SIGNIFICANCE && squares > f64::EPSILON {
         Significance::Effect
     } else {
@@ -372,8 +479,9 @@ mod tests {
     fn run([a, b, c]: [usize; 3], repetition: u32, log: f64) -> RunRecord {
         example(100, repetition).with(|record| {
             let named = [("a", a), ("b", b), ("c", c)];
-            record.run.parameters =
-                named.map(|(name, value)| (name.to_owned(), Value::count(value))).to_vec();
+            record.run.parameters = named
+                .map(|(name, value)| (name.to_owned(), Value::count(value)))
+                .to_vec();
             record.metrics_mut().msgs_per_op = Some(log.exp());
         })
     }
@@ -395,11 +503,20 @@ mod tests {
     /// Asserts that all of 100 seeds find `terms`, and that at most 10 find other terms as well.
     fn assert_found(terms: &[&str], log: impl Fn(f64, f64, f64) -> f64) {
         let seeds = 0..100;
-        let found: Vec<Vec<String>> = seeds.map(|seed| found(&effects(&planted(seed, &log, 3)))).collect();
-        let all = |found: &Vec<String>| terms.iter().all(|term| found.iter().any(|one| one == term));
+        let found: Vec<Vec<String>> = seeds
+            .map(|seed| found(&effects(&planted(seed, &log, 3))))
+            .collect();
+        let all =
+            |found: &Vec<String>| terms.iter().all(|term| found.iter().any(|one| one == term));
         assert!(found.iter().all(all), "{found:?}");
-        let more = found.iter().filter(|found| found.len() > terms.len()).count();
-        assert!(more <= 10, "{more} of 100 have more effects, where 5 are expected");
+        let more = found
+            .iter()
+            .filter(|found| found.len() > terms.len())
+            .count();
+        assert!(
+            more <= 10,
+            "{more} of 100 have more effects, where 5 are expected"
+        );
     }
 
     fn effects(records: &[RunRecord]) -> Effects {
@@ -408,7 +525,10 @@ mod tests {
 
     /// Returns the names of the significant terms.
     fn found(effects: &Effects) -> Vec<String> {
-        let terms = effects.terms.iter().filter(|term| term.verdict == Significance::Effect);
+        let terms = effects
+            .terms
+            .iter()
+            .filter(|term| term.verdict == Significance::Effect);
         terms.map(|term| effects.name(term)).collect()
     }
 
@@ -424,7 +544,9 @@ mod tests {
     #[test]
     fn a_planted_interaction_is_found() {
         assert_found(&["b × c"], |_, b, c| 0.2 * (b - 1.5) * (c - 1.5));
-        assert_found(&["a", "b", "a × b"], |a, b, _| 0.1 * a + 0.1 * b + 0.05 * a * b);
+        assert_found(&["a", "b", "a × b"], |a, b, _| {
+            0.1 * a + 0.1 * b + 0.05 * a * b
+        });
     }
 
     #[test]
@@ -435,7 +557,12 @@ mod tests {
     #[test]
     fn values_are_averaged_over_the_other_parameters() {
         let effects = effects(&planted(1, |a, b, _| a.ln() + 0.2 * b, 1));
-        let Level { label, x, mean, medians } = &effects.parameters[0].levels[2];
+        let Level {
+            label,
+            x,
+            mean,
+            medians,
+        } = &effects.parameters[0].levels[2];
         assert_eq!((label.as_str(), *x, medians.len()), ("3", Some(3.0), 4));
         let average = medians.iter().sum::<f64>() / 4.0;
         assert!((mean - average).abs() < 1e-9, "{mean} {average}");
@@ -445,25 +572,39 @@ mod tests {
     fn a_grid_with_gaps_is_fitted() {
         let mut records = planted(1, |a, b, _| 0.5 * a + 0.4 * b, 2);
         records.retain(|record| {
-            record.run.parameters[0].1 != Value::count(3) || record.run.parameters[1].1 == Value::count(2)
+            record.run.parameters[0].1 != Value::count(3)
+                || record.run.parameters[1].1 == Value::count(2)
         });
         let effects = effects(&records);
         assert_eq!(found(&effects), ["a", "b"]);
-        let means: Vec<f64> = effects.parameters[1].levels.iter().map(|level| level.mean).collect();
+        let means: Vec<f64> = effects.parameters[1]
+            .levels
+            .iter()
+            .map(|level| level.mean)
+            .collect();
         assert!(means[1] > 1.2 * means[0], "{means:?}");
     }
 
     #[test]
     fn shares_add_up_whichever_runs_are_missing() {
         for seed in 0..50 {
-            let (mut records, mut rng) =
-                (planted(seed, |_, b, c| b + b * c, 2), ChaCha8Rng::seed_from_u64(seed));
+            let (mut records, mut rng) = (
+                planted(seed, |_, b, c| b + b * c, 2),
+                ChaCha8Rng::seed_from_u64(seed),
+            );
             records.retain(|_| rng.random_bool(0.7));
             let effects = effects(&records);
-            let shares =
-                effects.terms.iter().map(|term| term.share).chain(effects.noise).chain(effects.others);
+            let shares = effects
+                .terms
+                .iter()
+                .map(|term| term.share)
+                .chain(effects.noise)
+                .chain(effects.others);
             assert!((shares.sum::<f64>() - 1.0).abs() < 1e-9, "{effects:?}");
-            assert!(effects.terms[0].share < 0.01, "`a` has no effect: {effects:?}");
+            assert!(
+                effects.terms[0].share < 0.01,
+                "`a` has no effect: {effects:?}"
+            );
         }
     }
 
@@ -471,25 +612,40 @@ mod tests {
     fn without_repetitions_higher_combinations_are_the_noise_and_twins_are_confounded() {
         let single = effects(&planted(1, |a, _, _| 0.5 * a, 1));
         assert_eq!((found(&single), single.noise), (vec!["a".to_owned()], None));
-        let twins: Vec<RunRecord> =
-            (1..=3).flat_map(|a| [1, 2].map(|repetition| run([a, a, 1], repetition, a as f64))).collect();
-        let verdicts: Vec<Significance> = effects(&twins).terms.iter().map(|term| term.verdict).collect();
+        let twins: Vec<RunRecord> = (1..=3)
+            .flat_map(|a| [1, 2].map(|repetition| run([a, a, 1], repetition, a as f64)))
+            .collect();
+        let verdicts: Vec<Significance> = effects(&twins)
+            .terms
+            .iter()
+            .map(|term| term.verdict)
+            .collect();
         assert_eq!(verdicts[..2], [Significance::Confounded; 2]);
     }
 
     #[test]
     fn many_values_are_gathered_in_levels() {
-        let grid = (1..=600).flat_map(|a| [1, 2].map(|b| run([a, b, 1], 1, 1.0 + a as f64 / 200.0)));
+        let grid =
+            (1..=600).flat_map(|a| [1, 2].map(|b| run([a, b, 1], 1, 1.0 + a as f64 / 200.0)));
         let effects = effects(&grid.collect::<Vec<_>>());
         let levels = &effects.parameters[0].levels;
         assert_eq!((levels.len(), effects.parameters[1].levels.len()), (125, 2));
-        assert!(levels[0].x < Some(10.0) && levels[124].x > Some(590.0), "{levels:?}");
+        assert!(
+            levels[0].x < Some(10.0) && levels[124].x > Some(590.0),
+            "{levels:?}"
+        );
         assert!(effects.terms[0].share > 0.99 && effects.terms[0].verdict == Significance::Effect);
         assert_eq!(max_levels(&[6, 3, 2]), 6);
     }
 
     #[test]
     fn one_parameter_is_not_analysed() {
-        assert!(Effects::of(&Series::group(&[example(50, 1), example(100, 1)]), Metric::Max).is_none());
+        assert!(
+            Effects::of(
+                &Series::group(&[example(50, 1), example(100, 1)]),
+                Metric::Max
+            )
+            .is_none()
+        );
     }
 }

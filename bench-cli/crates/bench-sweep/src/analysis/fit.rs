@@ -29,7 +29,10 @@ pub struct FitRange {
 }
 
 impl FitRange {
-    pub const ALL: FitRange = FitRange { from: f64::NEG_INFINITY, to: f64::INFINITY };
+    pub const ALL: FitRange = FitRange {
+        from: f64::NEG_INFINITY,
+        to: f64::INFINITY,
+    };
 }
 
 impl FromStr for FitRange {
@@ -38,13 +41,17 @@ impl FromStr for FitRange {
     fn from_str(text: &str) -> Result<FitRange, String> {
         let end = |text: &str, open: f64| match text.trim() {
             "" => Some(open),
-            text => text
-                .parse()
-                .ok()
-                .or_else(|| parse_duration(text, DefaultUnit::Milliseconds).ok().map(milliseconds)),
+            text => text.parse().ok().or_else(|| {
+                parse_duration(text, DefaultUnit::Milliseconds)
+                    .ok()
+                    .map(milliseconds)
+            }),
         };
         let ends = text.split_once("..").and_then(|(from, to)| {
-            Some((end(from, FitRange::ALL.from)?, end(to.trim_start_matches('='), FitRange::ALL.to)?))
+            Some((
+                end(from, FitRange::ALL.from)?,
+                end(to.trim_start_matches('='), FitRange::ALL.to)?,
+            ))
         });
         match ends {
             Some((from, to)) if from < to => Ok(FitRange { from, to }),
@@ -89,7 +96,10 @@ impl FitRange {
     /// Fails if [`Line::fit`] does.
     pub fn fit(self, series: &Series<'_>, quantile: Quantile) -> Result<Fit, FitError> {
         let fit = Fit::from_points(&series.points(quantile), self)?;
-        Ok(Fit { model: series.latency_model(quantile), ..fit })
+        Ok(Fit {
+            model: series.latency_model(quantile),
+            ..fit
+        })
     }
 }
 
@@ -108,15 +118,24 @@ impl Flatness {
         /// The number of runs needed to trust the medians.
         const MIN_ROBUST_RUNS: usize = 6;
         let (line, groups) = (Line::fit(points)?, Groups::of(points));
-        if line.slope.abs() > 2.0 * line.slope_margin() || misses::is_linear(&groups, &line) == Some(false) {
+        if line.slope.abs() > 2.0 * line.slope_margin()
+            || misses::is_linear(&groups, &line) == Some(false)
+        {
             return Ok(Flatness::Excluded);
         }
-        let medians = groups.as_slice().iter().filter_map(|group| Spread::of(group.ys.iter().copied()));
+        let medians = groups
+            .as_slice()
+            .iter()
+            .filter_map(|group| Spread::of(group.ys.iter().copied()));
         let are_medians_alike = Spread::of(medians.map(|runs| runs.median))
             .is_some_and(|medians| medians.max - medians.min <= misses::tolerance(medians.median));
         let is_flat = line.slope.abs() + line.slope_margin() < MAX_SLOPE
             || line.count >= MIN_ROBUST_RUNS && are_medians_alike;
-        Ok(if is_flat { Flatness::Flat } else { Flatness::Possible })
+        Ok(if is_flat {
+            Flatness::Flat
+        } else {
+            Flatness::Possible
+        })
     }
 }
 
@@ -163,7 +182,9 @@ impl Fit {
     /// Returns the parts of [`Fit::range`] in which the line holds, in ascending order.
     #[doc(hidden)]
     pub fn holds(&self) -> &[RangeInclusive<f64>] {
-        self.misses.as_ref().map_or(std::slice::from_ref(&self.range), |misses| &misses.holds)
+        self.misses
+            .as_ref()
+            .map_or(std::slice::from_ref(&self.range), |misses| &misses.holds)
     }
 
     /// Returns whether latency is linear within [`Fit::range`], or `None` if that could not be tested. It is not
@@ -177,7 +198,10 @@ impl Fit {
     #[doc(hidden)]
     pub fn is_uncertain(&self) -> bool {
         let (start, end) = self.range.clone().into_inner();
-        let (margin, middle) = (self.line.slope_margin(), self.line.at(f64::midpoint(start, end)));
+        let (margin, middle) = (
+            self.line.slope_margin(),
+            self.line.at(f64::midpoint(start, end)),
+        );
         margin > self.line.slope.abs() / 2.0 && margin * (end - start) > misses::tolerance(middle)
     }
 
@@ -212,7 +236,11 @@ impl Fit {
 
 /// Returns the points whose x is in `range`.
 pub(super) fn within(points: &[(f64, f64)], range: &RangeInclusive<f64>) -> Vec<(f64, f64)> {
-    points.iter().copied().filter(|point| range.contains(&point.0)).collect()
+    points
+        .iter()
+        .copied()
+        .filter(|point| range.contains(&point.0))
+        .collect()
 }
 
 #[cfg(test)]
@@ -246,10 +274,23 @@ mod tests {
             .collect();
         let series = &Series::group(&records)[0];
         let all = Fit::of(series, Quantile::Max).unwrap();
-        assert_eq!((all.range(), all.is_linear()), (&(0.0..=500.0), Some(false)));
-        let fit = "0.2s..".parse::<FitRange>().unwrap().fit(series, Quantile::Max).unwrap();
-        assert_eq!((fit.range(), fit.left_out(), fit.is_linear()), (&(200.0..=500.0), 4, Some(true)));
-        assert_eq!((fit.line.slope, fit.line.intercept, fit.robust.slope), (2.0, 1.0, 2.0));
+        assert_eq!(
+            (all.range(), all.is_linear()),
+            (&(0.0..=500.0), Some(false))
+        );
+        let fit = "0.2s.."
+            .parse::<FitRange>()
+            .unwrap()
+            .fit(series, Quantile::Max)
+            .unwrap();
+        assert_eq!(
+            (fit.range(), fit.left_out(), fit.is_linear()),
+            (&(200.0..=500.0), 4, Some(true))
+        );
+        assert_eq!(
+            (fit.line.slope, fit.line.intercept, fit.robust.slope),
+            (2.0, 1.0, 2.0)
+        );
         assert_eq!(fit.linear, Some((200.0..=500.0, fit.line)));
     }
 
@@ -277,7 +318,9 @@ mod tests {
     fn neither_a_plateau_nor_noise_is_flat() {
         let is_flat = |runs: [[u16; 2]; 4]| {
             let runs = [50.0, 100.0, 400.0, 800.0].into_iter().zip(runs);
-            let points: Vec<_> = runs.flat_map(|(x, ys)| ys.map(|y| (x, f64::from(y)))).collect();
+            let points: Vec<_> = runs
+                .flat_map(|(x, ys)| ys.map(|y| (x, f64::from(y))))
+                .collect();
             Fit::from_points(&points, FitRange::ALL).unwrap().is_flat()
         };
         assert!(is_flat([[300, 302], [301, 299], [300, 303], [298, 302]]));
@@ -292,8 +335,11 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| [0, 2].map(|n| run(timeout, n)))
             .collect();
-        let fit =
-            "0..=300".parse::<FitRange>().unwrap().fit(&Series::group(&records)[0], Quantile::Max).unwrap();
+        let fit = "0..=300"
+            .parse::<FitRange>()
+            .unwrap()
+            .fit(&Series::group(&records)[0], Quantile::Max)
+            .unwrap();
         assert!(fit.line.slope == 0.0 && !fit.is_flat(), "{fit:?}");
     }
 

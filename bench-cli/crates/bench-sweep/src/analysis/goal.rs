@@ -19,7 +19,10 @@ pub struct Goal {
 
 impl Goal {
     pub fn bound(&self, metric: &MetricDef) -> Option<f64> {
-        self.bounds.iter().find(|(own, _)| *own == metric).map(|(_, limit)| *limit)
+        self.bounds
+            .iter()
+            .find(|(own, _)| *own == metric)
+            .map(|(_, limit)| *limit)
     }
 
     /// Adds or replaces the bound on `metric`, if there is a `limit`.
@@ -36,14 +39,24 @@ impl Goal {
     pub fn is_met_by(&self, run: &RunRecord) -> bool {
         run.is_ok()
             && !run.has_unknown_verdict()
-            && self.bounds.iter().all(|(metric, limit)| metric.of(run).is_some_and(|value| value < *limit))
+            && self
+                .bounds
+                .iter()
+                .all(|(metric, limit)| metric.of(run).is_some_and(|value| value < *limit))
     }
 
     /// Returns the highest ratio of each metric to its bound in `runs`, highest first.
     pub fn loads(&self, runs: &[&RunRecord]) -> Vec<(&'static MetricDef, f64)> {
         let load = |&(metric, limit): &(&'static MetricDef, f64)| {
             let highest = metric.spread(runs.iter().copied())?.max;
-            Some((metric, if limit > 0.0 { highest / limit } else { f64::INFINITY }))
+            Some((
+                metric,
+                if limit > 0.0 {
+                    highest / limit
+                } else {
+                    f64::INFINITY
+                },
+            ))
         };
         let mut loads: Vec<_> = self.bounds.iter().filter_map(load).collect();
         loads.sort_by(|a, b| b.1.total_cmp(&a.1));
@@ -52,7 +65,11 @@ impl Goal {
 
     /// Lists the metrics in which any of `runs` reaches its bound, worst first.
     pub fn missed_by(&self, runs: &[&RunRecord]) -> Vec<&'static MetricDef> {
-        self.loads(runs).into_iter().filter(|(_, load)| *load >= 1.0).map(|(metric, _)| metric).collect()
+        self.loads(runs)
+            .into_iter()
+            .filter(|(_, load)| *load >= 1.0)
+            .map(|(metric, _)| metric)
+            .collect()
     }
 
     /// Names the challenge, as in `3d with 5 nodes`. Empty for the user's own bounds.
@@ -77,17 +94,21 @@ impl Goal {
     pub fn overlaid(under: &[Limits], over: &[Limits]) -> Vec<Limits> {
         let goals = |all: &[Limits]| all.iter().map(Limits::goal).collect::<Vec<_>>();
         let chosen = if over.is_empty() { under } else { over };
-        let (bytes, mut others): (Vec<Goal>, Vec<Goal>) = goals(chosen)
-            .into_iter()
-            .partition(|goal| matches!(goal.bounds[..], [(only, _)] if only == MetricDef::BYTES_PER_OP));
+        let (bytes, mut others): (Vec<Goal>, Vec<Goal>) = goals(chosen).into_iter().partition(
+            |goal| matches!(goal.bounds[..], [(only, _)] if only == MetricDef::BYTES_PER_OP),
+        );
         if others.is_empty() {
             others = goals(under);
             others.retain(|goal| goal.challenge.is_some());
         }
-        match bytes.first().filter(|_| others.iter().any(|goal| goal.challenge.is_some())) {
-            Some(Goal { bounds, .. }) => {
-                others.into_iter().map(|goal| goal.with(bounds[0].0, Some(bounds[0].1)).into()).collect()
-            }
+        match bytes
+            .first()
+            .filter(|_| others.iter().any(|goal| goal.challenge.is_some()))
+        {
+            Some(Goal { bounds, .. }) => others
+                .into_iter()
+                .map(|goal| goal.with(bounds[0].0, Some(bounds[0].1)).into())
+                .collect(),
             None => chosen.to_vec(),
         }
     }
@@ -96,8 +117,11 @@ impl Goal {
 impl fmt::Display for Goal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bound = |&(metric, limit): &(&MetricDef, f64)| {
-            let limit =
-                if metric == MetricDef::BYTES_PER_OP { limit.to_string() } else { metric.show(limit) };
+            let limit = if metric == MetricDef::BYTES_PER_OP {
+                limit.to_string()
+            } else {
+                metric.show(limit)
+            };
             format!("{} < {limit}", metric.label)
         };
         let bounds = self.bounds.iter().map(bound).collect::<Vec<_>>().join(", ");
@@ -119,7 +143,10 @@ mod tests {
         let own = |metric| Limits::from(Goal::default().with(metric, Some(125.0)));
         let (bytes, max) = (own(MetricDef::BYTES_PER_OP), own(MetricDef::MAX));
         let titles = |under: &[Limits], over: &[Limits]| -> Vec<String> {
-            Goal::overlaid(under, over).iter().map(Limits::short).collect()
+            Goal::overlaid(under, over)
+                .iter()
+                .map(Limits::short)
+                .collect()
         };
         assert_eq!(titles(&[challenge], &[bytes]), ["3d, bytes/op < 125"]);
         assert_eq!(titles(&[challenge, bytes], &[]), ["3d, bytes/op < 125"]);
@@ -128,7 +155,13 @@ mod tests {
 
         let goal = Goal::overlaid(&[challenge], &[bytes])[0].goal();
         assert!(goal.is_met_by(&with_bytes(100, 1, 124.0)));
-        assert_eq!(goal.missed_by(&[&with_bytes(100, 1, 125.0)]), [MetricDef::BYTES_PER_OP]);
-        assert_eq!(goal.missed_by(&[&with_bytes(3000, 1, 9.0)]), [MetricDef::MAX, MetricDef::MEDIAN]);
+        assert_eq!(
+            goal.missed_by(&[&with_bytes(100, 1, 125.0)]),
+            [MetricDef::BYTES_PER_OP]
+        );
+        assert_eq!(
+            goal.missed_by(&[&with_bytes(3000, 1, 9.0)]),
+            [MetricDef::MAX, MetricDef::MEDIAN]
+        );
     }
 }

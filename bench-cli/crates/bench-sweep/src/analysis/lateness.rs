@@ -32,18 +32,31 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn is_late(&self) -> bool {
         self.measured.late == Some(true)
-            && !self.measured.timer_p99.is_some_and(|p99| is_usual(&self.run, p99))
+            && !self
+                .measured
+                .timer_p99
+                .is_some_and(|p99| is_usual(&self.run, p99))
     }
 }
 
 /// Returns the lowest value that `metric` could have had if the run had not been late.
-pub(crate) fn lowest_if_punctual(metric: impl Into<&'static MetricDef>, record: &RunRecord) -> Option<f64> {
+pub(crate) fn lowest_if_punctual(
+    metric: impl Into<&'static MetricDef>,
+    record: &RunRecord,
+) -> Option<f64> {
     let metric = metric.into();
     let value = metric.of(record)?;
-    let Some(p99) = record.measured.timer_p99.filter(|_| metric.is_latency() && record.is_late()) else {
+    let Some(p99) = record
+        .measured
+        .timer_p99
+        .filter(|_| metric.is_latency() && record.is_late())
+    else {
         return Some(value);
     };
-    let (late, latency) = (milliseconds(p99), milliseconds(record.settings().latency.mean));
+    let (late, latency) = (
+        milliseconds(p99),
+        milliseconds(record.settings().latency.mean),
+    );
     // Assume that every hop was late. A stable latency can end a hop before the value arrives.
     let hops = (value / (latency + late) + 1.0).min(f64::from(MAX_HOPS));
     Some((value - hops * late).max(0.0))
@@ -64,10 +77,15 @@ impl Limits {
     /// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
     /// lucky ones. Runs that say nothing about the node never count.
     #[doc(hidden)]
-    pub fn evidence<'a>(&self, runs: impl IntoIterator<Item = &'a RunRecord>) -> Vec<&'a RunRecord> {
+    pub fn evidence<'a>(
+        &self,
+        runs: impl IntoIterator<Item = &'a RunRecord>,
+    ) -> Vec<&'a RunRecord> {
         let mut runs: Vec<&RunRecord> = runs.into_iter().filter(|run| run.is_result()).collect();
         let is_excused = runs.iter().any(|run| self.excuse(run))
-            && runs.iter().all(|run| self.excuse(run) || self.are_met_by(run));
+            && runs
+                .iter()
+                .all(|run| self.excuse(run) || self.are_met_by(run));
         runs.retain(|run| !(is_excused && run.is_late()));
         runs
     }
@@ -77,13 +95,19 @@ impl Limits {
 /// scheduler repeats every late run that did not run alone.
 pub(super) fn ran_in_parallel(late: &[&RunRecord], all: &[&RunRecord]) -> bool {
     let overlaps = |run: &RunRecord, other: &RunRecord| {
-        let apart = run.measured.started_at?.duration_since(other.measured.started_at?).unsigned_abs();
+        let apart = run
+            .measured
+            .started_at?
+            .duration_since(other.measured.started_at?)
+            .unsigned_abs();
         Some(run.measured.host == other.measured.host && apart < run.measured.duration / 2)
     };
     let is_shared = |run: &RunRecord| {
-        all.iter().any(|other| !std::ptr::eq(run, *other) && overlaps(run, other) == Some(true))
+        all.iter()
+            .any(|other| !std::ptr::eq(run, *other) && overlaps(run, other) == Some(true))
     };
-    late.iter().any(|run| run.measured.attempts > 1 && is_shared(run))
+    late.iter()
+        .any(|run| run.measured.attempts > 1 && is_shared(run))
 }
 
 #[cfg(test)]
@@ -126,18 +150,38 @@ mod tests {
     fn lateness_puts_in_doubt_only_a_miss_that_it_can_explain() {
         assert_eq!(verdict(&runs(&[(650, 40); 3])), Verdict::Unclear);
         assert_eq!(verdict(&runs(&[(950, 40); 3])), Verdict::Fail);
-        assert_eq!(verdict(&runs(&[(650, 40), (950, 40), (650, 40)])), Verdict::Fail);
+        assert_eq!(
+            verdict(&runs(&[(650, 40), (950, 40), (650, 40)])),
+            Verdict::Fail
+        );
         assert_eq!(verdict(&runs(&[(400, 40); 3])), Verdict::Pass);
-        assert_eq!(verdict(&runs(&[(400, 1), (400, 1), (650, 40)])), Verdict::Pass);
-        assert_eq!(verdict(&runs(&[(400, 1), (400, 1), (950, 40)])), Verdict::Unclear);
-        assert_eq!(verdict(&runs(&[(590, 40), (590, 40), (610, 40)])), Verdict::Unclear);
+        assert_eq!(
+            verdict(&runs(&[(400, 1), (400, 1), (650, 40)])),
+            Verdict::Pass
+        );
+        assert_eq!(
+            verdict(&runs(&[(400, 1), (400, 1), (950, 40)])),
+            Verdict::Unclear
+        );
+        assert_eq!(
+            verdict(&runs(&[(590, 40), (590, 40), (610, 40)])),
+            Verdict::Unclear
+        );
         let chatty = |run: RunRecord| run.with(|run| run.metrics_mut().msgs_per_op = Some(30.1));
-        assert_eq!(verdict(&Vec::from_iter(runs(&[(650, 40); 3]).into_iter().map(chatty))), Verdict::Fail);
+        assert_eq!(
+            verdict(&Vec::from_iter(
+                runs(&[(650, 40); 3]).into_iter().map(chatty)
+            )),
+            Verdict::Fail
+        );
     }
 
     #[test]
     fn a_doubtful_configuration_keeps_its_figures() {
-        let assessed = assess(&Series::group(&runs(&[(650, 40); 3]))[0], &Limits::CHALLENGES[0]);
+        let assessed = assess(
+            &Series::group(&runs(&[(650, 40); 3]))[0],
+            &Limits::CHALLENGES[0],
+        );
         assert_eq!(assessed[0].predicted(Metric::Max).unwrap().mean, 650.0);
     }
 
@@ -158,10 +202,16 @@ mod tests {
             let mut records = runs(&[(400, 40); 2]);
             for (index, record) in (0_i64..).zip(&mut records) {
                 record.measured.attempts = attempts;
-                record.measured.started_at = jiff::Timestamp::from_second(index * seconds_apart).ok();
+                record.measured.started_at =
+                    jiff::Timestamp::from_second(index * seconds_apart).ok();
             }
-            Warning::lateness(&Series::group(&records))[0].to_string().contains("--jobs")
+            Warning::lateness(&Series::group(&records))[0]
+                .to_string()
+                .contains("--jobs")
         };
-        assert_eq!([is_advised(2, 1), is_advised(2, 31), is_advised(1, 31)], [true, false, false]);
+        assert_eq!(
+            [is_advised(2, 1), is_advised(2, 31), is_advised(1, 31)],
+            [true, false, false]
+        );
     }
 }

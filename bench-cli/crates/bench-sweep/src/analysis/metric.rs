@@ -68,7 +68,11 @@ impl Metric {
 
     /// Replaces 0 with half of the last displayed digit, so that `value` is safe to use in a ratio.
     pub fn above_zero(self, value: f64) -> f64 {
-        if value > 0.0 { value } else { 0.5 / 10_f64.powi(self.decimals() as i32) }
+        if value > 0.0 {
+            value
+        } else {
+            0.5 / 10_f64.powi(self.decimals() as i32)
+        }
     }
 
     /// Returns the number of decimal places to display.
@@ -93,10 +97,14 @@ impl Limits {
     /// Returns each metric that has a limit, with the limit in the metric's unit.
     pub fn bounds(&self) -> Vec<(Metric, f64)> {
         let ms = |limit: Option<Duration>| limit.map(milliseconds);
-        [(Metric::MsgsPerOp, self.msgs_per_op), (Metric::P50, ms(self.median)), (Metric::Max, ms(self.max))]
-            .into_iter()
-            .filter_map(|(metric, limit)| Some((metric, limit?)))
-            .collect()
+        [
+            (Metric::MsgsPerOp, self.msgs_per_op),
+            (Metric::P50, ms(self.median)),
+            (Metric::Max, ms(self.max)),
+        ]
+        .into_iter()
+        .filter_map(|(metric, limit)| Some((metric, limit?)))
+        .collect()
     }
 
     /// Returns whether `record` is ok and below every limit. Returns `false` if a metric has a limit but was

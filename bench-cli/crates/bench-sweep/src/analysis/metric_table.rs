@@ -33,7 +33,10 @@ macro_rules! latency {
             unit: "ms",
             decimals: 0,
             resolution: 1.0,
-            columns: [concat!("stable_", $name, "_ms"), concat!("op_", $name, "_ms")],
+            columns: [
+                concat!("stable_", $name, "_ms"),
+                concat!("op_", $name, "_ms"),
+            ],
             value: |record| record.latency(Quantile::$quantile).map(milliseconds),
         }
     };
@@ -104,13 +107,19 @@ impl MetricDef {
 
     /// Finds the metric with this heading, in any letter case.
     pub fn from_label(label: &str) -> Option<&'static MetricDef> {
-        MetricDef::ALL.iter().copied().find(|metric| metric.label.eq_ignore_ascii_case(label))
+        MetricDef::ALL
+            .iter()
+            .copied()
+            .find(|metric| metric.label.eq_ignore_ascii_case(label))
     }
 
     /// Returns the column of `sweep.csv` that holds the metric in runs of `workload`.
     pub fn column(&self, workload: WorkloadKind) -> &'static Column {
         let name = self.columns[usize::from(!workload.has_stable_latencies())];
-        columns::all().iter().find(|column| column.name == name).expect("every metric has a column")
+        columns::all()
+            .iter()
+            .find(|column| column.name == name)
+            .expect("every metric has a column")
     }
 
     /// Returns the metric's value in `record`, or `None` if the run is not ok or lacks the metric.
@@ -125,7 +134,9 @@ impl MetricDef {
 
     /// Formats a value with its unit.
     pub fn show(&self, value: f64) -> String {
-        format!("{value:.*} {}", self.decimals, self.unit).trim_end().to_owned()
+        format!("{value:.*} {}", self.decimals, self.unit)
+            .trim_end()
+            .to_owned()
     }
 }
 
@@ -138,14 +149,20 @@ mod tests {
     #[test]
     fn a_metric_is_what_its_column_holds_in_every_workload() {
         for &workload in WorkloadKind::ALL.iter() {
-            let record = with_bytes(100, 1, 238.0).with(|record| record.run.settings.workload = workload);
+            let record =
+                with_bytes(100, 1, 238.0).with(|record| record.run.settings.workload = workload);
             for metric in MetricDef::ALL {
                 let cell = match metric.column(workload).cell(&record) {
                     Cell::Count(count) => count as f64,
                     Cell::Number(number) => number,
                     other => panic!("{other:?}"),
                 };
-                assert_eq!(metric.of(&record), Some(cell), "{} in {workload}", metric.label);
+                assert_eq!(
+                    metric.of(&record),
+                    Some(cell),
+                    "{} in {workload}",
+                    metric.label
+                );
             }
         }
     }

@@ -11,7 +11,8 @@ use crate::spec::names::distinct;
 /// Compares the series, settings and parameters of two sweeps. For each one that differs, returns the
 /// formatted values of both sweeps.
 pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, String)> {
-    let differing = |name: &dyn Fn(&RunRecord) -> String, order: &dyn Fn(&RunRecord) -> Option<Value>| {
+    let differing = |name: &dyn Fn(&RunRecord) -> String,
+                     order: &dyn Fn(&RunRecord) -> Option<Value>| {
         let names = |records: &[RunRecord]| {
             // Records are in the order in which runs finished. Sort them so that the values are listed in
             // ascending order.
@@ -28,7 +29,9 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
     all.retain(|parameter| *parameter != Parameter::Strategy);
     all.sort_by_key(|parameter| !matches!(parameter, Parameter::Setting(_)));
     let varying = Parameter::varying(one.iter().chain(other).map(|record| &record.run));
-    all.retain(|parameter| !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter));
+    all.retain(|parameter| {
+        !matches!(parameter, Parameter::Setting(_)) || varying.contains(parameter)
+    });
     let parameters = all.iter().map(|parameter| {
         let label = |record: &RunRecord| match parameter.label(&record.run) {
             label if label.is_empty() => format!("no {}", parameter.name().replace('_', " ")),
@@ -36,14 +39,26 @@ pub fn differences(one: &[RunRecord], other: &[RunRecord]) -> Vec<(String, Strin
         };
         differing(&label, &|record| parameter.of(&record.run))
     });
-    [differing(&RunRecord::series, &|_| None)].into_iter().chain(parameters).flatten().collect()
+    [differing(&RunRecord::series, &|_| None)]
+        .into_iter()
+        .chain(parameters)
+        .flatten()
+        .collect()
 }
 
 /// Formats the settings of `records`, one string per setting, with differing values separated by `/`. Rarely
 /// used settings are omitted if every run has the default.
 pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
     settings_with(
-        &["node_count", "rate", "time_limit", "latency", "latency_dist", "topology", "nemesis"],
+        &[
+            "node_count",
+            "rate",
+            "time_limit",
+            "latency",
+            "latency_dist",
+            "topology",
+            "nemesis",
+        ],
         records,
     )
 }
@@ -51,16 +66,24 @@ pub fn settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<Str
 /// Like [`settings`], for a figure. Readers would take the default topology for that of the node, which may ignore it.
 #[doc(hidden)]
 pub fn main_settings<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
-    settings_with(&["node_count", "rate", "time_limit", "latency", "nemesis"], records)
+    settings_with(
+        &["node_count", "rate", "time_limit", "latency", "nemesis"],
+        records,
+    )
 }
 
 /// Formats the settings with the `usual` names, and those that differ from their defaults.
-fn settings_with<'a>(usual: &[&str], records: impl IntoIterator<Item = &'a RunRecord>) -> Vec<String> {
-    let (records, unknown): (Vec<&RunRecord>, Vec<_>) =
-        records.into_iter().partition(|record| record.run.has_settings());
+fn settings_with<'a>(
+    usual: &[&str],
+    records: impl IntoIterator<Item = &'a RunRecord>,
+) -> Vec<String> {
+    let (records, unknown): (Vec<&RunRecord>, Vec<_>) = records
+        .into_iter()
+        .partition(|record| record.run.has_settings());
     let default = Settings::default();
     let is_shown = |setting: &&SettingDef| {
-        let differs = |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
+        let differs =
+            |record: &&RunRecord| (setting.get)(record.settings()) != (setting.get)(&default);
         usual.contains(&setting.name) || records.iter().any(differs)
     };
     let values = |setting: &SettingDef| {
@@ -71,15 +94,23 @@ fn settings_with<'a>(usual: &[&str], records: impl IntoIterator<Item = &'a RunRe
             }
             // A bare word such as "constant" needs the name of its setting.
             ValueKind::Word => {
-                format!("{} {}", setting.name.replace('_', " "), setting.text_of(record.settings()))
+                format!(
+                    "{} {}",
+                    setting.name.replace('_', " "),
+                    setting.text_of(record.settings())
+                )
             }
             _ => setting.label_of(record.settings()),
         };
         distinct(records.iter().map(label)).join(" / ")
     };
-    let known = SettingDef::ALL.iter().filter(|_| !records.is_empty()).filter(is_shown).map(values);
-    let unknown =
-        (!records.is_empty() && !unknown.is_empty()).then(|| "some runs have unknown settings".to_owned());
+    let known = SettingDef::ALL
+        .iter()
+        .filter(|_| !records.is_empty())
+        .filter(is_shown)
+        .map(values);
+    let unknown = (!records.is_empty() && !unknown.is_empty())
+        .then(|| "some runs have unknown settings".to_owned());
     known.chain(unknown).collect()
 }
 
@@ -88,9 +119,17 @@ fn settings_with<'a>(usual: &[&str], records: impl IntoIterator<Item = &'a RunRe
 pub fn describe(settings: &str, record: &RunRecord) -> String {
     let repetition = record.run.repetition;
     let timeout = record.batch_timeout_ms().map(|ms| format!("{ms} ms"));
-    let users =
-        record.run.parameters.iter().map(|(name, _)| Parameter::User(name.clone()).label(&record.run));
-    let of_run = [record.series()].into_iter().chain(timeout).chain(users).collect::<Vec<_>>().join(", ");
+    let users = record
+        .run
+        .parameters
+        .iter()
+        .map(|(name, _)| Parameter::User(name.clone()).label(&record.run));
+    let of_run = [record.series()]
+        .into_iter()
+        .chain(timeout)
+        .chain(users)
+        .collect::<Vec<_>>()
+        .join(", ");
     let latencies = Quantile::ALL.into_iter().filter_map(|quantile| {
         let latency = record.latency(quantile)?;
         Some(format!("{} {}", quantile.label(), latency.as_millis()))
@@ -99,7 +138,9 @@ pub fn describe(settings: &str, record: &RunRecord) -> String {
     let lines = [
         Some(format!("{of_run}, repetition {repetition}")),
         (!settings.is_empty()).then(|| settings.to_owned()),
-        record.msgs_per_op().map(|msgs| format!("{msgs:.2} msgs/op")),
+        record
+            .msgs_per_op()
+            .map(|msgs| format!("{msgs:.2} msgs/op")),
         (!latencies.is_empty()).then(|| format!("{latencies} ms")),
         record.run.seed.map(|seed| format!("seed {seed}")),
     ];
@@ -124,16 +165,26 @@ mod tests {
     fn rare_settings_are_named_where_a_run_has_them() {
         let usual = "25 nodes, 100 op/s, 20 s, latency 100 ms, latency dist constant, suggested topology grid, no faults";
         assert_eq!(settings(&[example(50, 1)]).join(", "), usual);
-        let busy = example(50, 1).with(|record| record.run.settings.noise = "busy".parse().unwrap());
-        assert_eq!(settings(&[busy, example(50, 2)]).last().unwrap(), "noise busy / noise idle");
+        let busy =
+            example(50, 1).with(|record| record.run.settings.noise = "busy".parse().unwrap());
+        assert_eq!(
+            settings(&[busy, example(50, 2)]).last().unwrap(),
+            "noise busy / noise idle"
+        );
     }
 
     #[test]
     fn sweeps_differ_in_settings_that_only_one_has() {
         let one = [example(100, 1), example(50, 1)];
         let other = [with_nodes(5, 50, 1), with_nodes(9, 100, 1)];
-        assert_eq!(differences(&one, &other), [("25 nodes".to_owned(), "5 nodes, 9 nodes".to_owned())]);
-        assert_eq!(differences(&one, &one[1..]), [("50 ms, 100 ms".to_owned(), "50 ms".to_owned())]);
+        assert_eq!(
+            differences(&one, &other),
+            [("25 nodes".to_owned(), "5 nodes, 9 nodes".to_owned())]
+        );
+        assert_eq!(
+            differences(&one, &one[1..]),
+            [("50 ms, 100 ms".to_owned(), "50 ms".to_owned())]
+        );
         assert!(differences(&one, &one).is_empty());
     }
 }

@@ -102,11 +102,16 @@ pub fn standings<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
 /// Like [`standings`], but compares the medians as measured. These are the fronts that a reader sees in a
 /// plot; with few repetitions, those of [`standings`] also contain configurations that are visibly behind.
 pub fn standings_of_medians<'a>(series: &[Series<'a>]) -> Vec<Standing<'a>> {
-    rank(series, |_, behind| behind.iter().map(|is_behind| !is_behind).collect())
+    rank(series, |_, behind| {
+        behind.iter().map(|is_behind| !is_behind).collect()
+    })
 }
 
 /// Computes the standings. `front` has the contract of the function [`front`].
-fn rank<'a>(series: &[Series<'a>], front: fn([&MetricStats; 2], &[bool]) -> Vec<bool>) -> Vec<Standing<'a>> {
+fn rank<'a>(
+    series: &[Series<'a>],
+    front: fn([&MetricStats; 2], &[bool]) -> Vec<bool>,
+) -> Vec<Standing<'a>> {
     let mut all = Vec::new();
     // Group the competing configurations, each with its index in `all`.
     let mut comparable: HashMap<_, Vec<(usize, Sample)>> = HashMap::new();
@@ -114,10 +119,19 @@ fn rank<'a>(series: &[Series<'a>], front: fn([&MetricStats; 2], &[bool]) -> Vec<
         for point in one.by_x() {
             let runs: Vec<&'a RunRecord> = one.at(point.x).collect();
             if let Some(sample) = sample(&runs) {
-                comparable.entry(conditions(&runs[0].run)).or_default().push((all.len(), sample));
+                comparable
+                    .entry(conditions(&runs[0].run))
+                    .or_default()
+                    .push((all.len(), sample));
             }
             let series = one.name.clone();
-            all.push(Standing { series, point, run: runs[0], fronts: None, is_kept_by_noise: false });
+            all.push(Standing {
+                series,
+                point,
+                run: runs[0],
+                fronts: None,
+                is_kept_by_noise: false,
+            });
         }
     }
     for samples in comparable.into_values() {
@@ -128,9 +142,16 @@ fn rank<'a>(series: &[Series<'a>], front: fn([&MetricStats; 2], &[bool]) -> Vec<
             (front([&messages, &latency], &behind), behind)
         });
         for (one, index) in indices.into_iter().enumerate() {
-            let mut own = [&median, &max].into_iter().filter(|(front, _)| front[one]).peekable();
-            all[index].is_kept_by_noise = own.peek().is_some() && own.all(|(_, behind)| behind[one]);
-            all[index].fronts = Some(Fronts { median: median.0[one], max: max.0[one] });
+            let mut own = [&median, &max]
+                .into_iter()
+                .filter(|(front, _)| front[one])
+                .peekable();
+            all[index].is_kept_by_noise =
+                own.peek().is_some() && own.all(|(_, behind)| behind[one]);
+            all[index].fronts = Some(Fronts {
+                median: median.0[one],
+                max: max.0[one],
+            });
         }
     }
     all
@@ -143,7 +164,10 @@ fn conditions(run: &RunSpec) -> (EngineKind, &Settings) {
 
 /// Counts the distinct combinations of engine and settings. Each combination has its own Pareto fronts.
 pub fn fronts(series: &[Series<'_>]) -> usize {
-    let runs = series.iter().flat_map(|one| &one.records).map(|record| conditions(&record.run));
+    let runs = series
+        .iter()
+        .flat_map(|one| &one.records)
+        .map(|record| conditions(&record.run));
     runs.collect::<HashSet<_>>().len()
 }
 
@@ -153,7 +177,13 @@ type Sample = [Vec<f64>; 3];
 /// Collects the metrics of `runs`. Returns `None` if a run is not ok, or a value has no logarithm.
 fn sample(runs: &[&RunRecord]) -> Option<Sample> {
     let values = |metric: Metric| -> Option<Vec<f64>> {
-        runs.iter().map(|run| metric.of(run).filter(|value| metric.logarithm(*value).is_some())).collect()
+        runs.iter()
+            .map(|run| {
+                metric
+                    .of(run)
+                    .filter(|value| metric.logarithm(*value).is_some())
+            })
+            .collect()
     };
     let [messages, median, max] = Metric::LIMITED.map(values);
     Some([messages?, median?, max?])
@@ -162,11 +192,14 @@ fn sample(runs: &[&RunRecord]) -> Option<Sample> {
 /// Returns, for each sample, whether another sample dominates its medians, ignoring noise.
 fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
     let medians = messages.medians.iter().zip(&latency.medians).zip(0..);
-    let mut medians: Vec<(f64, f64, usize)> = medians.map(|((a, b), index)| (*a, *b, index)).collect();
+    let mut medians: Vec<(f64, f64, usize)> =
+        medians.map(|((a, b), index)| (*a, *b, index)).collect();
     medians.sort_by(|a, b| a.0.total_cmp(&b.0).then(a.1.total_cmp(&b.1)));
     let (mut behind, mut least) = (vec![false; medians.len()], f64::INFINITY);
     for equal in medians.chunk_by(|a, b| (a.0, a.1) == (b.0, b.1)) {
-        equal.iter().for_each(|&(_, latency, index)| behind[index] = least <= latency);
+        equal
+            .iter()
+            .for_each(|&(_, latency, index)| behind[index] = least <= latency);
         least = least.min(equal[0].1);
     }
     behind
@@ -176,11 +209,15 @@ fn behind(messages: &MetricStats, latency: &MetricStats) -> Vec<bool> {
 /// dominated; only those need a significance test.
 fn front(measures: [&MetricStats; 2], behind: &[bool]) -> Vec<bool> {
     let beats = |a: usize, b: usize| {
-        measures.iter().all(|measure| measure.medians[a] <= measure.medians[b])
+        measures
+            .iter()
+            .all(|measure| measure.medians[a] <= measure.medians[b])
             && measures.iter().any(|measure| measure.is_lower(a, b))
     };
     let count = behind.len();
-    (0..count).map(|one| !behind[one] || !(0..count).any(|other| beats(other, one))).collect()
+    (0..count)
+        .map(|one| !behind[one] || !(0..count).any(|other| beats(other, one)))
+        .collect()
 }
 
 /// The statistics of one metric, with one entry per configuration.
@@ -200,27 +237,40 @@ impl MetricStats {
         let tests = 2 * samples.len().saturating_sub(1).max(1);
         let error = (1.0 - CONFIDENCE) / tests as f64;
         let points = samples.iter().enumerate();
-        let points = points.flat_map(|(index, of)| of[metric].iter().map(move |y| (index as f64, *y)));
-        let points = points.filter_map(|(index, y)| Some((index, Metric::LIMITED[metric].logarithm(y)?)));
+        let points =
+            points.flat_map(|(index, of)| of[metric].iter().map(move |y| (index as f64, *y)));
+        let points =
+            points.filter_map(|(index, y)| Some((index, Metric::LIMITED[metric].logarithm(y)?)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
         let least = || {
-            (groups.pure_error() / degrees_of_freedom).sqrt() * t_quantile(1.0 - error, degrees_of_freedom)
+            (groups.pure_error() / degrees_of_freedom).sqrt()
+                * t_quantile(1.0 - error, degrees_of_freedom)
         };
         MetricStats {
-            medians: samples.iter().filter_map(|of| Some(Spread::of(of[metric].clone())?.median)).collect(),
-            logs: groups.as_slice().iter().map(|group| (group.mean(), group.ys.len() as f64)).collect(),
+            medians: samples
+                .iter()
+                .filter_map(|of| Some(Spread::of(of[metric].clone())?.median))
+                .collect(),
+            logs: groups
+                .as_slice()
+                .iter()
+                .map(|group| (group.mean(), group.ys.len() as f64))
+                .collect(),
             least: (degrees_of_freedom > 0.0).then(least),
         }
     }
 
     /// Returns whether sample `a` is significantly lower than sample `b`.
     fn is_lower(&self, a: usize, b: usize) -> bool {
-        let Some(least) = self.least else { return self.medians[a] < self.medians[b] };
+        let Some(least) = self.least else {
+            return self.medians[a] < self.medians[b];
+        };
         let ((mean_a, count_a), (mean_b, count_b)) = (self.logs[a], self.logs[b]);
         // Also compare the medians. Otherwise, of two configurations with equal medians, each could beat the
         // other.
-        self.medians[a] < self.medians[b] && mean_b - mean_a > least * (1.0 / count_a + 1.0 / count_b).sqrt()
+        self.medians[a] < self.medians[b]
+            && mean_b - mean_a > least * (1.0 / count_a + 1.0 / count_b).sqrt()
     }
 }
 
@@ -247,14 +297,24 @@ mod tests {
 
     fn on_front(records: &[RunRecord]) -> Vec<Option<&'static str>> {
         let standings = standings(&Series::group(records));
-        standings.into_iter().map(|standing| standing.fronts.map(Fronts::name)).collect()
+        standings
+            .into_iter()
+            .map(|standing| standing.fronts.map(Fronts::name))
+            .collect()
     }
 
     #[test]
     fn single_runs_are_compared_as_measured() {
-        let records =
-            [run(50, 1, 8.0, 100), run(100, 1, 4.0, 200), run(200, 1, 5.0, 250), run(300, 1, 4.0, 200)];
-        assert_eq!(on_front(&records), [Some("both"), Some("both"), Some("neither"), Some("both")]);
+        let records = [
+            run(50, 1, 8.0, 100),
+            run(100, 1, 4.0, 200),
+            run(200, 1, 5.0, 250),
+            run(300, 1, 4.0, 200),
+        ];
+        assert_eq!(
+            on_front(&records),
+            [Some("both"), Some("both"), Some("neither"), Some("both")]
+        );
     }
 
     #[test]
@@ -274,13 +334,24 @@ mod tests {
 
     #[test]
     fn other_conditions_and_failed_runs_are_not_compared() {
-        let better = with_nodes(5, 50, 1).with(|record| record.metrics_mut().msgs_per_op = Some(0.1));
-        assert_eq!(on_front(&[example(50, 1), better]), [Some("both"), Some("both")]);
+        let better =
+            with_nodes(5, 50, 1).with(|record| record.metrics_mut().msgs_per_op = Some(0.1));
+        assert_eq!(
+            on_front(&[example(50, 1), better]),
+            [Some("both"), Some("both")]
+        );
         let broken = failed(100, 1, Status::LostValues);
         let worse = of_strategy(StrategyKind::Tree, 900);
-        assert_eq!(on_front(&[worse, example(50, 1), broken]), [Some("neither"), Some("both"), None]);
+        assert_eq!(
+            on_front(&[worse, example(50, 1), broken]),
+            [Some("neither"), Some("both"), None]
+        );
         // Two configurations still compete if a failed one lies between them.
-        let between = [run(50, 1, 1.0, 100), failed(100, 1, Status::LostValues), run(200, 1, 9.0, 900)];
+        let between = [
+            run(50, 1, 1.0, 100),
+            failed(100, 1, Status::LostValues),
+            run(200, 1, 9.0, 900),
+        ];
         assert_eq!(on_front(&between), [Some("both"), None, Some("neither")]);
     }
 
@@ -289,19 +360,27 @@ mod tests {
         let mean = |values: &[f64]| values.iter().sum::<f64>() / values.len() as f64;
         let metric = |which: usize| -> Vec<Vec<f64>> {
             let pick = |&(msgs, ms): &(f64, u64)| [msgs, ms as f64][which];
-            settings.iter().map(|runs| runs.iter().map(pick).collect()).collect()
+            settings
+                .iter()
+                .map(|runs| runs.iter().map(pick).collect())
+                .collect()
         };
         let median = |values: &[f64]| Spread::of(values.iter().copied()).unwrap().median;
         let lower = |step: f64, all: &[Vec<f64>], a: usize, b: usize| {
-            let logs: Vec<Vec<f64>> =
-                all.iter().map(|values| values.iter().map(|value| (value + step).ln()).collect()).collect();
+            let logs: Vec<Vec<f64>> = all
+                .iter()
+                .map(|values| values.iter().map(|value| (value + step).ln()).collect())
+                .collect();
             let freedom: usize = logs.iter().map(|values| values.len() - 1).sum();
             if freedom == 0 || median(&all[a]) >= median(&all[b]) {
                 return median(&all[a]) < median(&all[b]);
             }
             let squares = |values: &Vec<f64>| {
                 let mean = mean(values);
-                values.iter().map(|value| (value - mean).powi(2)).sum::<f64>()
+                values
+                    .iter()
+                    .map(|value| (value - mean).powi(2))
+                    .sum::<f64>()
             };
             let variance = logs.iter().map(squares).sum::<f64>() / freedom as f64;
             let (n, m) = (logs[a].len() as f64, logs[b].len() as f64);
@@ -326,7 +405,10 @@ mod tests {
     fn medians(runs: &[(f64, u64)]) -> (f64, u64) {
         let median = |values: Vec<f64>| Spread::of(values).unwrap().median;
         let ms = runs.iter().map(|run| run.1 as f64).collect();
-        (median(runs.iter().map(|run| run.0).collect()), median(ms) as u64)
+        (
+            median(runs.iter().map(|run| run.0).collect()),
+            median(ms) as u64,
+        )
     }
 
     #[test]

@@ -24,9 +24,15 @@ pub struct Tolerance {
 
 impl Tolerance {
     /// The tolerance for runs in real time. Repeated runs of real Maelstrom differ by about this much.
-    pub const REAL_TIME: Tolerance = Tolerance { latency: 0.10, messages: 0.03 };
+    pub const REAL_TIME: Tolerance = Tolerance {
+        latency: 0.10,
+        messages: 0.03,
+    };
     /// The tolerance for runs in simulated time, which machine load cannot disturb.
-    pub const SIMULATED_TIME: Tolerance = Tolerance { latency: 0.05, messages: 0.02 };
+    pub const SIMULATED_TIME: Tolerance = Tolerance {
+        latency: 0.05,
+        messages: 0.02,
+    };
 }
 
 /// The recorded and measured medians of one metric in one configuration.
@@ -60,12 +66,14 @@ impl MedianRatio<'_> {
 
     /// Returns whether the whole confidence interval is within the limit.
     pub fn is_reliably_within(&self) -> bool {
-        self.interval.is_some_and(|(low, high)| 1.0 - low <= self.limit && high - 1.0 <= self.limit)
+        self.interval
+            .is_some_and(|(low, high)| 1.0 - low <= self.limit && high - 1.0 <= self.limit)
     }
 
     /// Returns whether the whole confidence interval is outside the limit.
     pub fn is_reliably_outside(&self) -> bool {
-        self.interval.is_some_and(|(low, high)| 1.0 - high > self.limit || low - 1.0 > self.limit)
+        self.interval
+            .is_some_and(|(low, high)| 1.0 - high > self.limit || low - 1.0 > self.limit)
     }
 }
 
@@ -81,16 +89,30 @@ pub struct Parity<'a> {
 impl<'a> Parity<'a> {
     /// Compares an engine's runs with recorded ones.
     pub fn of(recorded: &'a [RunRecord], measured: &'a [RunRecord]) -> Parity<'a> {
-        let is_simulated =
-            measured.first().is_some_and(|record| record.run.backend().clock() == ClockKind::Simulated);
-        let tolerance = if is_simulated { Tolerance::SIMULATED_TIME } else { Tolerance::REAL_TIME };
+        let is_simulated = measured
+            .first()
+            .is_some_and(|record| record.run.backend().clock() == ClockKind::Simulated);
+        let tolerance = if is_simulated {
+            Tolerance::SIMULATED_TIME
+        } else {
+            Tolerance::REAL_TIME
+        };
         let names = Names::among_sweeps(recorded.iter().chain(measured).map(|record| &record.run));
-        let [recorded, measured] = [recorded, measured].map(|records| Series::group_named(&names, records));
+        let [recorded, measured] =
+            [recorded, measured].map(|records| Series::group_named(&names, records));
         let mut ratios = Vec::new();
         for (recorded, measured) in pairs(&recorded, &measured) {
             for metric in Metric::ALL {
-                let limit = if metric == Metric::MsgsPerOp { tolerance.messages } else { tolerance.latency };
-                let positive = |ys: &[f64]| ys.iter().map(|y| metric.above_zero(*y)).collect::<Vec<f64>>();
+                let limit = if metric == Metric::MsgsPerOp {
+                    tolerance.messages
+                } else {
+                    tolerance.latency
+                };
+                let positive = |ys: &[f64]| {
+                    ys.iter()
+                        .map(|y| metric.above_zero(*y))
+                        .collect::<Vec<f64>>()
+                };
                 let ratio = |Pair { before, after }: Pair| {
                     Some(MedianRatio {
                         configuration: recorded.at(before.x).next()?,
@@ -102,12 +124,21 @@ impl<'a> Parity<'a> {
                         limit,
                     })
                 };
-                ratios.extend(Pair::all(recorded, measured, metric).into_iter().filter_map(ratio));
+                ratios.extend(
+                    Pair::all(recorded, measured, metric)
+                        .into_iter()
+                        .filter_map(ratio),
+                );
             }
         }
         // Keep the metrics of each configuration together.
         let name = |record: &RunRecord| record.strategy().map_or("", StrategyKind::name);
-        ratios.sort_by_key(|ratio| (name(ratio.configuration), ratio.configuration.run.batch_timeout));
+        ratios.sort_by_key(|ratio| {
+            (
+                name(ratio.configuration),
+                ratio.configuration.run.batch_timeout,
+            )
+        });
         Parity { ratios, tolerance }
     }
 
@@ -131,19 +162,37 @@ mod tests {
         example(timeout_ms, 1).with(|record| {
             record.run.strategy = Some(StrategyKind::Tree);
             record.metrics_mut().msgs_per_op = Some(msgs_per_op);
-            let [p50, p95, max] = [0.0, 100.0, 200.0].map(|more| Duration::from_secs_f64((ms + more) / 1e3));
-            *record.stable_mut() = StableLatencies { p50, p95, max, ..*record.stable_mut() };
+            let [p50, p95, max] =
+                [0.0, 100.0, 200.0].map(|more| Duration::from_secs_f64((ms + more) / 1e3));
+            *record.stable_mut() = StableLatencies {
+                p50,
+                p95,
+                max,
+                ..*record.stable_mut()
+            };
         })
     }
 
     #[test]
     fn medians_are_compared_where_both_sides_have_runs() {
-        let recorded = [sample(200, 3.4, 700.0), sample(200, 3.5, 800.0), sample(200, 3.3, 710.0)];
-        let hub = sample(200, 1.0, 1.0).with(|record| record.run.strategy = Some(StrategyKind::Hub));
-        let measured =
-            [sample(200, 3.4, 600.0), sample(400, 2.0, 1_500.0), hub, failed(200, 1, Status::LostValues)];
+        let recorded = [
+            sample(200, 3.4, 700.0),
+            sample(200, 3.5, 800.0),
+            sample(200, 3.3, 710.0),
+        ];
+        let hub =
+            sample(200, 1.0, 1.0).with(|record| record.run.strategy = Some(StrategyKind::Hub));
+        let measured = [
+            sample(200, 3.4, 600.0),
+            sample(400, 2.0, 1_500.0),
+            hub,
+            failed(200, 1, Status::LostValues),
+        ];
         let all = Parity::of(&recorded, &measured).ratios;
-        assert_eq!(all.iter().map(|c| c.figure).collect::<Vec<_>>(), Metric::ALL);
+        assert_eq!(
+            all.iter().map(|c| c.figure).collect::<Vec<_>>(),
+            Metric::ALL
+        );
         let p50 = &all[1];
         assert_eq!((p50.recorded.median, p50.runs), (710.0, (3, 1)));
         assert!((p50.ratio() - 600.0 / 710.0).abs() < 1e-12);
@@ -153,35 +202,58 @@ mod tests {
     #[test]
     fn each_metric_and_each_kind_of_engine_has_its_own_limit() {
         let within = |measured: RunRecord, engine| {
-            let (recorded, measured) =
-                ([sample(200, 100.0, 1_000.0)], [measured.with(|record| record.run.engine = engine)]);
+            let (recorded, measured) = (
+                [sample(200, 100.0, 1_000.0)],
+                [measured.with(|record| record.run.engine = engine)],
+            );
             let parity = Parity::of(&recorded, &measured);
-            parity.ratios.iter().map(MedianRatio::is_within).collect::<Vec<_>>()
+            parity
+                .ratios
+                .iter()
+                .map(MedianRatio::is_within)
+                .collect::<Vec<_>>()
         };
-        assert_eq!(within(sample(200, 104.0, 1_040.0), EngineKind::Embedded), [false, true, true, true]);
-        assert_eq!(within(sample(200, 97.5, 880.0), EngineKind::Embedded), [true, false, false, true]);
-        assert_eq!(within(sample(200, 97.5, 943.0), EngineKind::Simulated), [false, false, false, true]);
+        assert_eq!(
+            within(sample(200, 104.0, 1_040.0), EngineKind::Embedded),
+            [false, true, true, true]
+        );
+        assert_eq!(
+            within(sample(200, 97.5, 880.0), EngineKind::Embedded),
+            [true, false, false, true]
+        );
+        assert_eq!(
+            within(sample(200, 97.5, 943.0), EngineKind::Simulated),
+            [false, false, false, true]
+        );
     }
 
     #[test]
     fn an_interval_tells_a_bias_from_noise() {
         let runs = |centre: f64, width: f64| {
-            (0..9).map(|i| sample(200, centre + width * f64::from(i - 4), 500.0)).collect::<Vec<_>>()
+            (0..9)
+                .map(|i| sample(200, centre + width * f64::from(i - 4), 500.0))
+                .collect::<Vec<_>>()
         };
         let pairs = [(0.1, 1.0), (0.1, 1.05), (4.0, 1.05)]
             .map(|(width, factor)| (runs(100.0, width), runs(100.0 * factor, width)));
-        let [equal, biased, unsure] =
-            pairs.each_ref().map(|(recorded, measured)| Parity::of(recorded, measured).ratios.swap_remove(0));
+        let [equal, biased, unsure] = pairs
+            .each_ref()
+            .map(|(recorded, measured)| Parity::of(recorded, measured).ratios.swap_remove(0));
         assert!(equal.is_reliably_within() && !equal.is_reliably_outside());
         assert!(biased.is_reliably_outside() && !biased.is_within());
-        assert!(!unsure.is_within() && !unsure.is_reliably_within() && !unsure.is_reliably_outside());
+        assert!(
+            !unsure.is_within() && !unsure.is_reliably_within() && !unsure.is_reliably_outside()
+        );
     }
 
     #[test]
     fn medians_of_zero_are_equal() {
         let runs = vec![sample(0, 0.0, 0.0); 5];
         assert!(
-            Parity::of(&runs, &runs).ratios.iter().all(|one| one.is_within() && one.is_reliably_within())
+            Parity::of(&runs, &runs)
+                .ratios
+                .iter()
+                .all(|one| one.is_within() && one.is_reliably_within())
         );
         assert!(!Parity::of(&runs, &[sample(0, 0.0, 3.0)]).is_within());
     }

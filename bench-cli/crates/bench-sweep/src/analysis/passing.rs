@@ -51,25 +51,44 @@ impl Judge {
     pub fn new<'a>(failures: impl IntoIterator<Item = &'a Failure<'a>>) -> Judge {
         let mut failed = HashMap::new();
         // A row counts among the repetitions of its own series, of which a table may have several with equal values.
-        let failures = failures.into_iter().filter(|failure| !failure.attempt.is_row());
+        let failures = failures
+            .into_iter()
+            .filter(|failure| !failure.attempt.is_row());
         for failure in failures.filter(|failure| failure.kind != FailureKind::NoResult) {
-            let judgement = if failure.did_not_repeat { Judgement::Flaky } else { Judgement::Failed };
-            let worst = failed.entry(failure.attempt.record.run.configuration()).or_insert(judgement);
+            let judgement = if failure.did_not_repeat {
+                Judgement::Flaky
+            } else {
+                Judgement::Failed
+            };
+            let worst = failed
+                .entry(failure.attempt.record.run.configuration())
+                .or_insert(judgement);
             *worst = judgement.max(*worst);
         }
         Judge { failed }
     }
 
     /// Judges the configuration of which `repetitions` are the last attempts.
-    pub fn judge(&self, limits: &Limits, repetitions: &[&RunRecord], next_run: NextRun) -> Judgement {
+    pub fn judge(
+        &self,
+        limits: &Limits,
+        repetitions: &[&RunRecord],
+        next_run: NextRun,
+    ) -> Judgement {
         let by_figures = judge_repetitions(limits, repetitions, next_run);
-        let by_failures = repetitions.first().and_then(|record| self.of_failures(&record.run));
+        let by_failures = repetitions
+            .first()
+            .and_then(|record| self.of_failures(&record.run));
         by_failures.map_or(by_figures, |judgement| judgement.max(by_figures))
     }
 
     /// Returns what failed attempts alone say of the configuration of `run`, if it has any beside the rows.
     pub fn of_failures(&self, run: &RunSpec) -> Option<Judgement> {
-        if self.failed.is_empty() { None } else { self.failed.get(&run.configuration()).copied() }
+        if self.failed.is_empty() {
+            None
+        } else {
+            self.failed.get(&run.configuration()).copied()
+        }
     }
 }
 
@@ -77,7 +96,11 @@ fn judge_repetitions(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) ->
     let evidence = limits.evidence(runs.iter().copied());
     if evidence.is_empty() {
         let has_too_many = runs.iter().any(|run| run.is_storm_beyond(limits));
-        return if has_too_many { Judgement::Missed } else { Judgement::NoEvidence };
+        return if has_too_many {
+            Judgement::Missed
+        } else {
+            Judgement::NoEvidence
+        };
     }
     if evidence.iter().any(|run| !run.is_ok()) {
         return Judgement::Failed;
@@ -90,7 +113,11 @@ fn judge_repetitions(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) ->
     }
     let is_complete = evidence.len() > 1 && runs.iter().all(|run| run.is_result());
     let is_predicted = next_run == NextRun::Within || evidence.len() >= PROOF;
-    if is_complete && is_predicted { Judgement::Passed } else { Judgement::WithinSoFar }
+    if is_complete && is_predicted {
+        Judgement::Passed
+    } else {
+        Judgement::WithinSoFar
+    }
 }
 
 impl Judgement {
@@ -101,16 +128,20 @@ impl Judgement {
 
     /// Returns whether a run speaks against the configuration, so that further runs cannot make it pass.
     pub fn is_ruled_out(self) -> bool {
-        matches!(self, Judgement::Mixed | Judgement::Flaky | Judgement::Missed | Judgement::Failed)
+        matches!(
+            self,
+            Judgement::Mixed | Judgement::Flaky | Judgement::Missed | Judgement::Failed
+        )
     }
 
     /// Returns the three-valued verdict that files and the library have.
     pub fn verdict(self) -> Verdict {
         match self {
             Judgement::Passed => Verdict::Pass,
-            Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => {
-                Verdict::Unclear
-            }
+            Judgement::WithinSoFar
+            | Judgement::NoEvidence
+            | Judgement::Mixed
+            | Judgement::Flaky => Verdict::Unclear,
             Judgement::Missed | Judgement::Failed => Verdict::Fail,
         }
     }
@@ -134,7 +165,10 @@ mod tests {
 
     /// Judges runs with these max latencies, and then `others`, by the limits of 3d: max < 600 ms.
     fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> Judgement {
-        let records: Vec<RunRecord> = (1..).zip(max_ms).map(|(run, &max)| with_max(100, run, max)).collect();
+        let records: Vec<RunRecord> = (1..)
+            .zip(max_ms)
+            .map(|(run, &max)| with_max(100, run, max))
+            .collect();
         let runs: Vec<&RunRecord> = records.iter().chain(others).collect();
         Judge::default().judge(&Limits::CHALLENGES[0], &runs, next_run)
     }
@@ -142,16 +176,25 @@ mod tests {
     #[test]
     fn a_pass_needs_two_runs_and_a_prediction() {
         assert_eq!(judged(&[500, 510], &[], NextRun::Within), Judgement::Passed);
-        assert_eq!(judged(&[500, 510], &[], NextRun::Unknown), Judgement::WithinSoFar);
+        assert_eq!(
+            judged(&[500, 510], &[], NextRun::Unknown),
+            Judgement::WithinSoFar
+        );
         assert_eq!(judged(&[500], &[], NextRun::Within), Judgement::WithinSoFar);
-        assert_eq!(judged(&[599; PROOF], &[], NextRun::Unknown), Judgement::Passed);
+        assert_eq!(
+            judged(&[599; PROOF], &[], NextRun::Unknown),
+            Judgement::Passed
+        );
         assert_eq!(judged(&[], &[], NextRun::Within), Judgement::NoEvidence);
     }
 
     #[test]
     fn no_prediction_outweighs_a_run() {
         let lost = [failed(100, 3, Status::LostValues)];
-        assert_eq!(judged(&[500, 510], &lost, NextRun::Within), Judgement::Failed);
+        assert_eq!(
+            judged(&[500, 510], &lost, NextRun::Within),
+            Judgement::Failed
+        );
         assert_eq!(judged(&[500, 600], &[], NextRun::Within), Judgement::Mixed);
         assert_eq!(judged(&[600, 610], &[], NextRun::Within), Judgement::Missed);
     }

@@ -41,7 +41,10 @@ pub struct Series<'a> {
 
 /// Returns whether the node's timer holds no value back, as one for retries does not. A sweep of a source has stored that.
 pub(crate) fn has_idle_timer(runs: &[&RunRecord]) -> bool {
-    match runs.first().and_then(|record| record.measured.distribution.as_ref()?.batches()) {
+    match runs
+        .first()
+        .and_then(|record| record.measured.distribution.as_ref()?.batches())
+    {
         Some(batches) => !batches,
         None => routes_show_idle_timer(runs),
     }
@@ -55,7 +58,8 @@ pub(super) fn routes_show_idle_timer(runs: &[&RunRecord]) -> bool {
     const MAX_SHARE_OF_SLOWEST: f64 = 0.5;
     !runs.is_empty()
         && runs.iter().all(|record| {
-            let (Some(routes), Some(timeout_ms)) = (routes(record), record.batch_timeout_ms()) else {
+            let (Some(routes), Some(timeout_ms)) = (routes(record), record.batch_timeout_ms())
+            else {
                 return false;
             };
             record.strategy().is_none()
@@ -68,7 +72,8 @@ impl<'a> Series<'a> {
     /// Returns the name of the latency that the series' workload measures.
     pub fn latency_name(series: &[Series<'_>]) -> &'static str {
         let run = series.iter().flat_map(|series| &series.records).next();
-        run.map_or(WorkloadKind::default(), |run| run.settings().workload).latency_name()
+        run.map_or(WorkloadKind::default(), |run| run.settings().workload)
+            .latency_name()
     }
 
     /// Groups records into series, sorted by settings, strategy and node. Series names mention only the
@@ -82,7 +87,10 @@ impl<'a> Series<'a> {
     pub fn group_on(axis: Option<&Parameter>, records: &'a [RunRecord]) -> Vec<Series<'a>> {
         let runs: Vec<_> = records.iter().map(|record| &record.run).collect();
         let mut names = Names::among(runs.iter().copied());
-        names.axis = axis.filter(|axis| !axis.has_words(&runs)).cloned().unwrap_or(names.axis);
+        names.axis = axis
+            .filter(|axis| !axis.has_words(&runs))
+            .cloned()
+            .unwrap_or(names.axis);
         Series::group_named(&names, records)
     }
 
@@ -93,27 +101,38 @@ impl<'a> Series<'a> {
         let runs: Vec<_> = records.iter().map(|record| &record.run).collect();
         let mut names = Names::among(runs.iter().copied());
         names.axis = axis.clone();
-        axis.has_words(&runs).then(|| Series::group_named(&names, records))
+        axis.has_words(&runs)
+            .then(|| Series::group_named(&names, records))
     }
 
     /// Returns whether its runs had a batcher in front of the node.
     #[doc(hidden)]
     pub fn is_forecast(&self) -> bool {
-        self.records.first().is_some_and(|record| record.run.has_batcher())
+        self.records
+            .first()
+            .is_some_and(|record| record.run.has_batcher())
     }
 
     /// Returns whether there are several series, but only one value on the horizontal axis. Such a sweep compares
     /// alternatives, and has no lines.
     #[doc(hidden)]
     pub fn are_alternatives(series: &[Series<'_>]) -> bool {
-        let mut xs = series.iter().flat_map(|one| one.records.iter().map(|record| one.x(record)));
-        series.len() > 1 && xs.next().flatten().is_some_and(|first| xs.all(|x| x == Some(first)))
+        let mut xs = series
+            .iter()
+            .flat_map(|one| one.records.iter().map(|record| one.x(record)));
+        series.len() > 1
+            && xs
+                .next()
+                .flatten()
+                .is_some_and(|first| xs.all(|x| x == Some(first)))
     }
 
     /// Returns whether all series have the same horizontal axis, which those of several sweeps may not.
     #[doc(hidden)]
     pub fn share_axis(series: &[Series<'_>]) -> bool {
-        series.iter().all(|one| one.axis == series[0].axis && one.axis_unit() == series[0].axis_unit())
+        series
+            .iter()
+            .all(|one| one.axis == series[0].axis && one.axis_unit() == series[0].axis_unit())
     }
 
     /// Like [`Series::group`], but uses the given `names`, so that the series of several sweeps are named
@@ -135,15 +154,23 @@ impl<'a> Series<'a> {
                 axis: names.axis.clone(),
                 records: Vec::new(),
             };
-            series.entry(names.series(&record.run)).or_insert_with_key(new).records.push(record);
+            series
+                .entry(names.series(&record.run))
+                .or_insert_with_key(new)
+                .records
+                .push(record);
         }
         let mut series: Vec<Series<'a>> = series.into_values().collect();
         for Series { axis, records, .. } in &mut series {
             records.sort_by_cached_key(|record| axis_value(axis, record));
         }
         // Sort the series, so that the result does not depend on the order in which runs ended.
-        let key =
-            |series: &Series<'a>| (series.records.first().map(|record| order(record)), series.name.clone());
+        let key = |series: &Series<'a>| {
+            (
+                series.records.first().map(|record| order(record)),
+                series.name.clone(),
+            )
+        };
         series.sort_by_cached_key(key);
         series
     }
@@ -151,8 +178,17 @@ impl<'a> Series<'a> {
     /// Partitions series by their settings. Each partition gets its own advice, since a user can choose a
     /// strategy and a timeout, but not the node count or the network latency.
     pub fn by_settings(series: &[Series<'a>]) -> Vec<Vec<Series<'a>>> {
-        let of = |settings: String| series.iter().filter(|one| one.settings == settings).cloned().collect();
-        distinct(series.iter().map(|one| one.settings.clone())).into_iter().map(of).collect()
+        let of = |settings: String| {
+            series
+                .iter()
+                .filter(|one| one.settings == settings)
+                .cloned()
+                .collect()
+        };
+        distinct(series.iter().map(|one| one.settings.clone()))
+            .into_iter()
+            .map(of)
+            .collect()
     }
 
     /// Returns the series with more runs.
@@ -161,7 +197,10 @@ impl<'a> Series<'a> {
     pub fn with_runs(&self, runs: &[&'a RunRecord]) -> Series<'a> {
         let mut records = [&self.records, runs].concat();
         records.sort_by_cached_key(|record| axis_value(&self.axis, record));
-        Series { records, ..self.clone() }
+        Series {
+            records,
+            ..self.clone()
+        }
     }
 
     /// Returns whether the series has one configuration, and its node neither a batch timeout nor a parameter.
@@ -178,16 +217,24 @@ impl<'a> Series<'a> {
     /// Returns whether the series has one configuration, whose values wait for no timer.
     #[doc(hidden)]
     pub fn is_unbatched(&self) -> bool {
-        let has_one_timeout =
-            self.records.iter().all(|record| record.run.batch_timeout == self.records[0].run.batch_timeout);
+        let has_one_timeout = self
+            .records
+            .iter()
+            .all(|record| record.run.batch_timeout == self.records[0].run.batch_timeout);
         self.is_as_it_is()
-            || self.axis == Parameter::BatchTimeout && has_one_timeout && has_idle_timer(&self.records)
+            || self.axis == Parameter::BatchTimeout
+                && has_one_timeout
+                && has_idle_timer(&self.records)
     }
 
     /// Names the value of `record` on the axis. A node that does not batch has none.
     #[doc(hidden)]
     pub fn label(&self, record: &RunRecord) -> String {
-        if self.is_unbatched() { NO_BATCHING.to_owned() } else { self.axis.label(&record.run) }
+        if self.is_unbatched() {
+            NO_BATCHING.to_owned()
+        } else {
+            self.axis.label(&record.run)
+        }
     }
 
     /// Returns the bundled node's strategy, or `None` if the series is for another node.
@@ -204,18 +251,28 @@ impl<'a> Series<'a> {
     pub fn at(&self, x: f64) -> impl Iterator<Item = &'a RunRecord> + '_ {
         let axis_value = move |record: &RunRecord| axis_value(&self.axis, record);
         let x = Number::new(x);
-        let start = self.records.partition_point(|record| axis_value(record) < x);
-        self.records[start..].iter().copied().take_while(move |record| axis_value(record) == x)
+        let start = self
+            .records
+            .partition_point(|record| axis_value(record) < x);
+        self.records[start..]
+            .iter()
+            .copied()
+            .take_while(move |record| axis_value(record) == x)
     }
 
     /// Returns the title of the horizontal axis, including its unit.
     pub fn axis_title(&self) -> String {
-        self.records.first().map_or_else(|| self.axis.words(), |record| self.axis.axis_title(&record.run))
+        self.records.first().map_or_else(
+            || self.axis.words(),
+            |record| self.axis.axis_title(&record.run),
+        )
     }
 
     /// Returns the unit of the horizontal axis, or `""` if there is none.
     pub fn axis_unit(&self) -> &'static str {
-        self.records.first().map_or("", |record| self.axis.unit(&record.run))
+        self.records
+            .first()
+            .map_or("", |record| self.axis.unit(&record.run))
     }
 
     /// Returns `(x, metric value)` for each ok run.
@@ -224,18 +281,24 @@ impl<'a> Series<'a> {
     }
 
     pub(crate) fn values_of(&self, metric: &super::MetricDef) -> Vec<(f64, f64)> {
-        self.runs(|record| metric.of(record)).map(|(at, _)| at).collect()
+        self.runs(|record| metric.of(record))
+            .map(|(at, _)| at)
+            .collect()
     }
 
     /// Returns `(x, latency in milliseconds)` for each ok run.
     pub fn points(&self, quantile: Quantile) -> Vec<(f64, f64)> {
-        self.runs(|record| record.latency(quantile).map(milliseconds)).map(|(at, _)| at).collect()
+        self.runs(|record| record.latency(quantile).map(milliseconds))
+            .map(|(at, _)| at)
+            .collect()
     }
 
     /// Returns whether the runs come from a table that has no values of `quantile`.
     #[doc(hidden)]
     pub fn lacks(&self, quantile: Quantile) -> bool {
-        self.records.iter().any(|record| record.is_ok() && !record.run.has_settings())
+        self.records
+            .iter()
+            .any(|record| record.is_ok() && !record.run.has_settings())
             && self.points(quantile).is_empty()
     }
 
@@ -244,7 +307,9 @@ impl<'a> Series<'a> {
         &self,
         value: impl Fn(&RunRecord) -> Option<f64>,
     ) -> impl Iterator<Item = ((f64, f64), &'a RunRecord)> {
-        self.records.iter().filter_map(move |record| Some(((self.x(record)?, value(record)?), *record)))
+        self.records
+            .iter()
+            .filter_map(move |record| Some(((self.x(record)?, value(record)?), *record)))
     }
 
     /// Returns the strictest [`Conditions`] that all runs of the series satisfy.
@@ -255,15 +320,24 @@ impl<'a> Series<'a> {
     /// Returns the limits of the Gossip Glomers challenges if all runs used the challenge settings, or else
     /// none.
     pub fn challenges(series: &[Series<'_>]) -> &'static [Limits] {
-        let is_challenge = series.iter().all(|series| series.conditions() == Conditions::Challenge);
-        if is_challenge { &Limits::CHALLENGES } else { &[] }
+        let is_challenge = series
+            .iter()
+            .all(|series| series.conditions() == Conditions::Challenge);
+        if is_challenge {
+            &Limits::CHALLENGES
+        } else {
+            &[]
+        }
     }
 
     /// Returns the cluster parameters that the models take as input. Returns `None` if the models do not
     /// apply to these runs, or the axis is not the batch timeout.
     pub fn cluster(&self) -> Option<Cluster> {
         let applies = self.axis == Parameter::BatchTimeout && self.conditions().are_regular();
-        self.records.first().filter(|_| applies).map(|record| conditions::cluster(record.settings()))
+        self.records
+            .first()
+            .filter(|_| applies)
+            .map(|record| conditions::cluster(record.settings()))
     }
 
     /// Returns the strategy's message model. Returns `None` if the node is not the bundled one, the strategy
@@ -275,7 +349,11 @@ impl<'a> Series<'a> {
     /// Returns the strategy's latency model. Returns `None` if the node is not the bundled one, the models do
     /// not apply to the settings, or theory does not predict a line over the measured timeouts.
     pub fn latency_model(&self, quantile: Quantile) -> Option<LatencyModel> {
-        let longest_ms = self.points(quantile).iter().map(|point| point.0).fold(0.0, f64::max);
+        let longest_ms = self
+            .points(quantile)
+            .iter()
+            .map(|point| point.0)
+            .fold(0.0, f64::max);
         let longest = Duration::from_secs_f64(longest_ms / 1e3);
         LatencyModel::of(self.strategy()?, &self.cluster()?, longest, quantile)
     }
@@ -286,7 +364,10 @@ impl<'a> Series<'a> {
             let x = self.x(records[0])?;
             Some(Point::new(x, self.axis.label(&records[0].run), records))
         };
-        self.records.chunk_by(|a, b| self.x(a) == self.x(b)).filter_map(point).collect()
+        self.records
+            .chunk_by(|a, b| self.x(a) == self.x(b))
+            .filter_map(point)
+            .collect()
     }
 }
 
@@ -298,21 +379,37 @@ fn axis_value(axis: &Parameter, record: &RunRecord) -> Option<Number> {
 /// Returns the sort key of a series: engine, settings, strategy, and then user parameters. Strategies sort as
 /// `--help` lists them, followed by other nodes.
 fn order(record: &RunRecord) -> impl Ord + use<> {
-    let settings = SettingDef::ALL.iter().map(|setting| natural_key((setting.get)(record.settings())));
-    let strategy = StrategyKind::ALL.iter().position(|strategy| Some(*strategy) == record.strategy());
+    let settings = SettingDef::ALL
+        .iter()
+        .map(|setting| natural_key((setting.get)(record.settings())));
+    let strategy = StrategyKind::ALL
+        .iter()
+        .position(|strategy| Some(*strategy) == record.strategy());
     let parameters: Vec<_> = record
         .run
         .parameters
         .iter()
         .map(|(name, value)| (name.clone(), natural_key(value.clone())))
         .collect();
-    (record.run.engine, settings.collect::<Vec<_>>(), strategy.unwrap_or(StrategyKind::ALL.len()), parameters)
+    (
+        record.run.engine,
+        settings.collect::<Vec<_>>(),
+        strategy.unwrap_or(StrategyKind::ALL.len()),
+        parameters,
+    )
 }
 
 /// Returns a key for natural sorting, in which `2n` comes before `10n`.
 fn natural_key(value: Value) -> (u64, Value) {
-    let digits = |word: &str| word.chars().take_while(char::is_ascii_digit).collect::<String>();
-    let leading = value.as_word().and_then(|word| digits(word).parse().ok()).unwrap_or(0);
+    let digits = |word: &str| {
+        word.chars()
+            .take_while(char::is_ascii_digit)
+            .collect::<String>()
+    };
+    let leading = value
+        .as_word()
+        .and_then(|word| digits(word).parse().ok())
+        .unwrap_or(0);
     (leading, value)
 }
 
@@ -348,7 +445,11 @@ impl Point {
             ok: usable().count(),
             msgs_per_op: Spread::of(usable().filter_map(|record| record.msgs_per_op())),
             latencies: Quantile::ALL.map(|quantile| {
-                Spread::of(usable().filter_map(|record| record.latency(quantile)).map(milliseconds))
+                Spread::of(
+                    usable()
+                        .filter_map(|record| record.latency(quantile))
+                        .map(milliseconds),
+                )
             }),
         }
     }
@@ -361,22 +462,37 @@ mod tests {
     use crate::record::Status;
 
     fn names(records: &[RunRecord]) -> Vec<String> {
-        Series::group(records).into_iter().map(|series| series.name).collect()
+        Series::group(records)
+            .into_iter()
+            .map(|series| series.name)
+            .collect()
     }
 
     #[test]
     fn failed_runs_count_but_are_not_measured() {
-        let records = [example(100, 1), failed(100, 2, Status::Crashed), example(200, 1), example(400, 1)];
+        let records = [
+            example(100, 1),
+            failed(100, 2, Status::Crashed),
+            example(200, 1),
+            example(400, 1),
+        ];
         let series = Series::group(&records);
         assert_eq!(series.len(), 1);
         let points = series[0].by_x();
         assert_eq!((points[0].runs, points[0].ok), (2, 1));
-        assert_eq!(series[0].points(Quantile::P50), [(100.0, 250.0), (200.0, 300.0), (400.0, 400.0)]);
+        assert_eq!(
+            series[0].points(Quantile::P50),
+            [(100.0, 250.0), (200.0, 300.0), (400.0, 400.0)]
+        );
     }
 
     #[test]
     fn strategies_are_series_of_their_own() {
-        let records = [example(50, 1), of_strategy(StrategyKind::Tree, 50), example(100, 1)];
+        let records = [
+            example(50, 1),
+            of_strategy(StrategyKind::Tree, 50),
+            example(100, 1),
+        ];
         let names: Vec<(String, usize)> = Series::group(&records)
             .iter()
             .map(|series| (series.name.clone(), series.records.len()))
@@ -387,16 +503,30 @@ mod tests {
     #[test]
     fn strategies_on_the_axis_share_a_series() {
         let records = [example(50, 1), of_strategy(StrategyKind::Tree, 50)];
-        assert_eq!(Series::group_on_words(&Parameter::Strategy, &records).unwrap().len(), 1);
-        assert_eq!(Series::group_on(Some(&Parameter::Strategy), &records).len(), 2);
+        assert_eq!(
+            Series::group_on_words(&Parameter::Strategy, &records)
+                .unwrap()
+                .len(),
+            1
+        );
+        assert_eq!(
+            Series::group_on(Some(&Parameter::Strategy), &records).len(),
+            2
+        );
     }
 
     #[test]
     fn combinations_of_settings_are_series_of_their_own() {
-        let other =
-            with_nodes(5, 50, 1).with(|record| record.run.settings.latency.mean = Duration::from_millis(10));
+        let other = with_nodes(5, 50, 1)
+            .with(|record| record.run.settings.latency.mean = Duration::from_millis(10));
         let records = [example(50, 1), other];
-        assert_eq!(names(&records), ["hub, 5 nodes, latency 10 ms", "hub, 25 nodes, latency 100 ms"]);
+        assert_eq!(
+            names(&records),
+            [
+                "hub, 5 nodes, latency 10 ms",
+                "hub, 25 nodes, latency 100 ms"
+            ]
+        );
     }
 
     #[test]
@@ -412,7 +542,13 @@ mod tests {
             with(StrategyKind::Tree, 5),
             with(StrategyKind::Hub, 5),
         ];
-        let sorted = ["tree, 5 nodes", "hub, 5 nodes", "direct, 5 nodes", "a, 5 nodes", "hub, 25 nodes"];
+        let sorted = [
+            "tree, 5 nodes",
+            "hub, 5 nodes",
+            "direct, 5 nodes",
+            "a, 5 nodes",
+            "hub, 25 nodes",
+        ];
         assert_eq!(names(&records), sorted);
         records.reverse();
         assert_eq!(names(&records), sorted);
@@ -428,7 +564,10 @@ mod tests {
     fn models_apply_where_their_assumptions_hold() {
         let of = |record: &RunRecord| {
             let series = Series::group(std::slice::from_ref(record)).remove(0);
-            (series.message_model().is_some(), series.latency_model(Quantile::Max).is_some())
+            (
+                series.message_model().is_some(),
+                series.latency_model(Quantile::Max).is_some(),
+            )
         };
         assert_eq!(of(&with_nodes(5, 100, 1)), (true, true));
         assert_eq!(of(&of_strategy(StrategyKind::Tree, 100)), (false, true));

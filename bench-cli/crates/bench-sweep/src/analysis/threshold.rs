@@ -68,10 +68,14 @@ impl Threshold {
 
     /// Returns the number of values that were checked, and a message for each that crosses the threshold.
     pub(crate) fn evaluate(&self, records: &[RunRecord]) -> (usize, Vec<String>) {
-        let values: Vec<_> = Series::group(records).iter().flat_map(|series| self.values(series)).collect();
+        let values: Vec<_> = Series::group(records)
+            .iter()
+            .flat_map(|series| self.values(series))
+            .collect();
         let crossings = values.iter().filter(|(_, value)| self.holds(value));
-        let message =
-            |(runs, value): &(String, Value)| format!("{} is {} in {runs}", self.name(), self.show(value));
+        let message = |(runs, value): &(String, Value)| {
+            format!("{} is {} in {runs}", self.name(), self.show(value))
+        };
         (values.len(), crossings.map(message).collect())
     }
 
@@ -81,7 +85,11 @@ impl Threshold {
     }
 
     pub(crate) fn cell(&self, record: &RunRecord) -> Cell {
-        self.metric.map_or(self.column, |metric| metric.column(record.settings().workload)).cell(record)
+        self.metric
+            .map_or(self.column, |metric| {
+                metric.column(record.settings().workload)
+            })
+            .cell(record)
     }
 
     fn show(&self, value: &Value) -> String {
@@ -96,7 +104,8 @@ impl Threshold {
 
     /// Returns the values to test, one per point or per run, each with a label for messages.
     fn values(&self, series: &Series<'_>) -> Vec<(String, Value)> {
-        let name = |record: &RunRecord| format!("{} at {}", series.name, series.axis.label(&record.run));
+        let name =
+            |record: &RunRecord| format!("{} at {}", series.name, series.axis.label(&record.run));
         let value = |record: &RunRecord| match self.cell(record) {
             Cell::Empty => None,
             Cell::Count(count) => Some(Value::number(count as f64)),
@@ -105,14 +114,27 @@ impl Threshold {
             Cell::Text(text) => Some(Value::Word(text)),
         };
         if self.scope == Aggregation::EveryRun {
-            let run = |record: &&RunRecord| format!("run {} of {}", record.run.repetition, name(record));
-            return series.records.iter().filter_map(|record| Some((run(record), value(record)?))).collect();
+            let run =
+                |record: &&RunRecord| format!("run {} of {}", record.run.repetition, name(record));
+            return series
+                .records
+                .iter()
+                .filter_map(|record| Some((run(record), value(record)?)))
+                .collect();
         }
-        let points = series.records.chunk_by(|one, other| series.x(one) == series.x(other));
+        let points = series
+            .records
+            .chunk_by(|one, other| series.x(one) == series.x(other));
         let median = |point: &[&RunRecord]| {
             let usable = point.iter().filter(|record| record.is_ok());
-            let numbers: Vec<f64> = usable.filter_map(|record| value(record)?.as_number()).collect();
-            let runs = format!("{} (median of {})", name(point.first()?), count(numbers.len(), "run"));
+            let numbers: Vec<f64> = usable
+                .filter_map(|record| value(record)?.as_number())
+                .collect();
+            let runs = format!(
+                "{} (median of {})",
+                name(point.first()?),
+                count(numbers.len(), "run")
+            );
             Some((runs, Value::number(Spread::of(numbers)?.median)))
         };
         points.filter_map(median).collect()
@@ -121,7 +143,9 @@ impl Threshold {
     fn holds(&self, value: &Value) -> bool {
         let (sign, holds) = self.comparison;
         match (value, &self.value) {
-            (Value::Word(own), Value::Word(other)) => holds(own.to_lowercase().cmp(&other.to_lowercase())),
+            (Value::Word(own), Value::Word(other)) => {
+                holds(own.to_lowercase().cmp(&other.to_lowercase()))
+            }
             (Value::Number(own), Value::Number(other)) => holds(own.cmp(other)),
             // A number and a word are never equal, and have no order.
             _ => sign == UNEQUAL,
@@ -134,11 +158,20 @@ impl Threshold {
         const CHOICES: [&str; 6] = ["engine", "strategy", "status", "valid", "late", "clock"];
         let (name, sign) = (self.name(), self.comparison.0);
         let Value::Word(word) = &self.value else {
-            let (most, range) =
-                if FRACTIONS.contains(&name) { (1.0, "between 0 and 1") } else { (f64::MAX, "at least 0") };
+            let (most, range) = if FRACTIONS.contains(&name) {
+                (1.0, "between 0 and 1")
+            } else {
+                (f64::MAX, "at least 0")
+            };
             let nearest = self.value.as_number().unwrap_or_default().clamp(0.0, most);
-            let can_hold = [0.0, nearest, most].into_iter().any(|number| self.holds(&Value::number(number)));
-            return if can_hold { Ok(()) } else { Err(format!("{self} can never hold: {name} is {range}")) };
+            let can_hold = [0.0, nearest, most]
+                .into_iter()
+                .any(|number| self.holds(&Value::number(number)));
+            return if can_hold {
+                Ok(())
+            } else {
+                Err(format!("{self} can never hold: {name} is {range}"))
+            };
         };
         if !CHOICES.contains(&name) && !self.column.is_setting() {
             return Ok(());
@@ -146,10 +179,18 @@ impl Threshold {
         if CHOICES.contains(&name) && !["==", UNEQUAL].contains(&sign) {
             return Err(format!("the values of {name} have no order; use == or !="));
         }
-        match self.column.spelling(word).map_err(|error| format!("{name} is never {word:?}: {error}"))? {
+        match self
+            .column
+            .spelling(word)
+            .map_err(|error| format!("{name} is never {word:?}: {error}"))?
+        {
             Some(spelled) if spelled.eq_ignore_ascii_case(word) => Ok(()),
-            Some(spelled) => Err(format!("{name} is never {word:?}; sweep.csv spells that {spelled:?}")),
-            None => Err(format!("runs without a value of {name} are not compared; name a value")),
+            Some(spelled) => Err(format!(
+                "{name} is never {word:?}; sweep.csv spells that {spelled:?}"
+            )),
+            None => Err(format!(
+                "runs without a value of {name} are not compared; name a value"
+            )),
         }
     }
 }
@@ -160,7 +201,9 @@ impl FromStr for Threshold {
     fn from_str(text: &str) -> Result<Threshold, String> {
         let example = "a threshold is COLUMN COMPARISON VALUE, such as 'msgs_per_op > 2'";
         let (scope, rest) = match text.trim().split_at_checked(EVERY_RUN.len()) {
-            Some((prefix, rest)) if prefix.eq_ignore_ascii_case(EVERY_RUN) => (Aggregation::EveryRun, rest),
+            Some((prefix, rest)) if prefix.eq_ignore_ascii_case(EVERY_RUN) => {
+                (Aggregation::EveryRun, rest)
+            }
             _ => (Aggregation::Medians, text.trim()),
         };
         let at = rest
@@ -174,8 +217,12 @@ impl FromStr for Threshold {
         let unquoted = |quote| value.strip_prefix(quote)?.strip_suffix(quote);
         let value = ['"', '\''].into_iter().find_map(unquoted).unwrap_or(value);
         let metric = MetricDef::from_label(name);
-        let named = columns::all().iter().find(|column| column.name.eq_ignore_ascii_case(name));
-        let column = metric.map(|metric| metric.column(WorkloadKind::default())).or(named);
+        let named = columns::all()
+            .iter()
+            .find(|column| column.name.eq_ignore_ascii_case(name));
+        let column = metric
+            .map(|metric| metric.column(WorkloadKind::default()))
+            .or(named);
         let column = column.ok_or_else(|| {
             let names = || columns::all().iter().map(|column| column.name);
             let meant = match name.to_lowercase().as_str() {
@@ -183,17 +230,24 @@ impl FromStr for Threshold {
                 other => other.replace('/', "_per_"),
             };
             match names().find(|column| !meant.is_empty() && column.contains(&meant)) {
-                Some(meant) => format!("{name:?} is not a column of sweep.csv; did you mean {meant}?"),
+                Some(meant) => {
+                    format!("{name:?} is not a column of sweep.csv; did you mean {meant}?")
+                }
                 None => {
                     let names: Vec<&str> = names().collect();
-                    format!("{name:?} is not a column of sweep.csv; columns are {}", names.join(", "))
+                    format!(
+                        "{name:?} is not a column of sweep.csv; columns are {}",
+                        names.join(", ")
+                    )
                 }
             }
         })?;
         let value = match value.parse::<f64>() {
             Ok(number) if number.is_finite() && column.is_number() => Value::number(number),
             _ if column.is_number() => {
-                return Err(format!("{value:?} is not a number, but {name} is numeric; {example}"));
+                return Err(format!(
+                    "{value:?} is not a number, but {name} is numeric; {example}"
+                ));
             }
             _ if scope == Aggregation::Medians => {
                 return Err(format!(
@@ -202,7 +256,13 @@ impl FromStr for Threshold {
             }
             _ => Value::word(value),
         };
-        let threshold = Threshold { scope, column, metric, comparison, value };
+        let threshold = Threshold {
+            scope,
+            column,
+            metric,
+            comparison,
+            value,
+        };
         threshold.ensure_can_hold().map(|()| threshold)
     }
 }
@@ -220,8 +280,18 @@ fn quoted(value: &Value) -> String {
 /// Formats the threshold in the syntax that `from_str` accepts.
 impl fmt::Display for Threshold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scope = if self.scope == Aggregation::EveryRun { EVERY_RUN } else { "" };
-        write!(f, "{scope}{} {} {}", self.name(), self.comparison.0, quoted(&self.value))
+        let scope = if self.scope == Aggregation::EveryRun {
+            EVERY_RUN
+        } else {
+            ""
+        };
+        write!(
+            f,
+            "{scope}{} {} {}",
+            self.name(),
+            self.comparison.0,
+            quoted(&self.value)
+        )
     }
 }
 
@@ -232,7 +302,8 @@ mod tests {
     use crate::record::Status;
 
     fn parsed(text: &str) -> Threshold {
-        text.parse().unwrap_or_else(|error| panic!("{text}: {error}"))
+        text.parse()
+            .unwrap_or_else(|error| panic!("{text}: {error}"))
     }
 
     /// Returns a run with the given messages per operation.
@@ -249,7 +320,10 @@ mod tests {
         for (text, shown) in [
             ("msgs_per_op > 2", "msgs_per_op > 2"),
             ("msgs_per_op>=2.5", "msgs_per_op >= 2.5"),
-            (" every: stable_max_ms  <=600 ", "every:stable_max_ms <= 600"),
+            (
+                " every: stable_max_ms  <=600 ",
+                "every:stable_max_ms <= 600",
+            ),
             ("every:status != ok", "every:status != ok"),
             ("fail_count != 0", "fail_count != 0"),
             ("every:clock == \"simulated\"", "every:clock == simulated"),
@@ -263,8 +337,14 @@ mod tests {
         }
         for (text, problem) in [
             ("msgs_per_op", "no comparison"),
-            ("messages > 2", "\"messages\" is not a column of sweep.csv; columns are engine, strategy"),
-            ("p50 > 2", "\"p50\" is not a column of sweep.csv; did you mean stable_p50_ms?"),
+            (
+                "messages > 2",
+                "\"messages\" is not a column of sweep.csv; columns are engine, strategy",
+            ),
+            (
+                "p50 > 2",
+                "\"p50\" is not a column of sweep.csv; did you mean stable_p50_ms?",
+            ),
             ("latency > 2", "did you mean stable_max_ms?"),
             ("Stable_max > 2", "did you mean stable_max_ms?"),
             ("msgs_per_op > two", "\"two\" is not a number"),
@@ -280,7 +360,10 @@ mod tests {
             ("every:engine == jvm", "choose one of maelstrom"),
             ("every:topology == ring", "topology is never \"ring\""),
             ("every:status > ok", "have no order"),
-            ("msgs_per_op < 0", "can never hold: msgs_per_op is at least 0"),
+            (
+                "msgs_per_op < 0",
+                "can never hold: msgs_per_op is at least 0",
+            ),
             ("every:fail_count == -1", "can never hold"),
             ("ok_fraction > 1", "between 0 and 1"),
         ] {
@@ -291,10 +374,18 @@ mod tests {
 
     #[test]
     fn medians_of_points_are_compared_unless_every_run_is() {
-        let records = [run(50, 1, 1.0), run(50, 2, 3.0), run(50, 3, 1.5), run(100, 1, 2.5)];
+        let records = [
+            run(50, 1, 1.0),
+            run(50, 2, 3.0),
+            run(50, 3, 1.5),
+            run(100, 1, 2.5),
+        ];
         let crossings = parsed("msgs_per_op > 2").crossings(&records);
         assert_eq!(crossings.len(), 1, "{crossings:?}");
-        assert_eq!(crossings[0], "msgs_per_op is 2.5 in hub at 100 ms (median of 1 run)");
+        assert_eq!(
+            crossings[0],
+            "msgs_per_op is 2.5 in hub at 100 ms (median of 1 run)"
+        );
         let crossings = parsed("every:msgs_per_op > 2").crossings(&records);
         assert_eq!(crossings.len(), 2, "{crossings:?}");
         assert_eq!(crossings[0], "msgs_per_op is 3 in run 2 of hub at 50 ms");
@@ -313,22 +404,61 @@ mod tests {
     #[test]
     fn a_column_without_values_does_not_pass() {
         let records = [failed(50, 1, Status::Crashed)];
-        assert_eq!(parsed("msgs_per_op > 2").crossings(&records), ["no run has a value of msgs_per_op"]);
+        assert_eq!(
+            parsed("msgs_per_op > 2").crossings(&records),
+            ["no run has a value of msgs_per_op"]
+        );
     }
 
     #[test]
     fn words_are_equal_in_any_case() {
-        assert_eq!(parsed("Every:Stable_max_ms > 2").to_string(), "every:stable_max_ms > 2");
-        assert!(parsed("every:status != OK").crossings(&[run(50, 1, 1.0)]).is_empty());
-        assert_eq!(parsed("every:status == OK").crossings(&[run(50, 1, 1.0)]).len(), 1);
-        assert_eq!(parsed("every:status == 'ok'").crossings(&[run(50, 1, 1.0)]).len(), 1);
-        assert!(parsed("every:warning != \"\"").crossings(&[run(50, 1, 1.0)]).is_empty());
+        assert_eq!(
+            parsed("Every:Stable_max_ms > 2").to_string(),
+            "every:stable_max_ms > 2"
+        );
+        assert!(
+            parsed("every:status != OK")
+                .crossings(&[run(50, 1, 1.0)])
+                .is_empty()
+        );
+        assert_eq!(
+            parsed("every:status == OK")
+                .crossings(&[run(50, 1, 1.0)])
+                .len(),
+            1
+        );
+        assert_eq!(
+            parsed("every:status == 'ok'")
+                .crossings(&[run(50, 1, 1.0)])
+                .len(),
+            1
+        );
+        assert!(
+            parsed("every:warning != \"\"")
+                .crossings(&[run(50, 1, 1.0)])
+                .is_empty()
+        );
     }
 
     #[test]
     fn the_headings_of_the_tables_name_their_columns() {
-        let column = |heading| format!("{heading} > 2").parse::<Threshold>().unwrap().column.name;
-        let columns = ["msgs_per_op", "stable_p50_ms", "stable_p95_ms", "stable_p99_ms", "stable_max_ms"];
-        assert_eq!(["msgs/op", "Median", "p95", "p99", "max"].map(column), columns);
+        let column = |heading| {
+            format!("{heading} > 2")
+                .parse::<Threshold>()
+                .unwrap()
+                .column
+                .name
+        };
+        let columns = [
+            "msgs_per_op",
+            "stable_p50_ms",
+            "stable_p95_ms",
+            "stable_p99_ms",
+            "stable_max_ms",
+        ];
+        assert_eq!(
+            ["msgs/op", "Median", "p95", "p99", "max"].map(column),
+            columns
+        );
     }
 }

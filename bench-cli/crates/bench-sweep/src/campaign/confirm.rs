@@ -25,7 +25,10 @@ pub const CONFIRM_FOLDER: &str = "confirm";
 ///
 /// # Errors
 /// If there are no limits, several combinations of settings, or nothing that reliably meets the limits.
-pub fn recommended(sweep: &StoredSweep, limits: &[Limits]) -> anyhow::Result<Vec<BestConfiguration>> {
+pub fn recommended(
+    sweep: &StoredSweep,
+    limits: &[Limits],
+) -> anyhow::Result<Vec<BestConfiguration>> {
     let runs = SweepRuns::read(sweep);
     let chosen = chosen(sweep, &conclude(&runs, View::new(limits)))?;
     Ok(chosen.into_iter().map(|(best, _)| best).collect())
@@ -49,14 +52,23 @@ pub fn chosen<'a>(
     let mut recommended = Vec::new();
     for (_, decision) in conclusions.decisions() {
         for (metric, aim) in AIMS {
-            let answer =
-                decision.recommendation().filter(|_| metric == Metric::MsgsPerOp).map(|one| &one.best);
+            let answer = decision
+                .recommendation()
+                .filter(|_| metric == Metric::MsgsPerOp)
+                .map(|one| &one.best);
             let listed = decision.advice().best(metric);
-            let best =
-                answer.or_else(|| decision.candidates().iter().find(|one| Some(&one.assessed) == listed));
+            let best = answer.or_else(|| {
+                decision
+                    .candidates()
+                    .iter()
+                    .find(|one| Some(&one.assessed) == listed)
+            });
             if let Some(best) = best {
-                let configuration =
-                    BestConfiguration { limits: *decision.limits(), aim, assessed: best.assessed.clone() };
+                let configuration = BestConfiguration {
+                    limits: *decision.limits(),
+                    aim,
+                    assessed: best.assessed.clone(),
+                };
                 recommended.push((configuration, best.runs.to_vec()));
             }
         }
@@ -71,17 +83,28 @@ pub fn chosen<'a>(
 
 /// Returns the command-line arguments that make `plot` recommend configurations for `limits`.
 fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
-    let flags = Limits::flags(limits).into_iter().flat_map(|(name, value)| [format!("--{name}"), value]);
-    shell::join(&std::iter::once(csv.display().to_string()).chain(flags).collect::<Vec<_>>())
+    let flags = Limits::flags(limits)
+        .into_iter()
+        .flat_map(|(name, value)| [format!("--{name}"), value]);
+    shell::join(
+        &std::iter::once(csv.display().to_string())
+            .chain(flags)
+            .collect::<Vec<_>>(),
+    )
 }
 
 /// Builds a sweep over every combination of the recommended strategies and timeouts.
 ///
 /// # Errors
 /// If the sweep has no `sweep.toml`, and the node's arguments cannot be inferred from its records.
-pub fn sweep_of(sweep: &StoredSweep, recommended: &[BestConfiguration]) -> anyhow::Result<SweepSpec> {
+pub fn sweep_of(
+    sweep: &StoredSweep,
+    recommended: &[BestConfiguration],
+) -> anyhow::Result<SweepSpec> {
     let series = Series::group(&sweep.records);
-    let records = recommended.iter().flat_map(|best| best.assessed.runs(&series));
+    let records = recommended
+        .iter()
+        .flat_map(|best| best.assessed.runs(&series));
     let runs: Vec<&RunSpec> = records.map(|record| &record.run).collect();
     sweep_over(sweep, &runs)
 }
@@ -111,18 +134,28 @@ pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result
             .as_ref()
             .and_then(|spec| KeptNode::from_stored(folder::build_in(directory), &spec.node).ok());
         node.is_some_and(|node| {
-            node.source().is_some_and(|source| before.is_of(source, &sweep.csv.with_file_name("")))
+            node.source()
+                .is_some_and(|source| before.is_of(source, &sweep.csv.with_file_name("")))
         })
     };
-    Ok(origins
-        .is_some_and(|(before, now)| before.has_same_node(&now) == Some(false) && !is_same_source(&before)))
+    Ok(origins.is_some_and(|(before, now)| {
+        before.has_same_node(&now) == Some(false) && !is_same_source(&before)
+    }))
 }
 
 /// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from
 /// confirming an earlier sweep, and says nothing about this one.
 pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> anyhow::Result<()> {
-    let newest = sweep.records.iter().filter_map(|record| record.measured.started_at).max();
-    let older = confirming.records.iter().filter(|record| record.measured.started_at < newest).count();
+    let newest = sweep
+        .records
+        .iter()
+        .filter_map(|record| record.measured.started_at)
+        .max();
+    let older = confirming
+        .records
+        .iter()
+        .filter(|record| record.measured.started_at < newest)
+        .count();
     ensure!(
         older == 0,
         "{} in {} {} older than the newest run in {}, and cannot confirm that sweep; give another folder with --out",
@@ -135,21 +168,44 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
 }
 
 /// Returns whether the `fresh` runs in `directory` have measured the same node as the `rows` of the sweep in `folder`.
-pub(super) fn are_runs_of(fresh: &[RunRecord], directory: &Path, rows: &[RunRecord], folder: &Path) -> bool {
-    let (Some(first_fresh), Some(first_row)) = (fresh.first(), rows.first()) else { return false };
-    let origins = Origin::read(folder).ok().flatten().zip(Origin::read(directory).ok().flatten());
+pub(super) fn are_runs_of(
+    fresh: &[RunRecord],
+    directory: &Path,
+    rows: &[RunRecord],
+    folder: &Path,
+) -> bool {
+    let (Some(first_fresh), Some(first_row)) = (fresh.first(), rows.first()) else {
+        return false;
+    };
+    let origins = Origin::read(folder)
+        .ok()
+        .flatten()
+        .zip(Origin::read(directory).ok().flatten());
     let began = rows.iter().filter_map(|row| row.measured.started_at).min();
     first_fresh.run.node == first_row.run.node
-        && first_fresh.measured.started_at.map(|at| at.as_second()) >= began.map(|at| at.as_second())
+        && first_fresh.measured.started_at.map(|at| at.as_second())
+            >= began.map(|at| at.as_second())
         && origins.is_none_or(|(before, now)| before.has_same_node(&now) != Some(false))
 }
 
 /// Counts the `fresh` runs of `spec`, if some are missing. Not all combinations of its values need be recommended.
 pub(super) fn unfinished(spec: &SweepSpec, fresh: &[RunRecord]) -> Option<RunCount> {
-    let begun = fresh.iter().map(|record| record.run.configuration()).collect::<HashSet<_>>().len();
-    let configurations = spec.grid.axes.iter().map(|(_, values)| values.len()).fold(begun, usize::max);
+    let begun = fresh
+        .iter()
+        .map(|record| record.run.configuration())
+        .collect::<HashSet<_>>()
+        .len();
+    let configurations = spec
+        .grid
+        .axes
+        .iter()
+        .map(|(_, values)| values.len())
+        .fold(begun, usize::max);
     let planned = configurations * spec.grid.repetitions as usize;
-    (fresh.len() < planned).then_some(RunCount { done: fresh.len(), planned })
+    (fresh.len() < planned).then_some(RunCount {
+        done: fresh.len(),
+        planned,
+    })
 }
 
 /// Stores the failures of the fresh runs in `directory` with `sweep`, where later commands count them.
@@ -161,5 +217,9 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
     if sweep.spec.is_none() || is_another_build(sweep, directory)? {
         return Ok(());
     }
-    ledger::inherit(&sweep.csv.with_file_name("."), &SweepRuns::read_so_far(directory)?, directory)
+    ledger::inherit(
+        &sweep.csv.with_file_name("."),
+        &SweepRuns::read_so_far(directory)?,
+        directory,
+    )
 }

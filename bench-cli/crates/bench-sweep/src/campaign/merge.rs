@@ -13,7 +13,8 @@ use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in
 use super::sweep::ledger::{self, Ledger};
 use super::sweep::origin::Origin;
 use super::sweep::{
-    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match, recorded,
+    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match,
+    recorded,
 };
 use crate::analysis::SweepRuns;
 use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
@@ -57,14 +58,23 @@ pub struct Missing {
 pub fn shards_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let shards = folder.join(SHARDS_FOLDER);
     let entries = fs::read_dir(&shards).with_context(|| {
-        format!("cannot read {}; name the folder of a sweep with shards, or the shards", shards.display())
+        format!(
+            "cannot read {}; name the folder of a sweep with shards, or the shards",
+            shards.display()
+        )
     })?;
-    let mut paths = entries.map(|entry| Ok(entry?.path())).collect::<std::io::Result<Vec<PathBuf>>>()?;
+    let mut paths = entries
+        .map(|entry| Ok(entry?.path()))
+        .collect::<std::io::Result<Vec<PathBuf>>>()?;
     // A shard creates its folder shortly before its CSV. List the folder instead of calling `exists`, since
     // NFS may have cached that the CSV is missing.
     paths.retain(|path| files_in(path).iter().any(|file| file.ends_with(CSV_FILE)));
     paths.sort();
-    ensure!(!paths.is_empty(), "no shard in {} has started", shards.display());
+    ensure!(
+        !paths.is_empty(),
+        "no shard in {} has started",
+        shards.display()
+    );
     Ok(paths)
 }
 
@@ -85,8 +95,12 @@ pub fn merge_reporting(
     replace: bool,
     mut warn: impl FnMut(&str),
 ) -> anyhow::Result<Merged> {
-    let inferred =
-        infer_spec(shards.iter().map(PathBuf::as_path).chain([out].into_iter().filter(|_| !replace)))?;
+    let inferred = infer_spec(
+        shards
+            .iter()
+            .map(PathBuf::as_path)
+            .chain([out].into_iter().filter(|_| !replace)),
+    )?;
     let mut parts = Vec::new();
     for path in shards {
         parts.extend(SweepPart::read(path, out, inferred.as_ref())?);
@@ -103,7 +117,9 @@ pub fn merge_reporting(
     {
         widest.spec = stored;
     }
-    parts.iter().try_for_each(|other| widest.ensure_compatible(other))?;
+    parts
+        .iter()
+        .try_for_each(|other| widest.ensure_compatible(other))?;
     let spec = widest.spec.clone();
     let grid = spec.runs()?;
 
@@ -111,7 +127,8 @@ pub fn merge_reporting(
     let parameters = ParameterColumns::of(&grid);
     let (mut csv, Rows { records, .. }) =
         CsvFile::open(&out.join(CSV_FILE), parameters.clone(), replace, true)?;
-    let shard_records: Vec<RunRecord> = parts.iter().flat_map(|part| part.records.clone()).collect();
+    let shard_records: Vec<RunRecord> =
+        parts.iter().flat_map(|part| part.records.clone()).collect();
     let doubled = shard_records.len() - recorded(&shard_records).len();
     let mut earlier = Vec::new();
     if !records.is_empty() {
@@ -128,28 +145,60 @@ pub fn merge_reporting(
             replaced.push(attempt);
         }
     }
-    let failed: Vec<RunRecord> =
-        shard_records.iter().chain(&earlier).filter(|run| !run.is_ok()).cloned().collect();
+    let failed: Vec<RunRecord> = shard_records
+        .iter()
+        .chain(&earlier)
+        .filter(|run| !run.is_ok())
+        .cloned()
+        .collect();
     let records = deduplicate(shard_records, earlier, &grid);
-    let dropped =
-        failed.into_iter().filter(|failed| !records.iter().any(|kept| is_same_attempt(kept, failed)));
-    replaced.extend(dropped.map(|record| Replaced { record, reason: RetryReason::Duplicate }));
+    let dropped = failed
+        .into_iter()
+        .filter(|failed| !records.iter().any(|kept| is_same_attempt(kept, failed)));
+    replaced.extend(dropped.map(|record| Replaced {
+        record,
+        reason: RetryReason::Duplicate,
+    }));
     if replace {
         super::sweep::replaced::remove(out)?;
     }
     super::sweep::replaced::store(out, replaced)?;
     let mut latencies = LatencyFile::open(out, parameters, replace)?;
     let damaged = parts.iter().filter(|part| part.has_unread_lines);
-    let of_shards: Vec<String> =
-        damaged.flat_map(|part| distribution::warnings(&part.folder, &part.records)).collect();
-    of_shards.iter().chain(latencies.warnings()).for_each(|warning| warn(warning));
-    let build = Build { start_date: Some(widest.start_date()), ..build_in(&widest.folder) };
+    let of_shards: Vec<String> = damaged
+        .flat_map(|part| distribution::warnings(&part.folder, &part.records))
+        .collect();
+    of_shards
+        .iter()
+        .chain(latencies.warnings())
+        .for_each(|warning| warn(warning));
+    let build = Build {
+        start_date: Some(widest.start_date()),
+        ..build_in(&widest.folder)
+    };
     let earlier_ledger = if replace { None } else { Ledger::read(out)? };
-    write_spec(out, &spec, &build, true, Some(&earlier_ledger.unwrap_or_default()))?;
-    let origins: Vec<&Origin> = parts.iter().filter_map(|part| part.origin.as_ref()).collect();
+    write_spec(
+        out,
+        &spec,
+        &build,
+        true,
+        Some(&earlier_ledger.unwrap_or_default()),
+    )?;
+    let origins: Vec<&Origin> = parts
+        .iter()
+        .filter_map(|part| part.origin.as_ref())
+        .collect();
     // Prefer an `origin.toml` that includes a hash of the node. Earlier versions of bench-cli wrote none.
-    if let Some(origin) = origins.iter().find(|origin| origin.node.is_some()).or(origins.first()) {
-        Origin { shard: None, ..(*origin).clone() }.write(out)?;
+    if let Some(origin) = origins
+        .iter()
+        .find(|origin| origin.node.is_some())
+        .or(origins.first())
+    {
+        Origin {
+            shard: None,
+            ..(*origin).clone()
+        }
+        .write(out)?;
     }
     latencies.rewrite(&records)?;
     csv.rewrite(&records)?;
@@ -157,16 +206,38 @@ pub fn merge_reporting(
         // The rows tell whether a short run has only lacked time.
         let rows = super::sweep::folder::records_in(&part.folder).unwrap_or_default();
         let earlier = SweepRuns::read_folder(&part.folder, Some(&part.spec), &rows);
-        if earlier.failures().iter().any(|failure| !failure.attempt.is_row()) {
+        if earlier
+            .failures()
+            .iter()
+            .any(|failure| !failure.attempt.is_row())
+        {
             ledger::inherit(out, &earlier, &part.folder)?;
         }
     }
     ledger::write(out, &SweepRuns::read_folder(out, Some(&spec), &records))?;
     let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
-    let builds = origins.iter().map(|origin| &origin.build).collect::<HashSet<_>>().len();
-    let torn = parts.iter().filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?))).collect();
-    let sweep = SweepResult { spec, records, planned: grid.len(), stopped: !missing.is_empty() };
-    Ok(Merged { sweep, doubled, torn, missing, builds })
+    let builds = origins
+        .iter()
+        .map(|origin| &origin.build)
+        .collect::<HashSet<_>>()
+        .len();
+    let torn = parts
+        .iter()
+        .filter_map(|part| Some((part.folder.join(CSV_FILE), part.torn_line?)))
+        .collect();
+    let sweep = SweepResult {
+        spec,
+        records,
+        planned: grid.len(),
+        stopped: !missing.is_empty(),
+    };
+    Ok(Merged {
+        sweep,
+        doubled,
+        torn,
+        missing,
+        builds,
+    })
 }
 
 /// Infers the sweep's spec from the records in `folders`. This is needed for folders from early versions of
@@ -180,9 +251,15 @@ fn infer_spec<'a>(folders: impl Iterator<Item = &'a Path>) -> anyhow::Result<Opt
         }
     }
     let runs: Vec<&RunSpec> = records.iter().map(|record| &record.run).collect();
-    let Some(mut spec) = SweepSpec::like(None, &runs) else { return Ok(None) };
+    let Some(mut spec) = SweepSpec::like(None, &runs) else {
+        return Ok(None);
+    };
     spec.grid.repetitions = runs.iter().map(|run| run.repetition).max().unwrap_or(1);
-    spec.seed = runs.iter().filter_map(|run| run.seed).min().unwrap_or(spec.seed);
+    spec.seed = runs
+        .iter()
+        .filter_map(|run| run.seed)
+        .min()
+        .unwrap_or(spec.seed);
     ensure_records_match(&records, &spec)?;
     Ok(Some(spec))
 }
@@ -208,17 +285,37 @@ struct SweepPart {
 impl SweepPart {
     /// Reads a shard, and makes its log paths relative to `out`. Uses `inferred` if the shard has no
     /// `sweep.toml`. Returns `None` if the shard stopped before writing either a spec or a record.
-    fn read(folder: &Path, out: &Path, inferred: Option<&SweepSpec>) -> anyhow::Result<Option<SweepPart>> {
+    fn read(
+        folder: &Path,
+        out: &Path,
+        inferred: Option<&SweepSpec>,
+    ) -> anyhow::Result<Option<SweepPart>> {
         let csv = folder.join(CSV_FILE);
-        let text = text::read(&csv)
-            .with_context(|| format!("cannot read {}: is that the folder of a shard?", csv.display()))?;
-        let Rows { mut records, torn_line, .. } = match has_header(&text) {
+        let text = text::read(&csv).with_context(|| {
+            format!(
+                "cannot read {}: is that the folder of a shard?",
+                csv.display()
+            )
+        })?;
+        let Rows {
+            mut records,
+            torn_line,
+            ..
+        } = match has_header(&text) {
             true => csv_file::read(&csv)?,
             false if spec_in(folder)?.is_none() => return Ok(None),
-            false => Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() },
+            false => Rows {
+                torn_line: (!text.is_empty()).then_some(1),
+                ..Rows::default()
+            },
         };
-        records.iter_mut().for_each(|record| relocate_log(record, folder, out));
-        Ok(Some(SweepPart { torn_line, ..SweepPart::from_records(folder, records, inferred)? }))
+        records
+            .iter_mut()
+            .for_each(|record| relocate_log(record, folder, out));
+        Ok(Some(SweepPart {
+            torn_line,
+            ..SweepPart::from_records(folder, records, inferred)?
+        }))
     }
 
     /// Creates a part from records that have already been read from `folder`.
@@ -227,17 +324,31 @@ impl SweepPart {
         mut records: Vec<RunRecord>,
         inferred: Option<&SweepSpec>,
     ) -> anyhow::Result<SweepPart> {
-        let spec = spec_in(folder)?.or_else(|| inferred.cloned()).with_context(|| {
-            format!("{} has no {SPEC_FILE}, and the sweep cannot be inferred from its runs", folder.display())
-        })?;
+        let spec = spec_in(folder)?
+            .or_else(|| inferred.cloned())
+            .with_context(|| {
+                format!(
+                    "{} has no {SPEC_FILE}, and the sweep cannot be inferred from its runs",
+                    folder.display()
+                )
+            })?;
         let origin = Origin::read(folder)?;
         label(&mut records, &spec);
         let has_unread_lines = add_distributions(&mut records, folder) > 0;
-        Ok(SweepPart { folder: folder.to_owned(), spec, origin, records, torn_line: None, has_unread_lines })
+        Ok(SweepPart {
+            folder: folder.to_owned(),
+            spec,
+            origin,
+            records,
+            torn_line: None,
+            has_unread_lines,
+        })
     }
 
     fn start_date(&self) -> StartDate {
-        build_in(&self.folder).start_date.unwrap_or(StartDate::UNDATED)
+        build_in(&self.folder)
+            .start_date
+            .unwrap_or(StartDate::UNDATED)
     }
 
     /// Fails if `other` belongs to a different sweep or build. A smaller sweep is accepted if `self` extends
@@ -246,11 +357,16 @@ impl SweepPart {
         let is_smaller = other.spec.run_count() < self.spec.run_count();
         let mut differing = differences(&other.spec, &self.spec, is_smaller);
         let (stored, own) = (other.start_date(), self.start_date());
-        if stored != own && self.spec.engine == EngineKind::Simulated && self.spec.node != Node::Bundled {
+        if stored != own
+            && self.spec.engine == EngineKind::Simulated
+            && self.spec.node != Node::Bundled
+        {
             differing.push(("start_date", stored.to_string(), own.to_string()));
         }
-        let differing: Vec<String> =
-            differing.iter().map(|(name, stored, own)| format!("{name}: {stored} and not {own}")).collect();
+        let differing: Vec<String> = differing
+            .iter()
+            .map(|(name, stored, own)| format!("{name}: {stored} and not {own}"))
+            .collect();
         if !differing.is_empty() {
             bail!(
                 "{} belongs to another sweep than {}:\n  {}",
@@ -259,13 +375,19 @@ impl SweepPart {
                 differing.join("\n  ")
             );
         }
-        let Node::Program(program) = &self.spec.node else { return Ok(()) };
+        let Node::Program(program) = &self.spec.node else {
+            return Ok(());
+        };
         let is_same = self.origin.as_ref().zip(other.origin.as_ref());
-        let is_same = is_same.and_then(|(own, other)| own.has_same_node(other)).unwrap_or_else(|| {
-            // There are no hashes to compare, so assume that both parts used the same build if the node's
-            // program has not been modified since their runs began.
-            [self, other].iter().all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok())
-        });
+        let is_same = is_same
+            .and_then(|(own, other)| own.has_same_node(other))
+            .unwrap_or_else(|| {
+                // There are no hashes to compare, so assume that both parts used the same build if the node's
+                // program has not been modified since their runs began.
+                [self, other]
+                    .iter()
+                    .all(|part| ensure_not_rebuilt(program, &part.records, false).is_ok())
+            });
         ensure!(
             is_same,
             "{} may be of another build of {} than {}; runs of two builds are not one sweep",
@@ -279,7 +401,9 @@ impl SweepPart {
 
 /// Returns the shard count that all parts agree on; `None` if they disagree or a part is not a shard.
 fn shard_count(parts: &[SweepPart]) -> Option<u32> {
-    let mut counts = parts.iter().map(|part| part.origin.as_ref()?.shard.map(Shard::count));
+    let mut counts = parts
+        .iter()
+        .map(|part| part.origin.as_ref()?.shard.map(Shard::count));
     let first = counts.next()??;
     counts.all(|count| count == Some(first)).then_some(first)
 }
@@ -292,23 +416,44 @@ pub(super) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
     let log = folder.join(&record.measured.log);
     let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let log = absolute(&log);
-    record.measured.log = log.strip_prefix(absolute(out)).unwrap_or(&log).display().to_string();
+    record.measured.log = log
+        .strip_prefix(absolute(out))
+        .unwrap_or(&log)
+        .display()
+        .to_string();
 }
 
 /// Removes duplicate records of the same run. A successful record is preferred to a failed one, then a
 /// shard's record to one from an earlier merge, and then the earliest. The result is in the order of `grid`,
 /// followed by any records that are no longer in the grid.
-fn deduplicate(shards: Vec<RunRecord>, earlier: Vec<RunRecord>, grid: &[RunSpec]) -> Vec<RunRecord> {
+fn deduplicate(
+    shards: Vec<RunRecord>,
+    earlier: Vec<RunRecord>,
+    grid: &[RunSpec],
+) -> Vec<RunRecord> {
     let shards = shards.into_iter().map(|record| (false, record));
-    let mut all: Vec<_> = shards.chain(earlier.into_iter().map(|record| (true, record))).collect();
-    all.sort_by_key(|(is_earlier, record)| (!record.is_ok(), *is_earlier, record.measured.started_at));
+    let mut all: Vec<_> = shards
+        .chain(earlier.into_iter().map(|record| (true, record)))
+        .collect();
+    all.sort_by_key(|(is_earlier, record)| {
+        (!record.is_ok(), *is_earlier, record.measured.started_at)
+    });
     let mut best = HashMap::new();
     for (_, record) in all {
         best.entry(record.run.identity()).or_insert(record);
     }
-    let mut records: Vec<RunRecord> = grid.iter().filter_map(|run| best.remove(&run.identity())).collect();
+    let mut records: Vec<RunRecord> = grid
+        .iter()
+        .filter_map(|run| best.remove(&run.identity()))
+        .collect();
     let mut others: Vec<RunRecord> = best.into_values().collect();
-    others.sort_by_key(|record| (record.measured.started_at, record.run.repetition, record.run.seed));
+    others.sort_by_key(|record| {
+        (
+            record.measured.started_at,
+            record.run.repetition,
+            record.run.seed,
+        )
+    });
     records.extend(others);
     records
 }
@@ -323,14 +468,23 @@ fn missing(
     let stored = recorded(records);
     let names = Names::among(grid);
     let name = |runs: &[RunSpec]| -> Vec<String> {
-        runs.iter().filter(|run| !stored.contains_key(&run.identity())).map(|run| names.run(run)).collect()
+        runs.iter()
+            .filter(|run| !stored.contains_key(&run.identity()))
+            .map(|run| names.run(run))
+            .collect()
     };
     let mut missing = match count {
-        None => vec![Missing { shard: None, runs: name(grid) }],
+        None => vec![Missing {
+            shard: None,
+            runs: name(grid),
+        }],
         Some(count) => spec
             .shards(count)?
             .into_iter()
-            .map(|(shard, runs)| Missing { shard: Some(shard), runs: name(&runs) })
+            .map(|(shard, runs)| Missing {
+                shard: Some(shard),
+                runs: name(&runs),
+            })
             .collect(),
     };
     missing.retain(|missing| !missing.runs.is_empty());

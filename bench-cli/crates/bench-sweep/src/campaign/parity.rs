@@ -51,23 +51,43 @@ impl Reference {
             RecordedNodes::Both => ("", "the tutorial's node in Go and this repository's tree"),
         };
         let mut records = csv_file::parse(RECORDED)?.records;
-        records.retain(|record| record.run.parameters.iter().all(|(_, value)| *value != Value::word(other)));
+        records.retain(|record| {
+            record
+                .run
+                .parameters
+                .iter()
+                .all(|(_, value)| *value != Value::word(other))
+        });
         // Both nodes implement the same protocol, so treat them as one series.
-        records.iter_mut().for_each(|record| record.run.parameters.clear());
+        records
+            .iter_mut()
+            .for_each(|record| record.run.parameters.clear());
         let name = format!("real Maelstrom v0.2.4 (recorded runs of {name})");
-        Ok(Reference { name, records, repetitions: 7, seed: 1 })
+        Ok(Reference {
+            name,
+            records,
+            repetitions: 7,
+            seed: 1,
+        })
     }
 
     /// Loads a stored sweep as the reference. `path` is its folder or its CSV.
     pub fn of_sweep(path: &Path) -> anyhow::Result<Reference> {
-        let StoredSweep { csv, records, spec, .. } = StoredSweep::read(path)?;
-        let engine = records.first().map_or("", |record| record.run.engine.name());
+        let StoredSweep {
+            csv, records, spec, ..
+        } = StoredSweep::read(path)?;
+        let engine = records
+            .first()
+            .map_or("", |record| record.run.engine.name());
         let runs = || records.iter().map(|record| &record.run);
         Ok(Reference {
             name: format!("{} ({engine})", csv.display()),
             repetitions: runs().map(|run| run.repetition).max().unwrap_or(1),
             // Reuse the seed, so that both sweeps have the same node launches and operations.
-            seed: spec.map(|spec| spec.seed).or(runs().filter_map(|run| run.seed).min()).unwrap_or(1),
+            seed: spec
+                .map(|spec| spec.seed)
+                .or(runs().filter_map(|run| run.seed).min())
+                .unwrap_or(1),
             records,
         })
     }
@@ -104,12 +124,20 @@ mod tests {
     #[test]
     fn every_recorded_timeout_has_runs_of_both_nodes() {
         let runs = |reference| Reference::built_in(reference).unwrap().records;
-        let (article, tree, both) =
-            (runs(RecordedNodes::Article), runs(RecordedNodes::Tree), runs(RecordedNodes::Both));
+        let (article, tree, both) = (
+            runs(RecordedNodes::Article),
+            runs(RecordedNodes::Tree),
+            runs(RecordedNodes::Both),
+        );
         assert_eq!((article.len(), tree.len(), both.len()), (30, 67, 97));
         for records in [article, tree] {
             for timeout in [25, 50, 100, 200, 400, 600, 800].map(Duration::from_millis) {
-                assert!(records.iter().any(|one| one.run.batch_timeout == Some(timeout)), "{timeout:?}");
+                assert!(
+                    records
+                        .iter()
+                        .any(|one| one.run.batch_timeout == Some(timeout)),
+                    "{timeout:?}"
+                );
             }
         }
     }
@@ -119,8 +147,16 @@ mod tests {
         let reference = Reference::built_in(RecordedNodes::Both).unwrap();
         let bundled = reference.sweep(EngineKind::Simulated, None).unwrap();
         assert_eq!(bundled.run_count(), 7 * 7);
-        assert_eq!(bundled.first_run().unwrap().strategy, Some(StrategyKind::Tree));
-        let program = reference.sweep(EngineKind::Embedded, Some("x".into())).unwrap();
-        assert_eq!((program.run_count(), program.first_run().unwrap().strategy), (7 * 7, None));
+        assert_eq!(
+            bundled.first_run().unwrap().strategy,
+            Some(StrategyKind::Tree)
+        );
+        let program = reference
+            .sweep(EngineKind::Embedded, Some("x".into()))
+            .unwrap();
+        assert_eq!(
+            (program.run_count(), program.first_run().unwrap().strategy),
+            (7 * 7, None)
+        );
     }
 }

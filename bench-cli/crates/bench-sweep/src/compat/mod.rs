@@ -25,10 +25,16 @@ use crate::stats::least_squares::Line;
 pub(crate) mod versions;
 
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.
-pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], plan: &Agenda) -> bool {
+pub(crate) fn has_ended_by_its_own_rules(
+    sweep: &SweepRuns,
+    limits: &[Limits],
+    plan: &Agenda,
+) -> bool {
     let bounds = |limits: &Limits| limits.goal().bounds;
-    let has_same_limits =
-        sweep.spec.as_ref().is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
+    let has_same_limits = sweep
+        .spec
+        .as_ref()
+        .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.freedom.is_some()
         || plan.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
@@ -37,7 +43,10 @@ pub(crate) fn has_ended_by_its_own_rules(sweep: &SweepRuns, limits: &[Limits], p
 
 /// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
 fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
-    let has_forecast = sweep.forecasts.iter().any(SweepRuns::has_run_with_partitions);
+    let has_forecast = sweep
+        .forecasts
+        .iter()
+        .any(SweepRuns::has_run_with_partitions);
     (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
 }
 
@@ -52,7 +61,9 @@ impl Assessed {
 impl Warning {
     /// Returns all warnings for `series`, with lines that are fitted to all runs.
     pub fn on(series: &[Series<'_>]) -> Vec<Warning> {
-        Conclusions::from_series(series.to_vec(), FitRange::ALL, &[]).warnings().to_vec()
+        Conclusions::from_series(series.to_vec(), FitRange::ALL, &[])
+            .warnings()
+            .to_vec()
     }
 }
 
@@ -72,7 +83,11 @@ impl Tolerance {
     #[doc(hidden)]
     #[deprecated(note = "use the field `messages` or `latency`")]
     pub fn of(self, metric: Metric) -> f64 {
-        if metric == Metric::MsgsPerOp { self.messages } else { self.latency }
+        if metric == Metric::MsgsPerOp {
+            self.messages
+        } else {
+            self.latency
+        }
     }
 }
 
@@ -88,7 +103,10 @@ impl SweepSpec {
     #[doc(hidden)]
     #[deprecated(note = "set the field `grid`; a run's seed does not depend on the grid")]
     pub fn extended_to(&self, grid: Grid) -> SweepSpec {
-        SweepSpec { grid, ..self.clone() }
+        SweepSpec {
+            grid,
+            ..self.clone()
+        }
     }
 }
 
@@ -121,12 +139,19 @@ const BYTES_IN_NAME: &str = "max-bytes-per-op=";
 
 impl From<Limits> for Goal {
     fn from(limits: Limits) -> Goal {
-        let (label, bytes) = limits.name.split_once(BYTES_IN_NAME).unwrap_or((limits.name, ""));
+        let (label, bytes) = limits
+            .name
+            .split_once(BYTES_IN_NAME)
+            .unwrap_or((limits.name, ""));
         let (name, deviations) = label.split_once(" at ").unwrap_or((label, ""));
         let goal = Goal {
             challenge: Some(name.trim_end()).filter(|name| !name.is_empty()),
             deviations: deviations.trim_end().to_owned(),
-            bounds: limits.bounds().into_iter().map(|(metric, limit)| (metric.def(), limit)).collect(),
+            bounds: limits
+                .bounds()
+                .into_iter()
+                .map(|(metric, limit)| (metric.def(), limit))
+                .collect(),
         };
         goal.with(MetricDef::BYTES_PER_OP, bytes.parse().ok())
     }
@@ -134,10 +159,17 @@ impl From<Limits> for Goal {
 
 impl From<Goal> for Limits {
     fn from(goal: Goal) -> Limits {
-        let bytes = goal.bound(MetricDef::BYTES_PER_OP).map(|limit| format!("{BYTES_IN_NAME}{limit}"));
-        let time = |metric| goal.bound(metric).map(|ms| Duration::from_nanos((ms * 1e6).round() as u64));
+        let bytes = goal
+            .bound(MetricDef::BYTES_PER_OP)
+            .map(|limit| format!("{BYTES_IN_NAME}{limit}"));
+        let time = |metric| {
+            goal.bound(metric)
+                .map(|ms| Duration::from_nanos((ms * 1e6).round() as u64))
+        };
         Limits {
-            name: interned(format!("{} {}", released_label(&goal), bytes.unwrap_or_default()).trim()),
+            name: interned(
+                format!("{} {}", released_label(&goal), bytes.unwrap_or_default()).trim(),
+            ),
             msgs_per_op: goal.bound(MetricDef::MSGS_PER_OP),
             median: time(MetricDef::MEDIAN),
             max: time(MetricDef::MAX),
@@ -146,16 +178,29 @@ impl From<Goal> for Limits {
 }
 
 /// Names the challenge as `Limits::name` and the JSON of `compare` do: `3d at 5 nodes`.
-fn released_label(Goal { challenge, deviations, .. }: &Goal) -> String {
+fn released_label(
+    Goal {
+        challenge,
+        deviations,
+        ..
+    }: &Goal,
+) -> String {
     let name = challenge.unwrap_or_default();
-    if name.is_empty() || deviations.is_empty() { name.to_owned() } else { format!("{name} at {deviations}") }
+    if name.is_empty() || deviations.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name} at {deviations}")
+    }
 }
 
 /// Returns a text that lives for ever, as the name of [`Limits`] must. A process has only a few of them.
 fn interned(text: &str) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let text = texts.get(text).copied().unwrap_or_else(|| text.to_owned().leak());
+    let text = texts
+        .get(text)
+        .copied()
+        .unwrap_or_else(|| text.to_owned().leak());
     texts.insert(text);
     text
 }
@@ -165,7 +210,8 @@ impl Limits {
     #[doc(hidden)]
     pub fn stored_label(&self) -> String {
         let goal = self.goal();
-        goal.title().replacen(&goal.label(), &released_label(&goal), 1)
+        goal.title()
+            .replacen(&goal.label(), &released_label(&goal), 1)
     }
 
     #[doc(hidden)]
@@ -213,7 +259,10 @@ const SMALL_SHARE_OF_PART: f64 = 0.005;
 pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)> {
     let groups = Groups::of(points);
     let groups = groups.as_slice();
-    let xs: Vec<f64> = evenly_spaced(groups.len(), MAX_XS).into_iter().map(|index| groups[index].x).collect();
+    let xs: Vec<f64> = evenly_spaced(groups.len(), MAX_XS)
+        .into_iter()
+        .map(|index| groups[index].x)
+        .collect();
     let is_used = |p: &&(f64, f64)| xs.binary_search_by(|x| x.total_cmp(&p.0)).is_ok();
     let points: Vec<(f64, f64)> = points.iter().filter(is_used).copied().collect();
     let fits = |first: usize, last: usize| {
@@ -221,7 +270,8 @@ pub fn longest_fit(points: &[(f64, f64)]) -> Option<(RangeInclusive<f64>, Line)>
         let part: Vec<(f64, f64)> = points.iter().filter(inside).copied().collect();
         let line = Line::fit(&part).ok()?;
         let test = LackOfFit::test(&part, &line)?;
-        let is_linear = test.is_linear(&line) && (test.accepts() || test.share(&line) <= SMALL_SHARE_OF_PART);
+        let is_linear =
+            test.is_linear(&line) && (test.accepts() || test.share(&line) <= SMALL_SHARE_OF_PART);
         is_linear.then(|| (xs[first]..=xs[last], line))
     };
     (3..=xs.len()).rev().find_map(|count| {
@@ -236,11 +286,17 @@ impl RunRecord {
     /// warning: `it was cut short after 5.6 of 10 s, since its 7500 messages already miss the limit`.
     pub(crate) fn void_if_cut_short(&mut self) {
         let warning = self.warning().unwrap_or_default().to_lowercase();
-        let Some((_, rest)) = warning.split_once("it was cut short after ") else { return };
-        let seconds: f64 =
-            rest.split(' ').next().and_then(|seconds| seconds.parse().ok()).unwrap_or_default();
-        let messages =
-            self.metrics().and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations as f64));
+        let Some((_, rest)) = warning.split_once("it was cut short after ") else {
+            return;
+        };
+        let seconds: f64 = rest
+            .split(' ')
+            .next()
+            .and_then(|seconds| seconds.parse().ok())
+            .unwrap_or_default();
+        let messages = self
+            .metrics()
+            .and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations as f64));
         let tally = messages.map(|messages| Tally {
             ending: Ending::OverBudget,
             messages: messages.round() as u64,
@@ -249,7 +305,8 @@ impl RunRecord {
         });
         Distribution::set_tally(&mut self.measured.distribution, tally);
         self.measured.status = crate::record::Status::RunnerFailed;
-        "an earlier release cut it short; resuming repeats it".clone_into(&mut self.measured.reason);
+        "an earlier release cut it short; resuming repeats it"
+            .clone_into(&mut self.measured.reason);
     }
 
     /// Returns whether this is such a row. A run that a later release has stopped has no metrics.

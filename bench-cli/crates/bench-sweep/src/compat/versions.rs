@@ -6,7 +6,9 @@ use std::path::Path;
 pub(crate) fn is_generated_name(name: &str) -> bool {
     let mut numbers = name.strip_prefix("sweep-").unwrap_or_default().split('-');
     let mut has_digits = |count: usize| {
-        numbers.next().is_some_and(|digits| digits.len() == count && digits.parse::<u32>().is_ok())
+        numbers
+            .next()
+            .is_some_and(|digits| digits.len() == count && digits.parse::<u32>().is_ok())
     };
     has_digits(8) && has_digits(6)
 }

@@ -16,29 +16,52 @@ const RELEASED_COMMAND: &str =
 /// Adds the options, unless the user has chosen a compiler in a `variable`, or has a script of their own.
 pub(super) fn tuned(launcher: Launcher, variable: impl Fn(&str) -> Option<String>) -> Launcher {
     let names_compiler = |options: String| {
-        ["Tiered", "-Xint", "-Xcomp", "CompilationMode"].iter().any(|word| options.contains(word))
+        ["Tiered", "-Xint", "-Xcomp", "CompilationMode"]
+            .iter()
+            .any(|word| options.contains(word))
     };
-    if OPTION_VARIABLES.into_iter().filter_map(variable).any(names_compiler) {
+    if OPTION_VARIABLES
+        .into_iter()
+        .filter_map(variable)
+        .any(names_compiler)
+    {
         return launcher;
     }
     let is_java = !launcher.leading_args.is_empty();
     let java = || {
-        on_path("java")
-            .filter(|_| fs::read_to_string(&launcher.program).is_ok_and(|script| is_as_released(&script)))
+        on_path("java").filter(|_| {
+            fs::read_to_string(&launcher.program).is_ok_and(|script| is_as_released(&script))
+        })
     };
-    let Some((program, jar)) = is_java.then(|| launcher.program.clone()).or_else(java).zip(launcher.jar())
+    let Some((program, jar)) = is_java
+        .then(|| launcher.program.clone())
+        .or_else(java)
+        .zip(launcher.jar())
     else {
         return launcher;
     };
-    let leading_args =
-        vec![QUICK_COMPILER_ONLY.into(), "-Djava.awt.headless=true".into(), "-jar".into(), jar.into()];
-    Launcher { program, leading_args, ..launcher }
+    let leading_args = vec![
+        QUICK_COMPILER_ONLY.into(),
+        "-Djava.awt.headless=true".into(),
+        "-jar".into(),
+        jar.into(),
+    ];
+    Launcher {
+        program,
+        leading_args,
+        ..launcher
+    }
 }
 
 fn is_as_released(script: &str) -> bool {
-    let is_code =
-        |line: &&str| !line.is_empty() && !line.starts_with('#') && !line.starts_with("SCRIPT_DIR=");
-    script.lines().map(str::trim).filter(is_code).eq([RELEASED_COMMAND])
+    let is_code = |line: &&str| {
+        !line.is_empty() && !line.starts_with('#') && !line.starts_with("SCRIPT_DIR=")
+    };
+    script
+        .lines()
+        .map(str::trim)
+        .filter(is_code)
+        .eq([RELEASED_COMMAND])
 }
 
 #[cfg(test)]
@@ -57,8 +80,17 @@ mod tests {
             tuned(launcher.clone(), |_| Some("-Xmx1g".to_owned())).leading_args[0],
             QUICK_COMPILER_ONLY
         );
-        assert_eq!(tuned(launcher.clone(), |_| Some("-XX:TieredStopAtLevel=4".to_owned())), launcher);
-        assert!(is_as_released(&format!("#!/usr/bin/env bash\n\nSCRIPT_DIR=$(pwd)\n{RELEASED_COMMAND}\n")));
-        assert!(!is_as_released(&format!("ulimit -n 4096\n{RELEASED_COMMAND}")));
+        assert_eq!(
+            tuned(launcher.clone(), |_| Some(
+                "-XX:TieredStopAtLevel=4".to_owned()
+            )),
+            launcher
+        );
+        assert!(is_as_released(&format!(
+            "#!/usr/bin/env bash\n\nSCRIPT_DIR=$(pwd)\n{RELEASED_COMMAND}\n"
+        )));
+        assert!(!is_as_released(&format!(
+            "ulimit -n 4096\n{RELEASED_COMMAND}"
+        )));
     }
 }

@@ -41,7 +41,9 @@ impl Places {
     pub fn of_process(flag: Option<PathBuf>) -> Places {
         Places {
             flag,
-            variable: env::var_os("MAELSTROM").filter(|value| !value.is_empty()).map(PathBuf::from),
+            variable: env::var_os("MAELSTROM")
+                .filter(|value| !value.is_empty())
+                .map(PathBuf::from),
             path: env::var_os("PATH"),
             current: env::current_dir().unwrap_or_default(),
         }
@@ -71,7 +73,11 @@ impl Places {
         let (path, shown) = (self.current.join(given), given.display());
         if path.is_dir() {
             let inside = ["maelstrom", "lib/maelstrom.jar", "maelstrom/maelstrom"];
-            return match inside.map(|name| path.join(name)).into_iter().find(|inner| inner.is_file()) {
+            return match inside
+                .map(|name| path.join(name))
+                .into_iter()
+                .find(|inner| inner.is_file())
+            {
                 Some(inner) => self.resolve(origin, &inner),
                 None => {
                     bail!(
@@ -85,11 +91,20 @@ impl Places {
             "{origin} names {shown}, which does not exist; give Maelstrom's wrapper script, its folder, or maelstrom.jar"
         );
         if path.extension().is_some_and(|extension| extension == "jar") {
-            let no_java = || format!("{origin} names {shown}, but there is no java on PATH; install Java");
+            let no_java =
+                || format!("{origin} names {shown}, but there is no java on PATH; install Java");
             let java = self.on_path("java").with_context(no_java)?;
             let shown = format!("{}, from {origin}", path.display());
-            let leading_args = vec!["-Djava.awt.headless=true".into(), "-jar".into(), path.into()];
-            return Ok(Launcher { program: java, leading_args, shown });
+            let leading_args = vec![
+                "-Djava.awt.headless=true".into(),
+                "-jar".into(),
+                path.into(),
+            ];
+            return Ok(Launcher {
+                program: java,
+                leading_args,
+                shown,
+            });
         }
         ensure!(
             is_executable(&path),
@@ -100,7 +115,8 @@ impl Places {
 
     fn on_path(&self, name: &str) -> Option<PathBuf> {
         let folders = self.path.as_ref()?;
-        let mut candidates = env::split_paths(folders).map(|folder| self.current.join(folder).join(name));
+        let mut candidates =
+            env::split_paths(folders).map(|folder| self.current.join(folder).join(name));
         candidates.find(|candidate| is_executable(candidate))
     }
 }
@@ -109,24 +125,34 @@ impl Launcher {
     /// Returns the command `maelstrom test --help`.
     pub fn help(&self) -> Command {
         let mut command = Command::new(&self.program);
-        command.args(&self.leading_args).args(["test", "--help"]).stdin(Stdio::null());
+        command
+            .args(&self.leading_args)
+            .args(["test", "--help"])
+            .stdin(Stdio::null());
         command
     }
 
     /// Returns Maelstrom's jar: the one in the arguments, or else `lib/maelstrom.jar` next to the script.
     pub fn jar(&self) -> Option<PathBuf> {
         let named = self.leading_args.iter().map(Path::new);
-        let named = named.filter(|path| path.extension().is_some_and(|extension| extension == "jar"));
+        let named =
+            named.filter(|path| path.extension().is_some_and(|extension| extension == "jar"));
         let script = self.program.canonicalize().ok();
         let neighbour = script.and_then(|script| Some(script.parent()?.join("lib/maelstrom.jar")));
-        named.map(Path::to_owned).next_back().or(neighbour).filter(|jar| jar.is_file())
+        named
+            .map(Path::to_owned)
+            .next_back()
+            .or(neighbour)
+            .filter(|jar| jar.is_file())
     }
 
     /// Returns whether this is Maelstrom's own script without its jar, as in a clone of a repository that ignores jars.
     #[doc(hidden)]
     pub fn lacks_jar(&self) -> bool {
         let starts_neighbour = |script: String| {
-            [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"].iter().any(|jar| script.contains(jar))
+            [" lib/maelstrom.jar", "SCRIPT_DIR}/lib/maelstrom.jar"]
+                .iter()
+                .any(|jar| script.contains(jar))
                 && !script.contains("\ncd ")
         };
         self.jar().is_none() && std::fs::read_to_string(&self.program).is_ok_and(starts_neighbour)
@@ -150,28 +176,45 @@ pub fn version(jar: &Path) -> io::Result<Option<String>> {
         Err(error) => return Err(error.into()),
     };
     let mut text = String::new();
-    properties.take(MAX_PROPERTIES_BYTES).read_to_string(&mut text)?;
-    Ok(text.lines().find_map(|line| line.strip_prefix("version=")).map(|version| version.trim().to_owned()))
+    properties
+        .take(MAX_PROPERTIES_BYTES)
+        .read_to_string(&mut text)?;
+    Ok(text
+        .lines()
+        .find_map(|line| line.strip_prefix("version="))
+        .map(|version| version.trim().to_owned()))
 }
 
 /// Extracts from Java's output the reason why Maelstrom did not start.
 pub fn java_complaint(output: &str) -> String {
     // Java prints these lines before the actual error.
     const PREAMBLES: [&str; 2] = ["Picked up ", "Error occurred during initialization of VM"];
-    let mut lines = output.lines().map(str::trim).filter(|line| !line.is_empty());
+    let mut lines = output
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty());
     let line = lines.find(|line| !PREAMBLES.iter().any(|text| line.starts_with(text)));
     let line = line.unwrap_or("it printed nothing");
     // A Java that is too old prints a message like the following, from which both versions are parsed: "…
     // (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
-    let version =
-        |text: &str| text.split('.').next()?.parse::<u32>().ok()?.checked_sub(CLASS_FILE_VERSION_OFFSET);
-    let versions = line.split_once("(class file version ").and_then(|(_, needed)| {
-        let (_, installed) = needed.rsplit_once("up to ")?;
-        Some((version(needed)?, version(installed)?))
-    });
+    let version = |text: &str| {
+        text.split('.')
+            .next()?
+            .parse::<u32>()
+            .ok()?
+            .checked_sub(CLASS_FILE_VERSION_OFFSET)
+    };
+    let versions = line
+        .split_once("(class file version ")
+        .and_then(|(_, needed)| {
+            let (_, installed) = needed.rsplit_once("up to ")?;
+            Some((version(needed)?, version(installed)?))
+        });
     versions.map_or_else(
         || line.to_owned(),
-        |(needed, installed)| format!("Maelstrom needs Java {needed} or newer, and this is Java {installed}"),
+        |(needed, installed)| {
+            format!("Maelstrom needs Java {needed} or newer, and this is Java {installed}")
+        },
     )
 }
 
@@ -181,7 +224,11 @@ const CLASS_FILE_VERSION_OFFSET: u32 = 44;
 
 fn script(program: PathBuf, origin: &str) -> Launcher {
     let shown = format!("{}, {origin}", program.display());
-    Launcher { program, leading_args: Vec::new(), shown }
+    Launcher {
+        program,
+        leading_args: Vec::new(),
+        shown,
+    }
 }
 
 #[cfg(test)]
@@ -199,7 +246,10 @@ mod tests {
     }
 
     fn places(current: &Path) -> Places {
-        Places { current: current.to_owned(), ..Places::default() }
+        Places {
+            current: current.to_owned(),
+            ..Places::default()
+        }
     }
 
     #[test]
@@ -210,12 +260,21 @@ mod tests {
         let local = put(root.join("maelstrom/maelstrom"), 0o755);
         assert_eq!(places(root).find().unwrap().unwrap().program, local);
         let on_path = put(root.join("bin/maelstrom"), 0o755);
-        let with_path = Places { path: Some(root.join("bin").into()), ..places(root) };
+        let with_path = Places {
+            path: Some(root.join("bin").into()),
+            ..places(root)
+        };
         assert_eq!(with_path.find().unwrap().unwrap().program, on_path);
         let named = put(root.join("elsewhere/run-it"), 0o755);
-        let with_variable = Places { variable: Some("elsewhere/run-it".into()), ..with_path.clone() };
+        let with_variable = Places {
+            variable: Some("elsewhere/run-it".into()),
+            ..with_path.clone()
+        };
         assert_eq!(with_variable.find().unwrap().unwrap().program, named);
-        let with_flag = Places { flag: Some("maelstrom".into()), ..with_variable };
+        let with_flag = Places {
+            flag: Some("maelstrom".into()),
+            ..with_variable
+        };
         assert_eq!(with_flag.find().unwrap().unwrap().program, local);
     }
 
@@ -247,10 +306,25 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         let jar = put(root.join("m/lib/maelstrom.jar"), 0o644);
-        let without = Places { flag: Some("m".into()), ..places(root) };
-        assert!(without.find().unwrap_err().to_string().contains("no java on PATH"));
+        let without = Places {
+            flag: Some("m".into()),
+            ..places(root)
+        };
+        assert!(
+            without
+                .find()
+                .unwrap_err()
+                .to_string()
+                .contains("no java on PATH")
+        );
         let java = put(root.join("bin/java"), 0o755);
-        let launcher = Places { path: Some(root.join("bin").into()), ..without }.find().unwrap().unwrap();
+        let launcher = Places {
+            path: Some(root.join("bin").into()),
+            ..without
+        }
+        .find()
+        .unwrap()
+        .unwrap();
         assert_eq!(launcher.program, java);
         assert_eq!(launcher.leading_args.last().unwrap(), jar.as_os_str());
     }
@@ -262,9 +336,24 @@ mod tests {
         put(root.join("maelstrom/maelstrom"), 0o755);
         put(root.join("plain"), 0o644);
         fs::create_dir(root.join("empty")).unwrap();
-        let error = |path: &str| Places { flag: Some(path.into()), ..places(root) }.find().unwrap_err();
-        assert!(error("nowhere").to_string().contains("which does not exist"));
-        assert!(error("empty").to_string().contains("names the folder empty, which holds neither"));
+        let error = |path: &str| {
+            Places {
+                flag: Some(path.into()),
+                ..places(root)
+            }
+            .find()
+            .unwrap_err()
+        };
+        assert!(
+            error("nowhere")
+                .to_string()
+                .contains("which does not exist")
+        );
+        assert!(
+            error("empty")
+                .to_string()
+                .contains("names the folder empty, which holds neither")
+        );
         assert_eq!(
             error("plain").to_string(),
             "--maelstrom names plain, which is not executable; run: chmod +x plain"

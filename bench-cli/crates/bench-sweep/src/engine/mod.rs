@@ -70,9 +70,13 @@ pub struct EngineResult {
 impl EngineResult {
     /// Adds the load on the network, if the run is ok.
     fn with_traffic(mut self, traffic: Option<Traffic>) -> EngineResult {
-        let metrics = self.outcome.metrics().filter(|_| self.outcome.status() == Status::Ok);
+        let metrics = self
+            .outcome
+            .metrics()
+            .filter(|_| self.outcome.status() == Status::Ok);
         if let Some((traffic, metrics)) = traffic.zip(metrics) {
-            *Distribution::load_mut(&mut self.distribution) = Load::new(traffic, metrics.operations);
+            *Distribution::load_mut(&mut self.distribution) =
+                Load::new(traffic, metrics.operations);
         }
         self
     }
@@ -90,7 +94,13 @@ impl EngineResult {
 
 impl From<Outcome> for EngineResult {
     fn from(outcome: Outcome) -> EngineResult {
-        EngineResult { outcome, timer_p99: None, is_slow_start: false, distribution: None, fallback: None }
+        EngineResult {
+            outcome,
+            timer_p99: None,
+            is_slow_start: false,
+            distribution: None,
+            fallback: None,
+        }
     }
 }
 
@@ -138,17 +148,33 @@ impl Engine {
         let program = match kind {
             EngineKind::Maelstrom => {
                 let launcher = programs.maelstrom()?;
-                let version = launcher.jar().and_then(|jar| locate::version(&jar).ok()?).unwrap_or_default();
-                let Launcher { program, leading_args, .. } =
-                    jvm::tuned(launcher, |name| std::env::var(name).ok());
-                return Ok(Engine { kind, version, program, leading_args });
+                let version = launcher
+                    .jar()
+                    .and_then(|jar| locate::version(&jar).ok()?)
+                    .unwrap_or_default();
+                let Launcher {
+                    program,
+                    leading_args,
+                    ..
+                } = jvm::tuned(launcher, |name| std::env::var(name).ok());
+                return Ok(Engine {
+                    kind,
+                    version,
+                    program,
+                    leading_args,
+                });
             }
             EngineKind::Embedded => programs.startable()?.to_owned(),
             // Do not check yet that bench-cli can be spawned, since the bundled node runs without it.
             EngineKind::Simulated => programs.bench_cli.clone(),
         };
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        Ok(Engine { kind, version, program, leading_args: Vec::new() })
+        Ok(Engine {
+            kind,
+            version,
+            program,
+            leading_args: Vec::new(),
+        })
     }
 
     /// Returns the engine's version, or an empty string if it is unknown.
@@ -159,7 +185,9 @@ impl Engine {
     /// Returns the version that the rows of `spec` get. A simulator of programs has a revision of its own.
     pub(crate) fn version_of(&self, spec: &SweepSpec) -> String {
         match spec.backend() {
-            Backend::Runner(ClockKind::Simulated) => format!("{}+sim{SIMULATOR_REVISION}", self.version),
+            Backend::Runner(ClockKind::Simulated) => {
+                format!("{}+sim{SIMULATOR_REVISION}", self.version)
+            }
             _ => self.version.clone(),
         }
     }
@@ -176,7 +204,11 @@ impl Engine {
         let nodes = settings.node_count as f64;
         let in_real_time = |overhead_secs| {
             let waits = settings.workload.has_last_operations();
-            let recovery = if waits { settings.recovery } else { Duration::ZERO };
+            let recovery = if waits {
+                settings.recovery
+            } else {
+                Duration::ZERO
+            };
             settings.time_limit + recovery + Duration::from_secs(overhead_secs)
         };
         match self.backend(run) {
@@ -216,7 +248,9 @@ impl Execute for Engine {
 
     fn default_deadline(&self, run: &RunSpec) -> Duration {
         match self.backend(run) {
-            Backend::Maelstrom | Backend::Runner(ClockKind::Real) => child::default_deadline(&run.settings),
+            Backend::Maelstrom | Backend::Runner(ClockKind::Real) => {
+                child::default_deadline(&run.settings)
+            }
             // A busy machine makes a simulated run slower by any factor, but does not change its result.
             Backend::Runner(ClockKind::Simulated) | Backend::InProcess => Duration::MAX,
         }
@@ -233,7 +267,9 @@ impl Execute for Engine {
             return Ok(result);
         }
         match self.backend(&request.run) {
-            Backend::Maelstrom | Backend::Runner(_) => self.run_process(request, progress, stop).await,
+            Backend::Maelstrom | Backend::Runner(_) => {
+                self.run_process(request, progress, stop).await
+            }
             Backend::InProcess => in_process::execute(request, progress, stop).await,
         }
     }
@@ -268,7 +304,12 @@ pub struct Progress {
 impl Progress {
     /// Creates a reporter that tags each phase with the index `run`.
     pub fn new(run: usize, sender: mpsc::UnboundedSender<(usize, Phase)>) -> Progress {
-        Progress { run, sender, gives_way: Arc::default(), cpu_at_end: Arc::default() }
+        Progress {
+            run,
+            sender,
+            gives_way: Arc::default(),
+            cpu_at_end: Arc::default(),
+        }
     }
 
     pub(crate) fn cpu_at_end(&self) -> Option<Duration> {

@@ -43,8 +43,13 @@ impl Programs {
     /// If the path of the current executable is unknown.
     pub fn of_process() -> io::Result<Programs> {
         let bench_cli = std::env::current_exe()?;
-        let node = bench_cli.with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));
-        Ok(Programs { bench_cli, node, maelstrom: None })
+        let node =
+            bench_cli.with_file_name(format!("glomers-node{}", std::env::consts::EXE_SUFFIX));
+        Ok(Programs {
+            bench_cli,
+            node,
+            maelstrom: None,
+        })
     }
 
     /// Sets the user's path to Maelstrom.
@@ -99,16 +104,22 @@ impl Programs {
     pub fn unchecked_node_command(&self, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let mut command = match (run.backend(), &run.node) {
             // This command is only a placeholder, since the node runs inside the current process.
-            (Backend::InProcess, _) => {
-                NodeCommand { bin: self.bench_cli.clone(), args: Vec::new(), env: Vec::new() }
-            }
+            (Backend::InProcess, _) => NodeCommand {
+                bin: self.bench_cli.clone(),
+                args: Vec::new(),
+                env: Vec::new(),
+            },
             (_, Node::Bundled) => self.bundled()?,
             (backend, Node::Program(program)) => {
                 if backend == Backend::Runner(ClockKind::Simulated) || run.has_batcher() {
                     self.startable()?;
                 }
                 // Do not resolve symlinks: the program may inspect `argv[0]`.
-                NodeCommand { bin: std::path::absolute(program)?, args: Vec::new(), env: Vec::new() }
+                NodeCommand {
+                    bin: std::path::absolute(program)?,
+                    args: Vec::new(),
+                    env: Vec::new(),
+                }
             }
         };
         command.args.extend(run.args.iter().cloned());
@@ -126,6 +137,10 @@ impl Programs {
         } else {
             (self.startable()?.to_owned(), vec![NODE_COMMAND.to_owned()])
         };
-        Ok(NodeCommand { bin, args, env: Vec::new() })
+        Ok(NodeCommand {
+            bin,
+            args,
+            env: Vec::new(),
+        })
     }
 }

@@ -47,17 +47,33 @@ pub fn measure(
 ) -> EngineResult {
     if tally.is_some_and(Tally::has_ended_early) {
         let stopped = EngineResult::from(Outcome::failed(Status::RunnerFailed, "stopped"));
-        return stopped.with_causes(Causes::find(&history, journal, None, &[])).with_tally(tally);
+        return stopped
+            .with_causes(Causes::find(&history, journal, None, &[]))
+            .with_tally(tally);
     }
-    let run = SimulatedRun { report: verdict::check(&history, settings), history, counts, journal: None };
-    let SimulatedRun { history, report, .. } = &run;
+    let run = SimulatedRun {
+        report: verdict::check(&history, settings),
+        history,
+        counts,
+        journal: None,
+    };
+    let SimulatedRun {
+        history, report, ..
+    } = &run;
     let anomalies = &report.workload.stories;
     let findings = Findings::from_history(history, settings, report, anomalies, None);
     let outcome = Outcome::of(run.metrics(), settings.recovery, || Some(0)).judged(findings);
     let routes = (outcome.status() == Status::Ok).then(|| routes::follow(history, journal));
     let causes = Causes::find(history, journal, routes.iter().flatten().next(), anomalies);
-    let mut result = EngineResult::from(outcome).with_causes(causes).with_tally(tally);
+    let mut result = EngineResult::from(outcome)
+        .with_causes(causes)
+        .with_tally(tally);
     // Percentiles are only for plots.
     Distribution::load_mut(&mut result.distribution);
-    EngineResult { distribution: result.distribution.map(|figures| figures.with_routes(routes)), ..result }
+    EngineResult {
+        distribution: result
+            .distribution
+            .map(|figures| figures.with_routes(routes)),
+        ..result
+    }
 }

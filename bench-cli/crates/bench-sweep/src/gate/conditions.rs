@@ -51,13 +51,22 @@ impl FromStr for Condition {
 }
 
 /// Decides whether any of `conditions` holds. A failed run fails the gate too, since it has no values to check.
-pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], conclusions: &Conclusions<'_>) -> Gate {
+pub fn conditions(
+    sweep: &GatedSweep<'_>,
+    conditions: &[Condition],
+    conclusions: &Conclusions<'_>,
+) -> Gate {
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
-    if sweep.runs.gaps.abridged == Some(Abridged::OnRequest) && !sweep.runs.gaps.missing_files.is_empty() {
+    if sweep.runs.gaps.abridged == Some(Abridged::OnRequest)
+        && !sweep.runs.gaps.missing_files.is_empty()
+    {
         checks.doubt(
-            format!("{} has neither its listed runs nor those of its answer", sweep.name),
+            format!(
+                "{} has neither its listed runs nor those of its answer",
+                sweep.name
+            ),
             [sweep.with_flags("")],
         );
     }
@@ -65,7 +74,9 @@ pub fn conditions(sweep: &GatedSweep<'_>, conditions: &[Condition], conclusions:
     let check = |condition: &Condition| match condition {
         Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),
         Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
-        Condition::UnmetAnywhere => check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks),
+        Condition::UnmetAnywhere => {
+            check_unmet(UNMET_ANYWHERE, sweep, conclusions, is_whole, &mut checks)
+        }
     };
     let covered = conditions.iter().map(check).collect();
     sweep.check_failures(|_| false, &mut checks);
@@ -79,23 +90,37 @@ fn check_threshold(
     checks: &mut Checks,
 ) -> String {
     let (name, (values, crossings)) = (threshold.name(), threshold.evaluate(sweep.records));
-    let lacking =
-        sweep.records.iter().filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty).count();
+    let lacking = sweep
+        .records
+        .iter()
+        .filter(|run| run.is_ok() && threshold.cell(run) == Cell::Empty)
+        .count();
     if values == 0 && is_whole {
-        checks.failures.push(format!("{threshold} cannot be checked: no run has a value of {name}"));
+        checks.failures.push(format!(
+            "{threshold} cannot be checked: no run has a value of {name}"
+        ));
     } else if lacking > 0 {
-        checks.doubt(format!("{name} is empty in {}", count(lacking, "correct run")), sweep.repeated());
+        checks.doubt(
+            format!("{name} is empty in {}", count(lacking, "correct run")),
+            sweep.repeated(),
+        );
     }
     if sweep.has_skipped_timeouts() {
         let command = sweep.with_flags(&format!(" --runs {}", sweep.repetitions()));
         checks.doubt(
-            format!("{} has left out listed timeouts, at which {threshold} may be true", sweep.name),
+            format!(
+                "{} has left out listed timeouts, at which {threshold} may be true",
+                sweep.name
+            ),
             [command],
         );
     }
     checks.passed += values.saturating_sub(crossings.len());
     if !crossings.is_empty() {
-        checks.failures.push(format!("{threshold} is true:\n  {}", crossings.join("\n  ")));
+        checks.failures.push(format!(
+            "{threshold} is true:\n  {}",
+            crossings.join("\n  ")
+        ));
     }
     format!("{threshold} holds nowhere")
 }
@@ -114,9 +139,15 @@ fn check_unmet(
         failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
     }
     for (index, limits) in conclusions.limits().iter().enumerate() {
-        let decisions: Vec<&Decision<'_>> =
-            conclusions.decisions_on(index).map(|(_, decision)| decision).collect();
-        let unmet: Vec<&Decision<'_>> = decisions.iter().copied().filter(|one| !is_met(one)).collect();
+        let decisions: Vec<&Decision<'_>> = conclusions
+            .decisions_on(index)
+            .map(|(_, decision)| decision)
+            .collect();
+        let unmet: Vec<&Decision<'_>> = decisions
+            .iter()
+            .copied()
+            .filter(|one| !is_met(one))
+            .collect();
         let titles: Vec<String> = unmet.iter().map(|one| one.title().to_owned()).collect();
         let is_met_somewhere = unmet.len() < decisions.len();
         if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
@@ -125,67 +156,106 @@ fn check_unmet(
             continue;
         }
         let mut candidates = unmet.iter().flat_map(|decision| decision.candidates());
-        if candidates.any(|candidate| candidate.judgement == Judgement::Flaky) && !is_met_somewhere {
+        if candidates.any(|candidate| candidate.judgement == Judgement::Flaky) && !is_met_somewhere
+        {
             sweep.doubt_all_flaky(checks);
             continue;
         }
         let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
         // A value or a run that is missing may yet meet the limits.
-        let is_certain = if condition == UNMET { missing.is_empty() } else { missing.len() < unmet.len() };
-        let is_disproved = !unmet.is_empty() && unmet.iter().all(|decision| is_disproved_by_storm(decision));
+        let is_certain = if condition == UNMET {
+            missing.is_empty()
+        } else {
+            missing.len() < unmet.len()
+        };
+        let is_disproved =
+            !unmet.is_empty() && unmet.iter().all(|decision| is_disproved_by_storm(decision));
         match missing.into_iter().next() {
             Some(missing) if !is_certain => checks.doubt(missing, sweep.repeated()),
             _ if !is_whole && !is_disproved => {}
-            _ if is_met_somewhere => {
-                failures.extend(titles.iter().map(|one| format!("no configuration meets {one}")))
-            }
+            _ if is_met_somewhere => failures.extend(
+                titles
+                    .iter()
+                    .map(|one| format!("no configuration meets {one}")),
+            ),
             _ => failures.push(format!("no configuration meets {limits}")),
         }
     }
     if !failures.is_empty() {
-        checks.failures.push(format!("the limits are not met:\n  {}", failures.join("\n  ")));
+        checks.failures.push(format!(
+            "the limits are not met:\n  {}",
+            failures.join("\n  ")
+        ));
     }
     let covered = "a configuration meets the limits in every run";
     match first_names(&tolerated, MAX_NAMED) {
-        none if none.is_empty() && conclusions.scenarios().len() > 1 => format!("at all settings, {covered}"),
+        none if none.is_empty() && conclusions.scenarios().len() > 1 => {
+            format!("at all settings, {covered}")
+        }
         none if none.is_empty() => covered.to_owned(),
         unmet => {
-            format!("{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}")
+            format!(
+                "{covered}, but none meets {unmet}; to fail on that, use --fail-if {UNMET_ANYWHERE}"
+            )
         }
     }
 }
 
 /// Returns whether a node without a timeout was stopped with too many messages. No further run could make it pass.
 fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
-    decision.as_it_is().is_some_and(|node| node.runs.iter().any(|run| run.is_storm_beyond(decision.limits())))
+    decision.as_it_is().is_some_and(|node| {
+        node.runs
+            .iter()
+            .any(|run| run.is_storm_beyond(decision.limits()))
+    })
 }
 
 fn is_met(decision: &Decision<'_>) -> bool {
-    decision.candidates().iter().any(|candidate| candidate.judgement.is_within_limits())
+    decision
+        .candidates()
+        .iter()
+        .any(|candidate| candidate.judgement.is_within_limits())
 }
 
 /// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.
 fn missing_metric(decision: &Decision<'_>) -> Option<String> {
     let is_open = |Candidate { runs, .. }: &&Candidate<'_>| {
-        runs.iter().all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
+        runs.iter()
+            .all(|run| run.is_ok() && !decision.limits().are_exceeded_by(run))
     };
-    decision.candidates().iter().filter(is_open).find_map(|one| match decision.obstacle(one) {
-        _ if one.runs.iter().any(|row| row.has_unknown_verdict()) => {
-            Some(format!("{} is not known to be correct", one.assessed.configuration()))
-        }
-        Obstacle::Missing(metric) => {
-            Some(format!("{} is missing for {}", metric.label, one.assessed.configuration()))
-        }
-        _ => None,
-    })
+    decision
+        .candidates()
+        .iter()
+        .filter(is_open)
+        .find_map(|one| match decision.obstacle(one) {
+            _ if one.runs.iter().any(|row| row.has_unknown_verdict()) => Some(format!(
+                "{} is not known to be correct",
+                one.assessed.configuration()
+            )),
+            Obstacle::Missing(metric) => Some(format!(
+                "{} is missing for {}",
+                metric.label,
+                one.assessed.configuration()
+            )),
+            _ => None,
+        })
 }
 
 /// Returns the condition that would fail because some limits are not met, if there is one.
 pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
-    let is_met_at = |index| conclusions.decisions_on(index).map(|(_, decision)| is_met(decision));
+    let is_met_at = |index| {
+        conclusions
+            .decisions_on(index)
+            .map(|(_, decision)| is_met(decision))
+    };
     let mut limits = 0..conclusions.limits().len();
-    if limits.clone().any(|index| !is_met_at(index).any(|is_met| is_met)) {
+    if limits
+        .clone()
+        .any(|index| !is_met_at(index).any(|is_met| is_met))
+    {
         return Some(UNMET);
     }
-    limits.any(|index| !is_met_at(index).all(|is_met| is_met)).then_some(UNMET_ANYWHERE)
+    limits
+        .any(|index| !is_met_at(index).all(|is_met| is_met))
+        .then_some(UNMET_ANYWHERE)
 }

@@ -35,7 +35,9 @@ fn effect(failure: &Failure<'_>) -> Effect {
 
 /// Returns whether the node has failed in a way that gives a sweep the exit status 1.
 pub fn has_failed(runs: &SweepRuns) -> bool {
-    runs.failures().iter().any(|failure| effect(failure) == Effect::Fails)
+    runs.failures()
+        .iter()
+        .any(|failure| effect(failure) == Effect::Fails)
 }
 
 /// Returns the doubt of a sweep without a gate, if it has repeated a failed run by itself and that then passed.
@@ -50,14 +52,22 @@ pub fn unexplained_failure(sweep: &GatedSweep<'_>) -> Option<Gate> {
 
 impl<'a> GatedSweep<'a> {
     /// Applies the effect of every failed attempt. The caller deals with the rows for which `is_judged` holds.
-    pub(super) fn check_failures(&self, is_judged: impl Fn(&RunRecord) -> bool, checks: &mut Checks) {
+    pub(super) fn check_failures(
+        &self,
+        is_judged: impl Fn(&RunRecord) -> bool,
+        checks: &mut Checks,
+    ) {
         let mut failing = self.failures(Effect::Fails);
         failing.retain(|failure| failure.attempt.retried.is_none());
-        let (as_written, mut listed): (Vec<Failure<'_>>, Vec<Failure<'_>>) =
-            failing.into_iter().partition(|failure| failure.kind == FailureKind::AsWritten);
+        let (as_written, mut listed): (Vec<Failure<'_>>, Vec<Failure<'_>>) = failing
+            .into_iter()
+            .partition(|failure| failure.kind == FailureKind::AsWritten);
         listed.retain(|failure| !(failure.attempt.is_row() && is_judged(failure.attempt.record)));
         if let Some(first) = listed.first() {
-            let further = listed.iter().filter(|failure| !failure.attempt.is_row()).count();
+            let further = listed
+                .iter()
+                .filter(|failure| !failure.attempt.is_row())
+                .count();
             let runs = count(self.records.len() + further, "run");
             checks.failures.push(format!(
                 "{} of {runs} failed ({})",
@@ -68,20 +78,29 @@ impl<'a> GatedSweep<'a> {
         if let Some(first) = as_written.first() {
             let runs = count(as_written.len(), "run");
             let reason = first.attempt.record.reason_and_log(&self.folder);
-            checks.failures.push(format!("the source as it is written failed in {runs}: {reason}"));
+            checks.failures.push(format!(
+                "the source as it is written failed in {runs}: {reason}"
+            ));
         }
         self.doubt_flaky(&self.failures(Effect::LeavesUndecided), checks);
         if let Some(problem) = self.runs.gaps.unreadable.first() {
-            checks.doubt(format!("some runs of {} may have failed: {problem}", self.name), self.repeated());
+            checks.doubt(
+                format!("some runs of {} may have failed: {problem}", self.name),
+                self.repeated(),
+            );
         }
         if self.runs.lacks_as_written() {
-            let missing =
-                format!("{} is unfinished, and has not measured the source as it is written", self.name);
+            let missing = format!(
+                "{} is unfinished, and has not measured the source as it is written",
+                self.name
+            );
             checks.doubt(missing, [self.with_flags("")]);
         }
         let noted = checks.uncovered.len();
         self.note_uncovered(checks);
-        checks.other_failures.extend_from_slice(&checks.uncovered[noted..]);
+        checks
+            .other_failures
+            .extend_from_slice(&checks.uncovered[noted..]);
         self.note_gaps(checks);
     }
 
@@ -122,31 +141,45 @@ impl<'a> GatedSweep<'a> {
         }
         for (place, failed) in by_place {
             let runs = count(failed.len(), "failed run");
-            checks.uncovered.push(format!("{runs} {place} ({})", self.describe(failed[0])));
+            checks
+                .uncovered
+                .push(format!("{runs} {place} ({})", self.describe(failed[0])));
         }
     }
 
     fn note_gaps(&self, checks: &mut Checks) {
         let gaps = &self.runs.gaps;
         if gaps.search.is_some() || gaps.confirm.is_some() {
-            checks.uncovered.push("the runs that an unfinished command has yet to make".to_owned());
-        }
-        if gaps.abridged.is_some() {
-            checks.uncovered.push("the listed runs that the sweep left out".to_owned());
-        }
-        if !gaps.missing_files.is_empty() {
-            let files: Vec<String> =
-                gaps.missing_files.iter().map(|file| file.display().to_string()).collect();
             checks
                 .uncovered
-                .push(format!("what is missing from the folder ({})", first_names(&files, MAX_NAMED)));
+                .push("the runs that an unfinished command has yet to make".to_owned());
+        }
+        if gaps.abridged.is_some() {
+            checks
+                .uncovered
+                .push("the listed runs that the sweep left out".to_owned());
+        }
+        if !gaps.missing_files.is_empty() {
+            let files: Vec<String> = gaps
+                .missing_files
+                .iter()
+                .map(|file| file.display().to_string())
+                .collect();
+            checks.uncovered.push(format!(
+                "what is missing from the folder ({})",
+                first_names(&files, MAX_NAMED)
+            ));
         }
         if gaps.unknown_attempts > 0 {
             let attempts = count(gaps.unknown_attempts, "earlier attempt");
-            checks.uncovered.push(format!("{attempts} without a record, which may have failed"));
+            checks.uncovered.push(format!(
+                "{attempts} without a record, which may have failed"
+            ));
         }
         if gaps.may_lack_answer {
-            checks.uncovered.push("any runs after the listed values, which may have failed".to_owned());
+            checks
+                .uncovered
+                .push("any runs after the listed values, which may have failed".to_owned());
         }
     }
 
@@ -156,18 +189,28 @@ impl<'a> GatedSweep<'a> {
         let gone = &self.runs.gaps.missing_files;
         match cuts {
             _ if self.runs.has_tried(cuts) => false,
-            Cuts::Long => !gone.iter().any(|file| file.starts_with(Design::LONG_CUT_FOLDER)),
+            Cuts::Long => !gone
+                .iter()
+                .any(|file| file.starts_with(Design::LONG_CUT_FOLDER)),
             // These are a node that is too close to a limit to tell, and one that misses it for want of batches.
             Cuts::Short => {
-                let limits = self.runs.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
+                let limits = self
+                    .runs
+                    .spec
+                    .as_ref()
+                    .map(|spec| spec.limits.as_slice())
+                    .unwrap_or_default();
                 let conclusions = conclude(self.runs, View::new(limits));
                 let is_unbatched = run.batch_timeout.is_none() || self.runs.batches == Some(false);
                 let is_spared = conclusions.decisions().any(|(_, decision)| {
-                    decision.too_close().is_some() || is_unbatched && decision.recommendation().is_none()
+                    decision.too_close().is_some()
+                        || is_unbatched && decision.recommendation().is_none()
                 });
                 is_spared
                     && !gone.iter().any(|file| {
-                        Design::FOLDERS_WITH_PARTITIONS.iter().any(|folder| file.starts_with(folder))
+                        Design::FOLDERS_WITH_PARTITIONS
+                            .iter()
+                            .any(|folder| file.starts_with(folder))
                     })
             }
         }
@@ -181,30 +224,47 @@ impl<'a> GatedSweep<'a> {
         let mut failures = self.runs.failed_with_partitions().peekable();
         let has_failed = failures.peek().is_some();
         let Some(failed) = failures.find(|failed| !baseline.was_spared(&failed.record.run)) else {
-            let unknown = format!("a failure with partitions, for which {} has no such run", baseline.name);
+            let unknown = format!(
+                "a failure with partitions, for which {} has no such run",
+                baseline.name
+            );
             return checks.uncovered.extend(has_failed.then_some(unknown));
         };
-        let failure = format!("{} fails with partitions ({})", self.name, self.describe(failed));
+        let failure = format!(
+            "{} fails with partitions ({})",
+            self.name,
+            self.describe(failed)
+        );
         if baseline.runs.gaps.may_lack_answer {
             checks.doubt(
                 format!("{failure}, and {} has no such run", baseline.name),
                 [baseline.with_flags("")],
             );
         } else {
-            checks.failures.push(format!("{failure}, which {} did not", baseline.name));
+            checks
+                .failures
+                .push(format!("{failure}, which {} did not", baseline.name));
         }
     }
 
     /// Names a failed attempt, with its reason and its log.
     pub(super) fn describe(&self, attempt: Attempt<'_>) -> String {
         let names = Names::among(self.records.iter().map(|record| &record.run));
-        format!("{}: {}", names.run(&attempt.record.run), attempt.record.reason_and_log(&self.folder))
+        format!(
+            "{}: {}",
+            names.run(&attempt.record.run),
+            attempt.record.reason_and_log(&self.folder)
+        )
     }
 
     fn names(&self, failures: &[Failure<'_>]) -> String {
         let names = Names::among(self.records.iter().map(|record| &record.run));
         first_names(
-            &distinct(failures.iter().map(|failure| names.run(&failure.attempt.record.run))),
+            &distinct(
+                failures
+                    .iter()
+                    .map(|failure| names.run(&failure.attempt.record.run)),
+            ),
             MAX_NAMED,
         )
     }

@@ -100,10 +100,15 @@ struct Checks {
 
 impl Checks {
     fn doubt(&mut self, missing: String, commands: impl IntoIterator<Item = Command>) {
-        let (commands, refused): (Vec<Command>, Vec<Command>) =
-            commands.into_iter().partition(|command| command.obstacle.is_none());
+        let (commands, refused): (Vec<Command>, Vec<Command>) = commands
+            .into_iter()
+            .partition(|command| command.obstacle.is_none());
         let obstacles = refused.into_iter().filter_map(|command| command.obstacle);
-        let missing = [missing].into_iter().chain(obstacles).collect::<Vec<_>>().join("; ");
+        let missing = [missing]
+            .into_iter()
+            .chain(obstacles)
+            .collect::<Vec<_>>()
+            .join("; ");
         self.doubt.get_or_insert(Doubt { missing, commands });
     }
 
@@ -111,7 +116,11 @@ impl Checks {
     fn close(self, mut covered: Vec<String>) -> Gate {
         match self {
             Checks { failures, .. } if !failures.is_empty() => Gate::Fail(failures),
-            Checks { doubt: Some(mut doubt), other_failures, .. } => {
+            Checks {
+                doubt: Some(mut doubt),
+                other_failures,
+                ..
+            } => {
                 if !other_failures.is_empty() {
                     doubt.missing = format!(
                         "{}, and the gate does not cover {}",

@@ -9,8 +9,10 @@ use crate::analysis::parity::Parity;
 
 /// Decides whether `measured` reproduces `recorded`.
 pub fn parity(recorded: &GatedSweep<'_>, measured: &GatedSweep<'_>, required: Required) -> Gate {
-    let (mut checks, sweeps) =
-        (Checks::default(), Sweeps::all(recorded, std::slice::from_ref(measured)).remove(0));
+    let (mut checks, sweeps) = (
+        Checks::default(),
+        Sweeps::all(recorded, std::slice::from_ref(measured)).remove(0),
+    );
     let is_recorded = |metric: &Metric| recorded.records.iter().any(|run| metric.of(run).is_some());
     let metrics: Vec<Metric> = Metric::ALL.into_iter().filter(is_recorded).collect();
     let shared = sweeps.check(required, &metrics, &mut checks);
@@ -20,7 +22,14 @@ pub fn parity(recorded: &GatedSweep<'_>, measured: &GatedSweep<'_>, required: Re
     checks.passed = ratios.iter().filter(|ratio| ratio.is_within()).count();
     let outside = ratios.len() - checks.passed;
     if outside > 0 {
-        checks.failures.push(format!("{} {} outside the limits", count(outside, "median"), are(outside)));
+        checks.failures.push(format!(
+            "{} {} outside the limits",
+            count(outside, "median"),
+            are(outside)
+        ));
     }
-    checks.close(vec![format!("the medians of {} agree", count(shared.len(), "configuration"))])
+    checks.close(vec![format!(
+        "the medians of {} agree",
+        count(shared.len(), "configuration")
+    )])
 }

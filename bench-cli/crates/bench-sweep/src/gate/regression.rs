@@ -29,11 +29,14 @@ pub fn regression(
     required: Required,
 ) -> Vec<Gate> {
     let sweeps = Sweeps::all(baseline, others);
-    let Some(first) = sweeps.first() else { return Vec::new() };
+    let Some(first) = sweeps.first() else {
+        return Vec::new();
+    };
     let later: Vec<_> = sweeps.iter().map(|one| one.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
-        let is_abridged =
-            [sweeps.before, sweeps.after].iter().any(|sweep| sweep.runs.gaps.abridged.is_some());
+        let is_abridged = [sweeps.before, sweeps.after]
+            .iter()
+            .any(|sweep| sweep.runs.gaps.abridged.is_some());
         if is_abridged && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs) {
             return answers::regression(sweeps.before, sweeps.after, options, limits);
         }
@@ -44,7 +47,10 @@ pub fn regression(
         sweeps.after.check_partitions(sweeps.before, &mut checks);
         check_limits(sweeps, limits, &mut checks);
         check_as_written(sweeps, (options, limits), &mut checks);
-        if limits.iter().any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some()) {
+        if limits
+            .iter()
+            .any(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP).is_some())
+        {
             check_bytes(sweeps, options.threshold, &mut checks);
         }
         let visible = check_values(sweeps, &tests, options, &mut checks);
@@ -56,7 +62,11 @@ pub fn regression(
         );
         checks.close(vec![covered + &ungated(&tests, options)])
     };
-    sweeps.iter().zip(tests(options, &first.series[0], &later)).map(gate).collect()
+    sweeps
+        .iter()
+        .zip(tests(options, &first.series[0], &later))
+        .map(gate)
+        .collect()
 }
 
 /// If the varied constants themselves have changed, gates each source at its own values. Both grids overwrite those.
@@ -65,7 +75,13 @@ fn check_as_written(
     question: (&CompareOptions, &[Limits]),
     checks: &mut Checks,
 ) {
-    let varies = |sweep: &GatedSweep<'_>| sweep.build.source.as_ref().map(|table| !table.vary.is_empty());
+    let varies = |sweep: &GatedSweep<'_>| {
+        sweep
+            .build
+            .source
+            .as_ref()
+            .map(|table| !table.vary.is_empty())
+    };
     if (varies(before), varies(after)) == (Some(false), Some(true)) {
         let (before, after) = (&before.name, &after.name);
         let missing = format!(
@@ -73,12 +89,23 @@ fn check_as_written(
         );
         return checks.doubt(missing, []);
     }
-    let Some(change) = before.rewritten_in(after) else { return };
+    let Some(change) = before.rewritten_in(after) else {
+        return;
+    };
     let old: Vec<RunRecord> = before.runs.as_written().into_iter().cloned().collect();
     let mut new: Vec<RunRecord> = after.runs.as_written().into_iter().cloned().collect();
-    if let Some((sweep, _)) = [(after, &new), (before, &old)].into_iter().find(|(_, runs)| runs.is_empty()) {
+    if let Some((sweep, _)) = [(after, &new), (before, &old)]
+        .into_iter()
+        .find(|(_, runs)| runs.is_empty())
+    {
         let resume = (!sweep.build.own_values().is_empty()).then(|| sweep.with_flags(""));
-        return checks.doubt(format!("{change}, and {} has not measured its own value", sweep.name), resume);
+        return checks.doubt(
+            format!(
+                "{change}, and {} has not measured its own value",
+                sweep.name
+            ),
+            resume,
+        );
     }
     // Runs are paired by their values.
     for RunRecord { run, .. } in &mut new {
@@ -93,12 +120,15 @@ fn check_as_written(
     let old = GatedSweep::without_plan(&before.name, &old).as_whole();
     let new = GatedSweep::without_plan(&after.name, &new).as_whole();
     match regression(&old, &[new], question, Required::All).pop() {
-        Some(Gate::Fail(reasons)) => {
-            checks.failures.push(format!("{change}, and what was {}", reasons.join("; what was ")))
-        }
+        Some(Gate::Fail(reasons)) => checks.failures.push(format!(
+            "{change}, and what was {}",
+            reasons.join("; what was ")
+        )),
         Some(Gate::Undecided(doubt)) => checks.doubt(
             format!("{change}, and {}", doubt.missing),
-            [after, before].into_iter().filter_map(|sweep| sweep.with_runs(PROOF as u32)),
+            [after, before]
+                .into_iter()
+                .filter_map(|sweep| sweep.with_runs(PROOF as u32)),
         ),
         _ => {}
     }
@@ -109,35 +139,58 @@ fn subject(metrics: &[Metric]) -> String {
     match metrics {
         _ if metrics == CompareOptions::default().figures => "messages and latency are".to_owned(),
         [only] => format!("{} is", only.noun()),
-        _ => metrics.iter().map(|metric| metric.noun()).collect::<Vec<_>>().join(" and ") + " are",
+        _ => {
+            metrics
+                .iter()
+                .map(|metric| metric.noun())
+                .collect::<Vec<_>>()
+                .join(" and ")
+                + " are"
+        }
     }
 }
 
 /// Names the usual metrics that are worse, but that the baseline's limits keep out of the gate.
 fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
     let is_worse = |metric: &Metric| {
-        let mut overall = tests.iter().map(|one| &one.difference).filter(|one| one.x.is_none());
+        let mut overall = tests
+            .iter()
+            .map(|one| &one.difference)
+            .filter(|one| one.x.is_none());
         !options.figures.contains(metric)
             && overall.any(|one| one.figure == *metric && one.conclusion == Conclusion::Worse)
     };
-    let worse: Vec<&str> =
-        CompareOptions::default().figures.into_iter().filter(is_worse).map(Metric::label).collect();
+    let worse: Vec<&str> = CompareOptions::default()
+        .figures
+        .into_iter()
+        .filter(is_worse)
+        .map(Metric::label)
+        .collect();
     if worse.is_empty() {
         return String::new();
     }
-    format!(" Worse, but not gated, since the baseline has no limit on it: {}.", worse.join(", "))
+    format!(
+        " Worse, but not gated, since the baseline has no limit on it: {}.",
+        worse.join(", ")
+    )
 }
 
 /// Fails each configuration that went from `pass` to `fail`, whatever the others did.
 fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
     // Failed runs have been dealt with, and those of the runner must not be blamed on the node.
-    let [before, after] =
-        sweeps.series.each_ref().map(|series| series.iter().map(only_ok).collect::<Vec<_>>());
+    let [before, after] = sweeps
+        .series
+        .each_ref()
+        .map(|series| series.iter().map(only_ok).collect::<Vec<_>>());
     for standing in standings(limits, &before, &after) {
-        let broken =
-            standing.changes.iter().filter(|one| (one.before, one.after) == (Verdict::Pass, Verdict::Fail));
+        let broken = standing
+            .changes
+            .iter()
+            .filter(|one| (one.before, one.after) == (Verdict::Pass, Verdict::Fail));
         let limits = standing.limits;
-        checks.failures.extend(broken.map(|one| format!("{} no longer meets {limits}", one.configuration)));
+        checks
+            .failures
+            .extend(broken.map(|one| format!("{} no longer meets {limits}", one.configuration)));
     }
 }
 
@@ -146,8 +199,15 @@ fn check_bytes(sweeps: &Sweeps<'_>, threshold: f64, checks: &mut Checks) {
     let [before, after] = &sweeps.series;
     let changes = compare_bytes(threshold, before, after);
     if changes.len() < pairs(before, after).len() {
-        let has_bytes = after.iter().flat_map(|one| &one.records).any(|run| run.bytes_per_op().is_some());
-        let lacking = if has_bytes { &sweeps.before } else { &sweeps.after };
+        let has_bytes = after
+            .iter()
+            .flat_map(|one| &one.records)
+            .any(|run| run.bytes_per_op().is_some());
+        let lacking = if has_bytes {
+            &sweeps.before
+        } else {
+            &sweeps.after
+        };
         checks.doubt(
             "bytes/op has a limit, but was not measured in both sweeps".to_owned(),
             lacking.repeated(),
@@ -156,34 +216,63 @@ fn check_bytes(sweeps: &Sweeps<'_>, threshold: f64, checks: &mut Checks) {
     for change in changes {
         let (series, percent) = (&change.series, 100.0 * change.relative);
         if change.conclusion == Conclusion::Worse {
-            checks.failures.push(format!("{series} is worse: {percent:+.1} % bytes/op"));
-        } else if change.interval.is_some_and(|(_, high)| high >= f64::max(1.0, 2.0 * threshold)) {
-            let noisy = format!("the runs of {series} are so noisy that twice the bytes could go unnoticed");
+            checks
+                .failures
+                .push(format!("{series} is worse: {percent:+.1} % bytes/op"));
+        } else if change
+            .interval
+            .is_some_and(|(_, high)| high >= f64::max(1.0, 2.0 * threshold))
+        {
+            let noisy = format!(
+                "the runs of {series} are so noisy that twice the bytes could go unnoticed"
+            );
             checks.doubt(noisy, sweeps.with_runs(PROOF as u32));
         }
     }
 }
 
 fn only_ok<'a>(series: &Series<'a>) -> Series<'a> {
-    Series { records: series.records.iter().copied().filter(|run| run.is_ok()).collect(), ..series.clone() }
+    Series {
+        records: series
+            .records
+            .iter()
+            .copied()
+            .filter(|run| run.is_ok())
+            .collect(),
+        ..series.clone()
+    }
 }
 
 /// Checks the tests of the primary metrics. Returns the smallest regression that would have shown in all of them.
-fn check_values(sweeps: &Sweeps<'_>, tests: &[Tested], options: &CompareOptions, checks: &mut Checks) -> f64 {
+fn check_values(
+    sweeps: &Sweeps<'_>,
+    tests: &[Tested],
+    options: &CompareOptions,
+    checks: &mut Checks,
+) -> f64 {
     // A user who tolerates large changes does not need runs that exclude a doubling.
     let intolerable = f64::max(1.0, 2.0 * options.threshold);
     let mut visible = options.threshold;
     let (mut noisy, mut runs) = (None, 0);
-    for Tested { difference, place, test, inflation } in tests {
-        let Some(test) = test.filter(|_| options.figures.contains(&difference.figure)) else { continue };
-        let step = difference
-            .means
-            .map_or(0.0, |(before, _)| test.resolution / difference.figure.above_zero(before));
+    for Tested {
+        difference,
+        place,
+        test,
+        inflation,
+    } in tests
+    {
+        let Some(test) = test.filter(|_| options.figures.contains(&difference.figure)) else {
+            continue;
+        };
+        let step = difference.means.map_or(0.0, |(before, _)| {
+            test.resolution / difference.figure.above_zero(before)
+        });
         let is_rounding = test.upper_bound().max(intolerable) <= ROUNDING_STEPS * step;
         let may_have_doubled = test.upper_bound() >= intolerable && !is_rounding;
         let (metric, percent) = (difference.figure.noun(), 100.0 * difference.relative);
         // The mean of a series can hide one configuration. That counts if it is nearer to a doubling than to no change.
-        let counts = difference.is_primary() || may_have_doubled && is_nearer_to(intolerable, difference);
+        let counts =
+            difference.is_primary() || may_have_doubled && is_nearer_to(intolerable, difference);
         if !is_rounding {
             // More runs can bring up a configuration that does not count yet.
             runs = runs.max(test.runs_to_decide(intolerable));
@@ -196,7 +285,10 @@ fn check_values(sweeps: &Sweeps<'_>, tests: &[Tested], options: &CompareOptions,
             if (1.0 + difference.relative) / inflation - 1.0 > options.threshold {
                 checks.failures.push(worse);
             } else {
-                checks.doubt(format!("{worse}, which its late runs can explain"), sweeps.after.repeated());
+                checks.doubt(
+                    format!("{worse}, which its late runs can explain"),
+                    sweeps.after.repeated(),
+                );
             }
         } else if may_have_doubled {
             let bound = 100.0 * intolerable;

@@ -64,27 +64,44 @@ pub struct Unfinished {
 impl<'a> GatedSweep<'a> {
     /// Reads what was planned from the folder of `sweep`, whose attempts are `runs`. Messages call the sweep `name`.
     pub fn new(name: &str, sweep: &'a StoredSweep, runs: &'a SweepRuns) -> GatedSweep<'a> {
-        let folder = sweep.csv.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+        let folder = sweep
+            .csv
+            .parent()
+            .filter(|folder| *folder != Path::new(""))
+            .unwrap_or(Path::new("."));
         let mut gated = GatedSweep::without_plan(name, runs);
         let Some(spec) = &sweep.spec else {
             return GatedSweep {
-                progress: Progress::Unknown { is_torn: sweep.torn_line.is_some() },
+                progress: Progress::Unknown {
+                    is_torn: sweep.torn_line.is_some(),
+                },
                 ..gated
             };
         };
         (gated.spec, gated.build) = (Some(spec), build_in(folder));
-        gated.start = spec.start(folder).filter(|start| Some(start) != std::env::current_dir().ok().as_ref());
-        let absolute = std::path::absolute(folder).ok().filter(|_| gated.start.is_some());
+        gated.start = spec
+            .start(folder)
+            .filter(|start| Some(start) != std::env::current_dir().ok().as_ref());
+        let absolute = std::path::absolute(folder)
+            .ok()
+            .filter(|_| gated.start.is_some());
         gated.folder = absolute.unwrap_or_else(|| folder.to_owned());
         // If one of these two files cannot be read, all runs of `sweep.toml` are required.
-        let shard = Origin::read(folder).ok().flatten().and_then(|origin| origin.shard);
+        let shard = Origin::read(folder)
+            .ok()
+            .flatten()
+            .and_then(|origin| origin.shard);
         let extension = extension::read(folder).ok().flatten();
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
-            _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => Progress::Finished,
+            _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => {
+                Progress::Finished
+            }
             _ if runs.gaps.abridged.is_some() => Progress::Finished,
-            _ => gated.progress_of(spec, extension.as_ref()).unwrap_or(Progress::Unknown { is_torn: false }),
+            _ => gated
+                .progress_of(spec, extension.as_ref())
+                .unwrap_or(Progress::Unknown { is_torn: false }),
         };
         gated
     }
@@ -107,18 +124,29 @@ impl<'a> GatedSweep<'a> {
     /// Replaces the command that finishes the sweep, for a caller that knows a better one.
     pub fn finished_by(mut self, text: String) -> GatedSweep<'a> {
         if let Progress::Unfinished(unfinished) = &mut self.progress {
-            unfinished.command = Command { text, start: None, obstacle: None };
+            unfinished.command = Command {
+                text,
+                start: None,
+                obstacle: None,
+            };
         }
         self
     }
 
     /// Declares that the records are all that the gate is about, as for a shard that is gated run by run.
     pub fn as_whole(self) -> GatedSweep<'a> {
-        GatedSweep { progress: Progress::Finished, ..self }
+        GatedSweep {
+            progress: Progress::Finished,
+            ..self
+        }
     }
 
     pub fn unfinished(&self) -> Option<&Unfinished> {
-        if let Progress::Unfinished(unfinished) = &self.progress { Some(unfinished) } else { None }
+        if let Progress::Unfinished(unfinished) = &self.progress {
+            Some(unfinished)
+        } else {
+            None
+        }
     }
 
     /// Says how the varied constants of `later` are written differently, which no row of a grid shows.
@@ -138,10 +166,14 @@ impl<'a> GatedSweep<'a> {
     pub fn other_date_in(&self, later: &GatedSweep<'_>) -> Option<String> {
         let date = |sweep: &GatedSweep<'_>| {
             sweep.build.start_date.filter(|_| {
-                sweep.spec.is_some_and(|spec| spec.backend() == Backend::Runner(ClockKind::Simulated))
+                sweep
+                    .spec
+                    .is_some_and(|spec| spec.backend() == Backend::Runner(ClockKind::Simulated))
             })
         };
-        let (before, after) = date(self).zip(date(later)).filter(|(before, after)| before != after)?;
+        let (before, after) = date(self)
+            .zip(date(later))
+            .filter(|(before, after)| before != after)?;
         Some(format!(
             "the start_date of {} is {before}, and that of {} is {after}, so equal seeds give other runs if the node reads the clock; \
              for the same date: {PROGRAM} sweep --spec {}",
@@ -151,51 +183,105 @@ impl<'a> GatedSweep<'a> {
         ))
     }
 
-    fn progress_of(&self, spec: &SweepSpec, extension: Option<&SweepSpec>) -> anyhow::Result<Progress> {
-        let Some(RunCount { done, planned }) = extension::unfinished(spec, extension, self.records)? else {
+    fn progress_of(
+        &self,
+        spec: &SweepSpec,
+        extension: Option<&SweepSpec>,
+    ) -> anyhow::Result<Progress> {
+        let Some(RunCount { done, planned }) =
+            extension::unfinished(spec, extension, self.records)?
+        else {
             return Ok(Progress::Finished);
         };
         let command = match extension {
             Some(extension) => self.command(extension),
             None => self.with_flags(""),
         };
-        Ok(Progress::Unfinished(Unfinished { done, planned, command }))
+        Ok(Progress::Unfinished(Unfinished {
+            done,
+            planned,
+            command,
+        }))
     }
 
     /// Returns whether the sweep has chosen to leave out some of its timeouts, without `--answer-only`.
     pub(super) fn has_skipped_timeouts(&self) -> bool {
-        matches!(self.runs.gaps.abridged, Some(Abridged::ClearMiss | Abridged::NoBatchTimeout))
-            && !self.runs.freedom.is_some_and(|freedom| freedom.skips_rest)
-            && self.spec.is_some_and(|spec| spec.grid.values(&Parameter::BatchTimeout).len() > 1)
+        matches!(
+            self.runs.gaps.abridged,
+            Some(Abridged::ClearMiss | Abridged::NoBatchTimeout)
+        ) && !self.runs.freedom.is_some_and(|freedom| freedom.skips_rest)
+            && self
+                .spec
+                .is_some_and(|spec| spec.grid.values(&Parameter::BatchTimeout).len() > 1)
     }
 
     /// Raises a doubt unless every planned run has a result.
     pub(super) fn check_progress(&self, checks: &mut Checks) {
         let name = &self.name;
-        let unmeasured = self.records.iter().filter(|record| !record.is_result()).count();
+        let unmeasured = self
+            .records
+            .iter()
+            .filter(|record| !record.is_result())
+            .count();
         match &self.progress {
             _ if self.runs.gaps.search == Some(Searcher::Tune) => {
-                checks.doubt(format!("the search of {name} is unfinished; resume it with tune"), []);
+                checks.doubt(
+                    format!("the search of {name} is unfinished; resume it with tune"),
+                    [],
+                );
             }
-            Progress::Unfinished(Unfinished { done, planned, command }) => checks.doubt(
-                format!("{name} is unfinished: {done} of {} {} done", count(*planned, "run"), are(*done)),
+            Progress::Unfinished(Unfinished {
+                done,
+                planned,
+                command,
+            }) => checks.doubt(
+                format!(
+                    "{name} is unfinished: {done} of {} {} done",
+                    count(*planned, "run"),
+                    are(*done)
+                ),
                 [command.clone()],
             ),
             Progress::Shard(shard) => {
-                let shards = self.folder.parent().filter(|parent| parent.ends_with(SHARDS_FOLDER));
-                let whole = shards.and_then(Path::parent).filter(|whole| *whole != Path::new(""));
-                let text = format!("{PROGRAM} merge {}", shell::path(whole.unwrap_or(Path::new("."))));
-                let missing = format!("{name} has only shard {shard} of the runs; gate the merged sweep");
-                checks.doubt(missing, shards.map(|_| Command { text, start: None, obstacle: None }));
+                let shards = self
+                    .folder
+                    .parent()
+                    .filter(|parent| parent.ends_with(SHARDS_FOLDER));
+                let whole = shards
+                    .and_then(Path::parent)
+                    .filter(|whole| *whole != Path::new(""));
+                let text = format!(
+                    "{PROGRAM} merge {}",
+                    shell::path(whole.unwrap_or(Path::new(".")))
+                );
+                let missing =
+                    format!("{name} has only shard {shard} of the runs; gate the merged sweep");
+                checks.doubt(
+                    missing,
+                    shards.map(|_| Command {
+                        text,
+                        start: None,
+                        obstacle: None,
+                    }),
+                );
             }
             Progress::Unknown { is_torn: true } => {
-                checks.doubt(format!("the last row of {name} is cut off"), self.repeated());
+                checks.doubt(
+                    format!("the last row of {name} is cut off"),
+                    self.repeated(),
+                );
             }
             Progress::Finished | Progress::Unknown { .. } if unmeasured > 0 => checks.doubt(
-                format!("the runner failed in {} of {name}", count(unmeasured, "run")),
+                format!(
+                    "the runner failed in {} of {name}",
+                    count(unmeasured, "run")
+                ),
                 // Resuming repeats such runs, unless they were storms.
                 if self.spec.is_some()
-                    && !self.records.iter().any(|run| run.storm().is_some() && !run.was_cut_short())
+                    && !self
+                        .records
+                        .iter()
+                        .any(|run| run.storm().is_some() && !run.was_cut_short())
                 {
                     Some(self.with_flags(""))
                 } else {
@@ -209,12 +295,18 @@ impl<'a> GatedSweep<'a> {
     /// Raises a doubt if the plan is unknown and some configurations have fewer runs than others.
     pub(super) fn doubt_uneven_runs(&self, checks: &mut Checks) {
         let series = Series::group(self.records);
-        let points =
-            series.iter().flat_map(|one| one.by_x().into_iter().map(move |point| (&one.name, point)));
+        let points = series
+            .iter()
+            .flat_map(|one| one.by_x().into_iter().map(move |point| (&one.name, point)));
         let points: Vec<_> = points.collect();
-        let most = points.iter().map(|(_, point)| point.runs).max().unwrap_or(0);
+        let most = points
+            .iter()
+            .map(|(_, point)| point.runs)
+            .max()
+            .unwrap_or(0);
         let short = points.iter().find(|(_, point)| point.runs < most);
-        if let (Progress::Unknown { .. }, Some((series, Point { label, runs, .. }))) = (&self.progress, short)
+        if let (Progress::Unknown { .. }, Some((series, Point { label, runs, .. }))) =
+            (&self.progress, short)
         {
             let name = &self.name;
             let missing = format!(
@@ -261,7 +353,11 @@ impl<'a> GatedSweep<'a> {
 
     /// Returns the command that adds the values which `runs` of another sweep have for `parameters`, with at least
     /// as many repetitions.
-    pub(super) fn with_configurations(&self, runs: &[&RunSpec], parameters: &[Parameter]) -> Option<Command> {
+    pub(super) fn with_configurations(
+        &self,
+        runs: &[&RunSpec],
+        parameters: &[Parameter],
+    ) -> Option<Command> {
         let mut plan = self.plan()?;
         let mut wanted = plan.grid.clone().among(runs);
         for (parameter, values) in &mut wanted.axes {
@@ -270,8 +366,10 @@ impl<'a> GatedSweep<'a> {
         let before = plan.run_count();
         plan.grid.include(&wanted);
         if self.spec.is_none() {
-            plan.grid.repetitions =
-                runs.iter().map(|run| run.repetition).fold(plan.grid.repetitions, u32::max);
+            plan.grid.repetitions = runs
+                .iter()
+                .map(|run| run.repetition)
+                .fold(plan.grid.repetitions, u32::max);
         }
         (self.spec.is_none() || plan.run_count() > before).then(|| self.command(&plan))
     }
@@ -299,7 +397,10 @@ impl<'a> GatedSweep<'a> {
     }
 
     pub(super) fn with_flags(&self, flags: &str) -> Command {
-        self.to_command(format!("{PROGRAM} sweep --spec {0} --out {0}{flags}", shell::path(&self.folder)))
+        self.to_command(format!(
+            "{PROGRAM} sweep --spec {0} --out {0}{flags}",
+            shell::path(&self.folder)
+        ))
     }
 
     fn to_command(&self, text: String) -> Command {
@@ -310,6 +411,10 @@ impl<'a> GatedSweep<'a> {
                 self.name
             )
         });
-        Command { text, start: self.start.clone(), obstacle }
+        Command {
+            text,
+            start: self.start.clone(),
+            obstacle,
+        }
     }
 }

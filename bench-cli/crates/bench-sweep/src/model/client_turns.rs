@@ -39,13 +39,26 @@ impl Cluster {
         // `turn` intervals, each uniform on `0..2/rate`.
         let scatter = (turn / 3.0).sqrt() / self.rate;
         let turn = turn / self.rate;
-        let late = |operation: f64| (operation * turn - window) / (scatter * operation.sqrt()) / SQRT_2;
-        let probability_within = |late: f64| if late < -ERFC_CUTOFF { 1.0 } else { 0.5 * erfc(late) };
+        let late =
+            |operation: f64| (operation * turn - window) / (scatter * operation.sqrt()) / SQRT_2;
+        let probability_within = |late: f64| {
+            if late < -ERFC_CUTOFF {
+                1.0
+            } else {
+                0.5 * erfc(late)
+            }
+        };
         // Stop the sum at twice the window plus a few turns. Later operations almost never fall within the
         // window.
         let last = 2.0 * window / turn + 4.0;
-        let operations = (1..).map(f64::from).take_while(|operation| *operation < last).map(late);
-        let operations: f64 = operations.take_while(|late| *late < ERFC_CUTOFF).map(probability_within).sum();
+        let operations = (1..)
+            .map(f64::from)
+            .take_while(|operation| *operation < last)
+            .map(late);
+        let operations: f64 = operations
+            .take_while(|late| *late < ERFC_CUTOFF)
+            .map(probability_within)
+            .sum();
         1.0 / (turn * (operations + 1.0 / BROADCAST_FRACTION))
     }
 }

@@ -18,8 +18,11 @@ pub struct Cluster {
 
 impl Cluster {
     /// The cluster of challenges 3d and 3e.
-    pub const CHALLENGE: Cluster =
-        Cluster { node_count: 25, rate: 100.0, latency: Duration::from_millis(100) };
+    pub const CHALLENGE: Cluster = Cluster {
+        node_count: 25,
+        rate: 100.0,
+        latency: Duration::from_millis(100),
+    };
 
     /// Broadcasts per second over the whole cluster.
     pub(super) fn broadcast_rate(&self) -> f64 {

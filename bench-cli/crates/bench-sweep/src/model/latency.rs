@@ -41,15 +41,19 @@ impl LatencyModel {
         match strategy {
             // A value takes two hops but waits only once, because a leaf times its batch to reach the hub
             // just before the hub flushes.
-            StrategyKind::Hub => {
-                Some(LatencyModel { slope: share..=share, intercept_ms: latency_ms..=2.0 * latency_ms })
-            }
+            StrategyKind::Hub => Some(LatencyModel {
+                slope: share..=share,
+                intercept_ms: latency_ms..=2.0 * latency_ms,
+            }),
             // The first value of a batch waits for the whole window, and later values wait less. With long
             // windows, later values are so common that they determine the quantile, which then grows more
             // slowly than the window.
             StrategyKind::Direct => {
                 let wait = cluster.one_hop_wait(longest_timeout, share);
-                (wait == 1.0).then_some(LatencyModel { slope: wait..=wait, intercept_ms: 0.0..=latency_ms })
+                (wait == 1.0).then_some(LatencyModel {
+                    slope: wait..=wait,
+                    intercept_ms: 0.0..=latency_ms,
+                })
             }
             // A value waits before each hop. If timers have random phases, each wait is uniform and averages
             // half a period. If timers are in step, every wait but the first is a whole period, which
@@ -57,8 +61,15 @@ impl LatencyModel {
             StrategyKind::Tree => {
                 let hops = tree_hops(cluster.node_count);
                 let in_step = hops - 1.0 + share;
-                let slope = if quantile == Quantile::Max { hops..=hops } else { hops / 2.0..=in_step };
-                Some(LatencyModel { slope, intercept_ms: latency_ms..=hops * latency_ms })
+                let slope = if quantile == Quantile::Max {
+                    hops..=hops
+                } else {
+                    hops / 2.0..=in_step
+                };
+                Some(LatencyModel {
+                    slope,
+                    intercept_ms: latency_ms..=hops * latency_ms,
+                })
             }
             StrategyKind::Auto(_) => None,
         }
@@ -121,20 +132,41 @@ mod tests {
     #[test]
     fn one_two_and_five_hops() {
         let line = |strategy, quantile| LatencyModel::of(strategy, &C, ms(200), quantile);
-        let model = |slope, intercept_ms| Some(LatencyModel { slope, intercept_ms });
-        assert_eq!(line(StrategyKind::Hub, Quantile::P50), model(0.5..=0.5, 100.0..=200.0));
-        assert_eq!(line(StrategyKind::Hub, Quantile::Max), model(1.0..=1.0, 100.0..=200.0));
-        assert_eq!(line(StrategyKind::Direct, Quantile::Max), model(1.0..=1.0, 0.0..=100.0));
-        assert_eq!(line(StrategyKind::Tree, Quantile::P50), model(2.5..=4.5, 100.0..=500.0));
-        assert_eq!(line(StrategyKind::Tree, Quantile::Max), model(5.0..=5.0, 100.0..=500.0));
+        let model = |slope, intercept_ms| {
+            Some(LatencyModel {
+                slope,
+                intercept_ms,
+            })
+        };
+        assert_eq!(
+            line(StrategyKind::Hub, Quantile::P50),
+            model(0.5..=0.5, 100.0..=200.0)
+        );
+        assert_eq!(
+            line(StrategyKind::Hub, Quantile::Max),
+            model(1.0..=1.0, 100.0..=200.0)
+        );
+        assert_eq!(
+            line(StrategyKind::Direct, Quantile::Max),
+            model(1.0..=1.0, 0.0..=100.0)
+        );
+        assert_eq!(
+            line(StrategyKind::Tree, Quantile::P50),
+            model(2.5..=4.5, 100.0..=500.0)
+        );
+        assert_eq!(
+            line(StrategyKind::Tree, Quantile::Max),
+            model(5.0..=5.0, 100.0..=500.0)
+        );
     }
 
     #[test]
     fn a_window_of_many_values_is_no_line_below_its_maximum() {
         // 25 nodes and 50 broadcasts per second: up to 500 ms half of the values are the first ones of their
         // windows.
-        let at =
-            |timeout, quantile| LatencyModel::of(StrategyKind::Direct, &C, ms(timeout), quantile).is_some();
+        let at = |timeout, quantile| {
+            LatencyModel::of(StrategyKind::Direct, &C, ms(timeout), quantile).is_some()
+        };
         assert!(at(500, Quantile::P50) && !at(501, Quantile::P50));
         // 0.95 / 0.05 · 500 ms
         assert!(at(9_500, Quantile::P95) && !at(9_600, Quantile::P95));
@@ -144,7 +176,10 @@ mod tests {
     #[test]
     fn the_tree_s_depth_follows_its_grid() {
         // With 26 nodes the last row has two cells. The spine must meet it, and so lies off the middle.
-        assert_eq!([1, 2, 4, 9, 25, 26, 100].map(tree_hops), [1.0, 2.0, 3.0, 3.0, 5.0, 7.0, 11.0]);
+        assert_eq!(
+            [1, 2, 4, 9, 25, 26, 100].map(tree_hops),
+            [1.0, 2.0, 3.0, 3.0, 5.0, 7.0, 11.0]
+        );
     }
 
     #[test]

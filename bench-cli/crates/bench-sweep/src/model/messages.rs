@@ -47,7 +47,8 @@ impl Cluster {
         const STEPS: u32 = 200;
         let cost = |step: u32| {
             let at_leaf = window.mul_f64(f64::from(step) / f64::from(STEPS));
-            cost_model::two_hops_on_first_values(self, at_leaf, window.saturating_sub(at_leaf)) / self.rate
+            cost_model::two_hops_on_first_values(self, at_leaf, window.saturating_sub(at_leaf))
+                / self.rate
         };
         (0..=STEPS).map(cost).fold(f64::INFINITY, f64::min)
     }
@@ -55,7 +56,8 @@ impl Cluster {
     /// Returns the messages per operation if values pass through a hub. This is the lower of
     /// `two_hops_on_a_period` and `two_hops_on_first_values`.
     pub fn two_hops(&self, window: Duration) -> f64 {
-        self.two_hops_on_a_period(window).min(self.two_hops_on_first_values(window))
+        self.two_hops_on_a_period(window)
+            .min(self.two_hops_on_first_values(window))
     }
 }
 
@@ -77,7 +79,11 @@ impl MessageModel {
             StrategyKind::Hub => ("two hops, one period for all", Cluster::two_hops),
             StrategyKind::Tree | StrategyKind::Auto(_) => return None,
         };
-        Some(MessageModel { cluster, name, cost })
+        Some(MessageModel {
+            cluster,
+            name,
+            cost,
+        })
     }
 
     /// Predicts the messages per operation at `batch_timeout`.
@@ -97,7 +103,10 @@ mod tests {
     }
 
     fn close(actual: f64, expected: f64, tolerance: f64) {
-        assert!((actual - expected).abs() <= tolerance, "{actual} is not {expected} ± {tolerance}");
+        assert!(
+            (actual - expected).abs() <= tolerance,
+            "{actual} is not {expected} ± {tolerance}"
+        );
     }
 
     #[test]
@@ -127,6 +136,9 @@ mod tests {
     #[test]
     fn one_node_sends_nothing() {
         let alone = Cluster { node_count: 1, ..C };
-        assert_eq!((alone.one_hop(ms(500)), alone.two_hops(ms(500))), (0.0, 0.0));
+        assert_eq!(
+            (alone.one_hop(ms(500)), alone.two_hops(ms(500))),
+            (0.0, 0.0)
+        );
     }
 }

@@ -28,9 +28,17 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
     let needed = BYTES_PER_RUN.saturating_mul(runs as u64);
     let need = if runs == 1 { "needs" } else { "need" };
     let runs = count(runs, "run");
-    let text = format!("{} MB free for {shown}; {runs} {need} up to {} MB", free >> 20, needed >> 20);
+    let text = format!(
+        "{} MB free for {shown}; {runs} {need} up to {} MB",
+        free >> 20,
+        needed >> 20
+    );
     if free < needed {
-        Finding::fault("disk", text, "free some space, or use another --out or --keep failed")
+        Finding::fault(
+            "disk",
+            text,
+            "free some space, or use another --out or --keep failed",
+        )
     } else {
         Finding::fine("disk", text)
     }
@@ -39,7 +47,10 @@ pub fn disk(directory: &Path, runs: usize) -> Finding {
 /// Returns the free space in the file system of `directory`, which need not exist yet.
 pub(crate) fn free_bytes(directory: &Path) -> std::io::Result<u64> {
     let directory = std::path::absolute(directory).unwrap_or_else(|_| directory.to_owned());
-    let existing = directory.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new("/"));
+    let existing = directory
+        .ancestors()
+        .find(|folder| folder.exists())
+        .unwrap_or(Path::new("/"));
     let stat = rustix::fs::statvfs(existing)?;
     Ok(stat.f_bavail.saturating_mul(stat.f_frsize))
 }
@@ -56,11 +67,16 @@ pub fn is_full(directory: &Path) -> bool {
 pub fn cores(jobs: NonZeroUsize) -> Finding {
     let cores = parallel::cores().get();
     if jobs.get() > cores {
-        let text =
-            format!("{} for {jobs} parallel runs, which would slow each other down", count(cores, "core"));
+        let text = format!(
+            "{} for {jobs} parallel runs, which would slow each other down",
+            count(cores, "core")
+        );
         Finding::fault("cores", text, format!("--jobs {cores}")).softened()
     } else {
-        Finding::fine("cores", format!("{cores} for {}", count(jobs.get(), "parallel run")))
+        Finding::fine(
+            "cores",
+            format!("{cores} for {}", count(jobs.get(), "parallel run")),
+        )
     }
 }
 
@@ -87,7 +103,10 @@ fn assess_timers(median: Duration) -> Finding {
         Ok(()) => "stop other programs on this machine, or use --engine simulated",
         Err(_) => "stop other programs on this machine",
     };
-    Finding { severity: Severity::Note, ..Finding::fault("timers", text, remedy) }
+    Finding {
+        severity: Severity::Note,
+        ..Finding::fault("timers", text, remedy)
+    }
 }
 
 /// Checks that the wall clock shows a plausible date and advances as fast as the monotonic clock.
@@ -109,18 +128,29 @@ fn assess_clock(elapsed: Duration, wall: Option<Duration>, now: SystemTime) -> F
     const MAX_DRIFT: Duration = Duration::from_millis(10);
     /// The earliest plausible time: 2025-01-01 UTC, which is before this program was written.
     const MIN_UNIX_TIME: Duration = Duration::from_secs(1_735_689_600);
-    let remedy = if IS_LINUX { "sudo timedatectl set-ntp true" } else { "sudo sntp -sS time.apple.com" };
+    let remedy = if IS_LINUX {
+        "sudo timedatectl set-ntp true"
+    } else {
+        "sudo sntp -sS time.apple.com"
+    };
     let fault = |text: String| Finding::fault("clock", text, remedy).softened();
-    if now.duration_since(SystemTime::UNIX_EPOCH).is_ok_and(|since| since < MIN_UNIX_TIME) {
-        return fault("the wall clock shows a time before 2025; logs will have wrong dates".to_owned());
+    if now
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .is_ok_and(|since| since < MIN_UNIX_TIME)
+    {
+        return fault(
+            "the wall clock shows a time before 2025; logs will have wrong dates".to_owned(),
+        );
     }
     match wall {
-        Some(wall) if wall.abs_diff(elapsed) <= MAX_DRIFT => {
-            Finding::fine("clock", "the wall clock is as fast as the monotonic clock".to_owned())
-        }
+        Some(wall) if wall.abs_diff(elapsed) <= MAX_DRIFT => Finding::fine(
+            "clock",
+            "the wall clock is as fast as the monotonic clock".to_owned(),
+        ),
         wall => {
-            let went = wall
-                .map_or("went backwards".to_owned(), |wall| format!("advanced by {} ms", wall.as_millis()));
+            let went = wall.map_or("went backwards".to_owned(), |wall| {
+                format!("advanced by {} ms", wall.as_millis())
+            });
             fault(format!(
                 "the wall clock {went} while {} ms passed; latencies are right, since the monotonic clock \
                  measures them, but the times in logs are not",
@@ -148,24 +178,44 @@ mod tests {
     fn more_runs_than_cores_and_late_timers_are_noted() {
         assert_eq!(cores(NonZeroUsize::MIN).severity, Severity::Fine);
         assert_eq!(cores(NonZeroUsize::MAX).severity, Severity::Note);
-        assert_eq!(assess_timers(Duration::from_micros(150)).severity, Severity::Fine);
-        assert_eq!(assess_timers(Duration::from_millis(15)).severity, Severity::Note);
+        assert_eq!(
+            assess_timers(Duration::from_micros(150)).severity,
+            Severity::Fine
+        );
+        assert_eq!(
+            assess_timers(Duration::from_millis(15)).severity,
+            Severity::Note
+        );
     }
 
     #[test]
     fn a_clock_that_jumps_or_is_not_set_is_noted_with_the_fix() {
         let ms = Duration::from_millis;
         let now = SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000);
-        assert_eq!(assess_clock(ms(100), Some(ms(101)), now).severity, Severity::Fine);
+        assert_eq!(
+            assess_clock(ms(100), Some(ms(101)), now).severity,
+            Severity::Fine
+        );
         for (wall, now, said) in [
-            (Some(ms(3_600_100)), now, "advanced by 3600100 ms while 100 ms passed"),
+            (
+                Some(ms(3_600_100)),
+                now,
+                "advanced by 3600100 ms while 100 ms passed",
+            ),
             (Some(ms(0)), now, "advanced by 0 ms"),
             (None, now, "went backwards"),
             (Some(ms(100)), SystemTime::UNIX_EPOCH, "before 2025"),
         ] {
             let finding = assess_clock(ms(100), wall, now);
-            assert!(finding.severity == Severity::Note && finding.text.contains(said), "{finding}");
-            assert!(finding.remedy.unwrap().contains(if IS_LINUX { "timedatectl" } else { "sntp" }));
+            assert!(
+                finding.severity == Severity::Note && finding.text.contains(said),
+                "{finding}"
+            );
+            assert!(finding.remedy.unwrap().contains(if IS_LINUX {
+                "timedatectl"
+            } else {
+                "sntp"
+            }));
         }
     }
 }

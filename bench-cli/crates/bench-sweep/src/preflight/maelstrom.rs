@@ -14,7 +14,9 @@ pub fn check(launcher: &Launcher) -> Finding {
     let shown = &launcher.shown;
     let fault = |text| Finding::fault("maelstrom", text, download());
     let Some(jar) = launcher.jar() else {
-        let text = format!("{shown}; there is no lib/maelstrom.jar next to it, so its version is not known");
+        let text = format!(
+            "{shown}; there is no lib/maelstrom.jar next to it, so its version is not known"
+        );
         return fault(text).softened();
     };
     let name = jar.display();
@@ -22,9 +24,10 @@ pub fn check(launcher: &Launcher) -> Finding {
         Ok(Some(version)) if version == EXPECTED => {
             Finding::fine("maelstrom", format!("v{version}, {shown}"))
         }
-        Ok(Some(version)) => {
-            fault(format!("v{version}, {shown}; bench-cli was validated against v{EXPECTED}")).softened()
-        }
+        Ok(Some(version)) => fault(format!(
+            "v{version}, {shown}; bench-cli was validated against v{EXPECTED}"
+        ))
+        .softened(),
         Ok(None) => fault(format!("{shown}; {name} has no version information")).softened(),
         Err(error) => fault(format!("{shown}; {name} is not a readable jar: {error}")),
     }
@@ -40,7 +43,9 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
         return None;
     }
     let help = String::from_utf8_lossy(&launcher.help().output().ok()?.stdout).into_owned();
-    let known = help.lines().find(|line| line.trim_start().starts_with("--nemesis "))?;
+    let known = help
+        .lines()
+        .find(|line| line.trim_start().starts_with("--nemesis "))?;
     let lacked = Faults::of(others.kinds().filter(|fault| !known.contains(fault.name())));
     (!lacked.is_empty()).then(|| {
         let text = format!("{} has no --nemesis {lacked}", launcher.shown);
@@ -51,7 +56,8 @@ pub fn lacks(launcher: &Launcher, faults: Faults) -> Option<Finding> {
 /// Returns a shell command that downloads and unpacks the [`EXPECTED`] version in the current directory.
 pub fn download() -> String {
     let archive = "maelstrom.tar.bz2";
-    let release = format!("https://github.com/jepsen-io/maelstrom/releases/download/v{EXPECTED}/{archive}");
+    let release =
+        format!("https://github.com/jepsen-io/maelstrom/releases/download/v{EXPECTED}/{archive}");
     format!("curl -LO {release} && tar xf {archive}")
 }
 
@@ -76,7 +82,8 @@ mod tests {
     fn with_jar<T>(files: &[(&str, &str)], ask: impl FnOnce(&Path) -> T) -> T {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("lib")).unwrap();
-        let mut jar = zip::ZipWriter::new(File::create(folder.path().join("lib/maelstrom.jar")).unwrap());
+        let mut jar =
+            zip::ZipWriter::new(File::create(folder.path().join("lib/maelstrom.jar")).unwrap());
         for (name, text) in files {
             jar.start_file(*name, SimpleFileOptions::default()).unwrap();
             jar.write_all(text.as_bytes()).unwrap();
@@ -94,7 +101,11 @@ mod tests {
         fs::write(&script, "").unwrap();
         let link = folder.join("link");
         std::os::unix::fs::symlink(&script, &link).unwrap();
-        Launcher { program: link, leading_args: Vec::new(), shown: "m".to_owned() }
+        Launcher {
+            program: link,
+            leading_args: Vec::new(),
+            shown: "m".to_owned(),
+        }
     }
 
     #[test]
@@ -108,11 +119,18 @@ mod tests {
             fs::set_permissions(&launcher.program, fs::Permissions::from_mode(0o755)).unwrap();
             super::lacks(&launcher, faults).map(|finding| finding.text)
         };
-        let options =
-            |faults: &str| format!("  --rate RATE  5\n  --nemesis FAULTS  #{{}}  Faults to inject{faults}");
-        assert_eq!(lacks(&options(""), all).as_deref(), Some("m has no --nemesis kill,pause"));
+        let options = |faults: &str| {
+            format!("  --rate RATE  5\n  --nemesis FAULTS  #{{}}  Faults to inject{faults}")
+        };
+        assert_eq!(
+            lacks(&options(""), all).as_deref(),
+            Some("m has no --nemesis kill,pause")
+        );
         let old = options(", which can only be partition");
-        assert_eq!(lacks(&old, Faults::of([Fault::Pause])).as_deref(), Some("m has no --nemesis pause"));
+        assert_eq!(
+            lacks(&old, Faults::of([Fault::Pause])).as_deref(),
+            Some("m has no --nemesis pause")
+        );
         assert_eq!(lacks(&options(": partition, kill or pause"), all), None);
         assert_eq!(lacks(&old, Faults::partition()), None);
         assert_eq!(lacks("", all), None, "nobody knows");
@@ -122,12 +140,24 @@ mod tests {
     fn the_version_is_read_from_the_jar() {
         let properties = |version| format!("#Leiningen\ngroupId=maelstrom\nversion={version}\r\n");
         let right = check_jar(&[("a", "b"), (PROPERTIES, &properties("0.2.4"))]);
-        assert_eq!((right.severity, right.text.as_str()), (Severity::Fine, "v0.2.4, m"));
+        assert_eq!(
+            (right.severity, right.text.as_str()),
+            (Severity::Fine, "v0.2.4, m")
+        );
         let other = check_jar(&[(PROPERTIES, &properties("0.2.3"))]);
         assert_eq!(other.severity, Severity::Note);
-        assert!(other.text.starts_with("v0.2.3, m; bench-cli was validated against v0.2.4"), "{other}");
+        assert!(
+            other
+                .text
+                .starts_with("v0.2.3, m; bench-cli was validated against v0.2.4"),
+            "{other}"
+        );
         assert!(other.remedy.unwrap().contains("/v0.2.4/maelstrom.tar.bz2"));
-        assert!(check_jar(&[("a", "b")]).text.contains("has no version information"));
+        assert!(
+            check_jar(&[("a", "b")])
+                .text
+                .contains("has no version information")
+        );
     }
 
     #[test]
@@ -138,6 +168,9 @@ mod tests {
         fs::create_dir(folder.path().join("lib")).unwrap();
         fs::write(folder.path().join("lib/maelstrom.jar"), "<html>404</html>").unwrap();
         let broken = check_folder(folder.path());
-        assert!(broken.is_fault() && broken.text.contains("not a readable jar"), "{broken}");
+        assert!(
+            broken.is_fault() && broken.text.contains("not a readable jar"),
+            "{broken}"
+        );
     }
 }

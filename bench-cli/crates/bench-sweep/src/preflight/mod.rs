@@ -38,11 +38,20 @@ pub enum Severity {
 impl Finding {
     /// Creates a finding for a check that passed.
     pub fn fine(subject: impl Into<String>, text: impl Into<String>) -> Finding {
-        Finding { subject: subject.into(), severity: Severity::Fine, text: text.into(), remedy: None }
+        Finding {
+            subject: subject.into(),
+            severity: Severity::Fine,
+            text: text.into(),
+            remedy: None,
+        }
     }
 
     /// Creates a finding for a problem that prevents a sweep.
-    pub fn fault(subject: impl Into<String>, text: impl Into<String>, remedy: impl Into<String>) -> Finding {
+    pub fn fault(
+        subject: impl Into<String>,
+        text: impl Into<String>,
+        remedy: impl Into<String>,
+    ) -> Finding {
         Finding {
             subject: subject.into(),
             severity: Severity::Fault,
@@ -54,7 +63,10 @@ impl Finding {
     /// Lowers the severity to at most [`Severity::Note`].
     #[must_use]
     pub fn softened(self) -> Finding {
-        Finding { severity: self.severity.min(Severity::Note), ..self }
+        Finding {
+            severity: self.severity.min(Severity::Note),
+            ..self
+        }
     }
 
     /// Returns whether the finding should prevent a sweep from starting.
@@ -72,7 +84,9 @@ impl fmt::Display for Finding {
         };
         write!(f, "{severity:5} {}: {}", self.subject, self.text)?;
         match &self.remedy {
-            Some(remedy) if self.severity != Severity::Fine => write!(f, "\n      to fix it: {remedy}"),
+            Some(remedy) if self.severity != Severity::Fine => {
+                write!(f, "\n      to fix it: {remedy}")
+            }
             _ => Ok(()),
         }
     }

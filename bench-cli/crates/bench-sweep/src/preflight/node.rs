@@ -21,7 +21,10 @@ pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
     let outcome = tokio::task::spawn_blocking(move || probe::probe(&probed, &all)).await;
     let bin = node.bin.display();
     match outcome {
-        Ok(Ok(took)) => Finding::fine("node", format!("{bin} answers init within {} ms", took.as_millis())),
+        Ok(Ok(took)) => Finding::fine(
+            "node",
+            format!("{bin} answers init within {} ms", took.as_millis()),
+        ),
         Ok(Err(refusal)) => failed_probe(node, &names, &refusal),
         Err(error) => {
             let text = format!("cannot check {bin}: {error}");
@@ -41,9 +44,19 @@ pub async fn suggest_format(finding: &mut Finding, spec: &SweepSpec, programs: &
         let placeholder = |unit: &str| format!("{{{}{unit}}}", parameter.name());
         for (from, to) in [("_ms", ""), ("_s", ""), ("", "_ms"), ("_s", "_ms")] {
             let changed = args.replace(&placeholder(from), &placeholder(to));
-            let Some(template) = changed.parse().ok().filter(|_| changed != args) else { continue };
-            let Ok(run) = (SweepSpec { args: template, ..spec.clone() }).first_run() else { continue };
-            let Ok(node) = programs.unchecked_node_command(&run) else { continue };
+            let Some(template) = changed.parse().ok().filter(|_| changed != args) else {
+                continue;
+            };
+            let Ok(run) = (SweepSpec {
+                args: template,
+                ..spec.clone()
+            })
+            .first_run() else {
+                continue;
+            };
+            let Ok(node) = programs.unchecked_node_command(&run) else {
+                continue;
+            };
             if !check(&node, run.settings.node_count).await.is_fault() {
                 let (accepted, changed) = (run.args_shown(), shell::quote(&changed));
                 finding.remedy = Some(format!(
@@ -63,8 +76,12 @@ fn with_stderr(error: &RunError) -> String {
     let (RunError::Node { tail, .. } | RunError::SetUp { tail, .. }) = error else {
         return on_one_line(&brief);
     };
-    let mut lines: Vec<String> =
-        tail.stderr.lines().map(on_one_line).filter(|line| !line.is_empty()).collect();
+    let mut lines: Vec<String> = tail
+        .stderr
+        .lines()
+        .map(on_one_line)
+        .filter(|line| !line.is_empty())
+        .collect();
     if lines.len() == 1 || lines.iter().all(|line| brief.contains(line)) {
         return brief;
     }
@@ -76,12 +93,19 @@ fn with_stderr(error: &RunError) -> String {
 
 /// Returns a command that runs a workload as [`check_workload`] does, and keeps the node's log.
 fn test_command(node: &NodeCommand, workload: WorkloadKind) -> String {
-    let variables =
-        node.env.iter().flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]);
-    let mut words: Vec<String> =
-        ["--bin".to_owned(), node.bin.display().to_string()].into_iter().chain(variables).collect();
+    let variables = node
+        .env
+        .iter()
+        .flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]);
+    let mut words: Vec<String> = ["--bin".to_owned(), node.bin.display().to_string()]
+        .into_iter()
+        .chain(variables)
+        .collect();
     words.extend(
-        (!node.args.is_empty()).then(|| "--".to_owned()).into_iter().chain(node.args.iter().cloned()),
+        (!node.args.is_empty())
+            .then(|| "--".to_owned())
+            .into_iter()
+            .chain(node.args.iter().cloned()),
     );
     format!(
         "for the whole log, in store/latest/node-logs, run: {PROGRAM} test -w {workload} --node-count 1 --concurrency 4n --rate 100 --time-limit 1 {}",
@@ -105,11 +129,23 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
                 format!("{} answers the requests of {workload}", node.bin.display()),
             )]
         }
-        Ok(Ok(faults)) => faults.iter().map(|found| fault(&found.what, found.remedy)).collect(),
+        Ok(Ok(faults)) => faults
+            .iter()
+            .map(|found| fault(&found.what, found.remedy))
+            .collect(),
         Ok(Err(error)) => {
-            let remedy = if let RunError::SetUp { tail, .. } = &error { tail.remedy() } else { None };
-            let remedy = remedy.map(str::to_owned).or_else(|| error.missing_file_hint());
-            vec![fault(&with_stderr(&error), Some(&remedy.unwrap_or_else(|| test_command(node, workload))))]
+            let remedy = if let RunError::SetUp { tail, .. } = &error {
+                tail.remedy()
+            } else {
+                None
+            };
+            let remedy = remedy
+                .map(str::to_owned)
+                .or_else(|| error.missing_file_hint());
+            vec![fault(
+                &with_stderr(&error),
+                Some(&remedy.unwrap_or_else(|| test_command(node, workload))),
+            )]
         }
         Err(error) => vec![fault(&error.to_string(), None).softened()],
     }
@@ -117,37 +153,65 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
 
 /// Builds the finding for a node that failed to start or to answer `init`.
 fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Finding {
-    let Refusal { error, warning, may_await_others } = refusal;
+    let Refusal {
+        error,
+        warning,
+        may_await_others,
+    } = refusal;
     let bin = node.bin.display();
-    let launch_error = if let RunError::Launch { error, .. } = error { Some(error) } else { None };
+    let launch_error = if let RunError::Launch { error, .. } = error {
+        Some(error)
+    } else {
+        None
+    };
     if let (RunError::Launch { .. } | RunError::Node { .. }, Some(problem)) =
         (error, Unrunnable::explain(&node.bin, launch_error))
     {
         return Finding::fault("node", format!("{bin} {problem}"), problem.remedy);
     }
     let mut text = format!("{bin} does not answer init: {}", with_stderr(error));
-    let remedy = if let RunError::SetUp { tail, .. } = error { tail.remedy() } else { None };
+    let remedy = if let RunError::SetUp { tail, .. } = error {
+        tail.remedy()
+    } else {
+        None
+    };
     if let (None, Some(warning)) = (remedy, warning) {
         text += &format!("; {}", on_one_line(warning));
     }
     if *may_await_others {
         text += "; it may wait for other nodes, which were not started here";
     }
-    let remedy = remedy.map(str::to_owned).or_else(|| error.missing_file_hint());
-    let finding = Finding::fault("node", text, remedy.unwrap_or_else(|| manual_command(node, names)));
-    if *may_await_others || error.is_runners() { finding.softened() } else { finding }
+    let remedy = remedy
+        .map(str::to_owned)
+        .or_else(|| error.missing_file_hint());
+    let finding = Finding::fault(
+        "node",
+        text,
+        remedy.unwrap_or_else(|| manual_command(node, names)),
+    );
+    if *may_await_others || error.is_runners() {
+        finding.softened()
+    } else {
+        finding
+    }
 }
 
 /// Returns a shell command that reproduces the probe. Like a real run, it starts the node in another
 /// directory, where relative paths resolve differently than in the user's shell.
 fn manual_command(node: &NodeCommand, names: &[String]) -> String {
-    let variables = node.env.iter().map(|(name, value)| format!("{name}={} ", shell::quote(value)));
+    let variables = node
+        .env
+        .iter()
+        .map(|(name, value)| format!("{name}={} ", shell::quote(value)));
     let bin = node.bin.display().to_string();
     let words: Vec<&String> = std::iter::once(&bin).chain(&node.args).collect();
     let (place, enter) = if program::runs_in_temporary_directory(node) {
         ("the folder for temporary files", r#"cd "${TMPDIR:-/tmp}""#)
     } else {
-        ("an empty folder", r#"cd "$(mktemp -d)" && export TMPDIR="$PWD""#)
+        (
+            "an empty folder",
+            r#"cd "$(mktemp -d)" && export TMPDIR="$PWD""#,
+        )
     };
     format!(
         "run it by hand as a run does, in {place}: ({enter} && printf '%s\\n' {} | {}{})",
@@ -172,7 +236,14 @@ mod tests {
         let bin = folder.path().join("my node");
         std::fs::write(&bin, text).unwrap();
         std::fs::set_permissions(&bin, std::fs::Permissions::from_mode(mode)).unwrap();
-        (folder, NodeCommand { bin, args: vec!["two words".to_owned()], env: Vec::new() })
+        (
+            folder,
+            NodeCommand {
+                bin,
+                args: vec!["two words".to_owned()],
+                env: Vec::new(),
+            },
+        )
     }
 
     /// Checks a node program whose file contains `text`.
@@ -200,7 +271,9 @@ mod tests {
     #[tokio::test]
     async fn a_node_may_ask_a_service_before_it_answers() {
         let ask = r#"{"src":"n0","dest":"lin-kv","body":{"type":"write","key":"k","value":1,"msg_id":1}}"#;
-        let text = format!("#!/bin/sh\nread line\necho '{ask}'\nread line\necho '{INIT_OK}'\ncat >/dev/null");
+        let text = format!(
+            "#!/bin/sh\nread line\necho '{ask}'\nread line\necho '{INIT_OK}'\ncat >/dev/null"
+        );
         let finding = found(text.as_bytes(), 0o755).await;
         assert_eq!(finding.severity, Severity::Fine, "{finding}");
     }
@@ -209,11 +282,14 @@ mod tests {
     async fn each_startup_failure_is_diagnosed() {
         let mut elsewhere = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x15\0".to_vec();
         elsewhere.resize(100, 0);
-        let error =
-            r#"{"src":"n0","dest":"c0","body":{"type":"error","in_reply_to":1,"code":10,"text":"no"}}"#;
+        let error = r#"{"src":"n0","dest":"c0","body":{"type":"error","in_reply_to":1,"code":10,"text":"no"}}"#;
         let error = format!("#!/bin/sh\nread line\necho '{error}'\ncat >/dev/null");
         for (text, mode, problem) in [
-            (error.as_bytes(), 0o755, "answered init with an error (code 10)"),
+            (
+                error.as_bytes(),
+                0o755,
+                "answered init with an error (code 10)",
+            ),
             (
                 b"#!/bin/sh\necho no such flag >&2; exit 2",
                 0o755,
@@ -225,22 +301,43 @@ mod tests {
                 0o755,
                 "does not answer init: expected node n0 to respond to init; it printed a line to STDOUT",
             ),
-            (b"#!/no/such/interpreter", 0o755, "names the interpreter /no/such/interpreter"),
-            (b"#!/usr/bin/env no-such-python\n", 0o755, "names the interpreter no-such-python"),
+            (
+                b"#!/no/such/interpreter",
+                0o755,
+                "names the interpreter /no/such/interpreter",
+            ),
+            (
+                b"#!/usr/bin/env no-such-python\n",
+                0o755,
+                "names the interpreter no-such-python",
+            ),
             (b"#!/bin/sh\r\nexit\r\n", 0o755, "carriage return"),
             (b"#!/usr/bin/env sh\r\nexit\r\n", 0o755, "carriage return"),
             (b"#!/bin/sh", 0o644, "not an executable file"),
             (&elsewhere, 0o755, "is built for another machine"),
         ] {
             let finding = found(text, mode).await;
-            assert!(finding.is_fault() && finding.text.contains(problem), "{problem}: {finding}");
+            assert!(
+                finding.is_fault() && finding.text.contains(problem),
+                "{problem}: {finding}"
+            );
         }
         let windows = found(b"#!/usr/bin/env sh\r\nexit\r\n", 0o755).await;
-        assert!(windows.text.ends_with("as files from Windows have"), "{windows}");
+        assert!(
+            windows.text.ends_with("as files from Windows have"),
+            "{windows}"
+        );
         assert!(windows.remedy.unwrap().starts_with("perl -pi"));
-        let directory = NodeCommand { bin: PathBuf::from("/"), args: Vec::new(), env: Vec::new() };
+        let directory = NodeCommand {
+            bin: PathBuf::from("/"),
+            args: Vec::new(),
+            env: Vec::new(),
+        };
         let finding = check(&directory, 1).await;
-        assert!(finding.is_fault() && finding.text.contains("is a directory"), "{finding}");
+        assert!(
+            finding.is_fault() && finding.text.contains("is a directory"),
+            "{finding}"
+        );
         assert!(!finding.remedy.unwrap().contains("chmod"));
     }
 
@@ -248,7 +345,11 @@ mod tests {
     async fn a_missing_newline_is_named_with_its_remedy() {
         let text = format!("#!/bin/sh\nread line\nprintf %s '{INIT_OK}'\ncat >/dev/null");
         let finding = found(text.as_bytes(), 0o755).await;
-        assert_eq!(finding.remedy.as_deref(), Some("End each message with a newline."), "{finding}");
+        assert_eq!(
+            finding.remedy.as_deref(),
+            Some("End each message with a newline."),
+            "{finding}"
+        );
     }
 
     #[tokio::test]
@@ -268,8 +369,11 @@ mod tests {
         let command = remedy.split_once("empty folder: ").unwrap().1;
         let temporary = tempfile::tempdir().unwrap();
         std::fs::write(temporary.path().join("main.sh"), "echo main").unwrap();
-        let output =
-            Command::new("sh").args(["-c", command]).env("TMPDIR", temporary.path()).output().unwrap();
+        let output = Command::new("sh")
+            .args(["-c", command])
+            .env("TMPDIR", temporary.path())
+            .output()
+            .unwrap();
         let text = [output.stdout, output.stderr].concat();
         (output.status.code(), String::from_utf8(text).unwrap())
     }
@@ -284,13 +388,19 @@ mod tests {
         let (status, text) = paste(&check(&node, 2).await);
         assert_eq!(status, Some(7), "{text}");
         let names = ["n0".to_owned(), "n1".to_owned()];
-        assert_eq!(text, format!("two words one value {}\n", probe::init_line(&names)));
+        assert_eq!(
+            text,
+            format!("two words one value {}\n", probe::init_line(&names))
+        );
         // A path relative to the user's directory fails in the pasted command, just as in a run.
         std::fs::write(node.bin.with_file_name("main.sh"), "echo main").unwrap();
         std::fs::write(&node.bin, "#!/bin/sh\nexec sh main.sh\n").unwrap();
         let finding = check(&node, 2).await;
         let (status, text) = paste(&finding);
-        assert!(finding.is_fault() && status != Some(0) && !text.contains("main\n"), "{text}");
+        assert!(
+            finding.is_fault() && status != Some(0) && !text.contains("main\n"),
+            "{text}"
+        );
         assert!(finding.text.contains("main.sh"), "{finding}");
     }
 }

@@ -12,7 +12,11 @@ use crate::engine::locate::{Launcher, java_complaint};
 pub fn check(launcher: Option<&Launcher>) -> Vec<Finding> {
     let require = |program, consequence| match on_path(program) {
         Some(path) => Finding::fine(program, path.display().to_string()),
-        None => Finding::fault(program, format!("not on PATH; {consequence}"), install(program)),
+        None => Finding::fault(
+            program,
+            format!("not on PATH; {consequence}"),
+            install(program),
+        ),
     };
     vec![
         java(launcher),
@@ -27,7 +31,9 @@ pub fn check(launcher: Option<&Launcher>) -> Vec<Finding> {
 fn java(launcher: Option<&Launcher>) -> Finding {
     let complaint = |command: &mut Command| match command.stdin(Stdio::null()).output() {
         Ok(output) if output.status.success() => None,
-        Ok(output) => Some(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned()),
+        Ok(output) => {
+            Some(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
+        }
         Err(error) => Some(error.to_string()),
     };
     let of_maelstrom = launcher.map(|launcher| (launcher, complaint(&mut launcher.help())));
@@ -35,24 +41,38 @@ fn java(launcher: Option<&Launcher>) -> Finding {
         return Finding::fine("java", "starts Maelstrom");
     }
     let fault = |text: &str, remedy| {
-        Finding::fault("java", format!("does not start: {}", java_complaint(text)), remedy)
+        Finding::fault(
+            "java",
+            format!("does not start: {}", java_complaint(text)),
+            remedy,
+        )
     };
-    match (complaint(Command::new("java").arg("-version")), of_maelstrom) {
+    match (
+        complaint(Command::new("java").arg("-version")),
+        of_maelstrom,
+    ) {
         (Some(text), _) => {
             let is_set = |name: &&str| std::env::var_os(name).is_some() && text.contains(name);
-            let variable =
-                ["JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS"].into_iter().find(is_set);
+            let variable = ["JAVA_TOOL_OPTIONS", "_JAVA_OPTIONS", "JDK_JAVA_OPTIONS"]
+                .into_iter()
+                .find(is_set);
             fault(
                 &text,
-                variable.map_or_else(|| install("java"), |name| format!("correct {name}, or unset it")),
+                variable.map_or_else(
+                    || install("java"),
+                    |name| format!("correct {name}, or unset it"),
+                ),
             )
         }
         (None, Some((_, Some(text)))) if text.contains("UnsupportedClassVersionError") => {
             fault(&text, install("java"))
         }
         (None, Some((launcher, Some(text)))) => {
-            let text =
-                format!("{} does not start, although Java does: {}", launcher.shown, java_complaint(&text));
+            let text = format!(
+                "{} does not start, although Java does: {}",
+                launcher.shown,
+                java_complaint(&text)
+            );
             Finding::fault("maelstrom", text, maelstrom::download())
         }
         (None, _) => Finding::fine("java", "starts"),

@@ -64,13 +64,16 @@ pub(crate) fn read(folder: &Path) -> anyhow::Result<Vec<Replaced>> {
         Ok(text) => parse(&text),
     };
     attempts.with_context(|| {
-        format!("cannot read {}; restore it, or give another --out or --name", path.display())
+        format!(
+            "cannot read {}; restore it, or give another --out or --name",
+            path.display()
+        )
     })
 }
 
 fn parse(text: &str) -> anyhow::Result<Vec<Replaced>> {
-    let table =
-        Table::find(text, &layout::REQUIRED).map_err(|column| anyhow!("there is no column {column:?}"))?;
+    let table = Table::find(text, &layout::REQUIRED)
+        .map_err(|column| anyhow!("there is no column {column:?}"))?;
     let lines = Lines::parse(&table, &[REASON_COLUMN.to_owned()], parse_reason, false);
     if let Some(problem) = lines.unread.first() {
         bail!("{problem}");
@@ -78,11 +81,19 @@ fn parse(text: &str) -> anyhow::Result<Vec<Replaced>> {
     if let Some(line) = lines.torn {
         bail!("line {line} is cut off");
     }
-    Ok(lines.rows.into_iter().map(|(record, reason)| Replaced { record, reason }).collect())
+    Ok(lines
+        .rows
+        .into_iter()
+        .map(|(record, reason)| Replaced { record, reason })
+        .collect())
 }
 
 fn parse_reason(fields: &[&str]) -> Result<RetryReason, String> {
-    fields[0].trim().to_lowercase().parse().map_err(|error| format!("column {REASON_COLUMN}: {error}"))
+    fields[0]
+        .trim()
+        .to_lowercase()
+        .parse()
+        .map_err(|error| format!("column {REASON_COLUMN}: {error}"))
 }
 
 /// Formats `attempts` as the contents of the file.
@@ -91,33 +102,55 @@ pub(crate) fn to_csv(attempts: &[Replaced]) -> String {
     let mut text = format!("{},{REASON_COLUMN}\n", columns::header(&parameters));
     for Replaced { record, reason } in attempts {
         let line = columns::line(record, &parameters);
-        text += &format!("{},{reason}\n", String::from_utf8_lossy(&line).trim_end_matches('\n'));
+        text += &format!(
+            "{},{reason}\n",
+            String::from_utf8_lossy(&line).trim_end_matches('\n')
+        );
     }
     text
 }
 
 /// Counts the attempts that came before these `rows`.
 pub(crate) fn replaced_count(rows: &[RunRecord]) -> usize {
-    rows.iter().map(|row| row.measured.attempts.saturating_sub(1) as usize).sum()
+    rows.iter()
+        .map(|row| row.measured.attempts.saturating_sub(1) as usize)
+        .sum()
 }
 
 /// Returns the fields of the row of `record` that are not empty, by the names of their columns.
 pub(crate) fn to_fields(record: &RunRecord) -> BTreeMap<String, String> {
     let parameters = ParameterColumns::of([&record.run]);
     let fields = columns::cells(record, &parameters).map(|cell| cell.field());
-    columns::names(&parameters).zip(fields).filter(|(_, field)| !field.is_empty()).collect()
+    columns::names(&parameters)
+        .zip(fields)
+        .filter(|(_, field)| !field.is_empty())
+        .collect()
 }
 
 /// Parses what [`to_fields`] has returned.
 pub(crate) fn from_fields(fields: &BTreeMap<String, String>) -> anyhow::Result<RunRecord> {
-    let empty = columns::all().iter().map(|column| column.name).filter(|name| !fields.contains_key(*name));
-    let names: Vec<String> = fields.keys().cloned().chain(empty.map(str::to_owned)).collect();
-    let row = names.iter().map(|name| fields.get(name).cloned().unwrap_or_default());
-    let text = String::from_utf8([columns::encoded(names.clone()), columns::encoded(row)].concat())?;
-    let table =
-        Table::find(&text, &layout::REQUIRED).map_err(|column| anyhow!("there is no column {column:?}"))?;
+    let empty = columns::all()
+        .iter()
+        .map(|column| column.name)
+        .filter(|name| !fields.contains_key(*name));
+    let names: Vec<String> = fields
+        .keys()
+        .cloned()
+        .chain(empty.map(str::to_owned))
+        .collect();
+    let row = names
+        .iter()
+        .map(|name| fields.get(name).cloned().unwrap_or_default());
+    let text =
+        String::from_utf8([columns::encoded(names.clone()), columns::encoded(row)].concat())?;
+    let table = Table::find(&text, &layout::REQUIRED)
+        .map_err(|column| anyhow!("there is no column {column:?}"))?;
     let mut lines = Lines::parse(&table, &[], |_| Ok(()), false);
-    lines.rows.pop().map(|(record, ())| record).with_context(|| lines.unread.join("; "))
+    lines
+        .rows
+        .pop()
+        .map(|(record, ())| record)
+        .with_context(|| lines.unread.join("; "))
 }
 
 #[cfg(test)]
@@ -131,16 +164,31 @@ mod tests {
         let record = failed(100, 1, Status::Crashed)
             .with(|record| record.measured.reason = "n1 said \"no\", twice".to_owned());
         for &reason in RetryReason::ALL {
-            let read = parse(&to_csv(&[Replaced { record: record.clone(), reason }])).unwrap();
+            let read = parse(&to_csv(&[Replaced {
+                record: record.clone(),
+                reason,
+            }]))
+            .unwrap();
             assert!(is_same_attempt(&read[0].record, &record));
-            assert_eq!((read[0].reason, &read[0].record.measured.reason), (reason, &record.measured.reason));
+            assert_eq!(
+                (read[0].reason, &read[0].record.measured.reason),
+                (reason, &record.measured.reason)
+            );
         }
     }
 
     #[test]
     fn an_unknown_reason_names_its_line() {
-        let text = to_csv(&[Replaced { record: failed(100, 1, Status::Crashed), reason: RetryReason::Late }]);
-        let error = parse(&text.replace(",late\n", ",bored\n")).unwrap_err().to_string();
-        assert!(error.starts_with("line 2, column retry_reason: "), "{error}");
+        let text = to_csv(&[Replaced {
+            record: failed(100, 1, Status::Crashed),
+            reason: RetryReason::Late,
+        }]);
+        let error = parse(&text.replace(",late\n", ",bored\n"))
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.starts_with("line 2, column retry_reason: "),
+            "{error}"
+        );
     }
 }

@@ -21,13 +21,21 @@ impl SideRow for Causes {
     }
 
     fn columns() -> Vec<String> {
-        ["habit", "percent_of_messages", "explanation"].map(str::to_owned).into()
+        ["habit", "percent_of_messages", "explanation"]
+            .map(str::to_owned)
+            .into()
     }
 
     fn fields(&self) -> Vec<String> {
-        let joined =
-            |part: fn(&Explanation) -> String| self.0.iter().map(part).collect::<Vec<_>>().join(SEPARATOR);
-        let habits = joined(|cause| serde_json::json!(cause.habit).as_str().unwrap_or_default().to_owned());
+        let joined = |part: fn(&Explanation) -> String| {
+            self.0.iter().map(part).collect::<Vec<_>>().join(SEPARATOR)
+        };
+        let habits = joined(|cause| {
+            serde_json::json!(cause.habit)
+                .as_str()
+                .unwrap_or_default()
+                .to_owned()
+        });
         vec![
             habits,
             joined(|cause| cause.percent.to_string()),
@@ -37,14 +45,24 @@ impl SideRow for Causes {
 
     /// Leaves out the habits of later releases.
     fn parse(fields: &[&str]) -> Result<Causes, String> {
-        let entries = |index: usize| cell::unescaped(fields[index]).split(SEPARATOR).map(str::trim);
+        let entries = |index: usize| {
+            cell::unescaped(fields[index])
+                .split(SEPARATOR)
+                .map(str::trim)
+        };
         let mut causes = Vec::new();
         for ((habit, percent), text) in entries(0).zip(entries(1)).zip(entries(2)) {
-            let Ok(habit) = serde_json::from_value::<Habit>(habit.to_lowercase().into()) else { continue };
+            let Ok(habit) = serde_json::from_value::<Habit>(habit.to_lowercase().into()) else {
+                continue;
+            };
             let percent: f64 = percent
                 .parse()
                 .map_err(|_| format!("column percent_of_messages: {percent:?} is not a number"))?;
-            causes.push(Explanation { habit, percent: percent as u8, text: text.to_owned() });
+            causes.push(Explanation {
+                habit,
+                percent: percent as u8,
+                text: text.to_owned(),
+            });
         }
         Ok(Causes(causes))
     }
@@ -56,10 +74,20 @@ mod tests {
 
     #[test]
     fn a_row_reads_back() {
-        let cause = |habit, percent| Explanation { habit, percent, text: "=1, and \"more\".".to_owned() };
-        let causes = Causes(vec![cause(Habit::ClientWaits, 0), cause(Habit::RepeatsEarly, 48)]);
+        let cause = |habit, percent| Explanation {
+            habit,
+            percent,
+            text: "=1, and \"more\".".to_owned(),
+        };
+        let causes = Causes(vec![
+            cause(Habit::ClientWaits, 0),
+            cause(Habit::RepeatsEarly, 48),
+        ]);
         let fields = causes.fields();
         assert_eq!(fields[..2], ["client-waits | repeats-early", "0 | 48"]);
-        assert_eq!(Causes::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()), Ok(causes));
+        assert_eq!(
+            Causes::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()),
+            Ok(causes)
+        );
     }
 }

@@ -34,9 +34,11 @@ impl Cell {
             Cell::Flag(flag) => flag.to_string(),
             // Remove control characters, so that each record is exactly one line. This makes it possible to
             // detect a partly written record.
-            Cell::Text(text) => {
-                text.split(char::is_control).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
-            }
+            Cell::Text(text) => text
+                .split(char::is_control)
+                .filter(|part| !part.is_empty())
+                .collect::<Vec<_>>()
+                .join(" "),
         }
     }
 
@@ -44,11 +46,17 @@ impl Cell {
     #[doc(hidden)]
     pub fn field(&self) -> String {
         let text = self.text();
-        if is_formula(&text) { format!("'{text}") } else { text }
+        if is_formula(&text) {
+            format!("'{text}")
+        } else {
+            text
+        }
     }
 
     pub(super) fn count<T: TryInto<u64>>(count: Option<T>) -> Cell {
-        count.and_then(|count| count.try_into().ok()).map_or(Cell::Empty, Cell::Count)
+        count
+            .and_then(|count| count.try_into().ok())
+            .map_or(Cell::Empty, Cell::Count)
     }
 }
 
@@ -59,7 +67,10 @@ fn is_formula(text: &str) -> bool {
 
 /// Undoes [`Cell::field`].
 pub(super) fn unescaped(field: &str) -> &str {
-    field.strip_prefix('\'').filter(|text| is_formula(text)).unwrap_or(field)
+    field
+        .strip_prefix('\'')
+        .filter(|text| is_formula(text))
+        .unwrap_or(field)
 }
 
 impl From<&str> for Cell {
@@ -83,9 +94,9 @@ pub(super) fn number(text: &str) -> Result<Cow<'_, str>, String> {
         Ok(number) if number.fract() == 0.0 && number.abs() < MAX_EXACT_INTEGER => {
             Ok(format!("{}", number + 0.0).into())
         }
-        Err(_) if text.contains(',') && text.replace(',', "").parse::<f64>().is_ok() => {
-            Err(format!("{text:?} may have a decimal comma; write a point, or no comma"))
-        }
+        Err(_) if text.contains(',') && text.replace(',', "").parse::<f64>().is_ok() => Err(
+            format!("{text:?} may have a decimal comma; write a point, or no comma"),
+        ),
         Err(_) => Err(format!("{text:?} is not a number")),
         Ok(_) => Ok(text.into()),
     }
@@ -141,7 +152,11 @@ impl<T: Field> Field for Option<T> {
     }
 
     fn read(text: &str) -> Result<Option<T>, String> {
-        if text.is_empty() { Ok(None) } else { T::read(text).map(Some) }
+        if text.is_empty() {
+            Ok(None)
+        } else {
+            T::read(text).map(Some)
+        }
     }
 }
 
@@ -163,7 +178,10 @@ mod tests {
             ("'a b'", "'a b'"),
             ("a=b", "a=b"),
         ] {
-            assert_eq!((Cell::from(text).field().as_str(), unescaped(field)), (field, text));
+            assert_eq!(
+                (Cell::from(text).field().as_str(), unescaped(field)),
+                (field, text)
+            );
         }
     }
 }

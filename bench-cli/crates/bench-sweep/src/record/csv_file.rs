@@ -43,7 +43,11 @@ impl CsvFile {
         } else {
             file.read(|text| {
                 let rows = parse_for_append(text, path)?;
-                let parameters = if rows.records.is_empty() { parameters } else { rows.parameters() };
+                let parameters = if rows.records.is_empty() {
+                    parameters
+                } else {
+                    rows.parameters()
+                };
                 let own = lines(&rows.records, &parameters, true);
                 Ok(((rows, parameters), own))
             })?
@@ -52,7 +56,14 @@ impl CsvFile {
             // This file system does not support locks.
             file.detach()?;
         }
-        Ok((CsvFile { file, durable, parameters }, rows))
+        Ok((
+            CsvFile {
+                file,
+                durable,
+                parameters,
+            },
+            rows,
+        ))
     }
 
     /// Appends a row, and syncs it to disk if the file is durable.
@@ -60,7 +71,11 @@ impl CsvFile {
     /// # Errors
     /// If the write fails or the file was replaced. Earlier rows remain intact.
     pub fn append(&mut self, record: &RunRecord) -> anyhow::Result<()> {
-        let bytes = lines(std::slice::from_ref(record), &self.parameters, self.file.is_empty());
+        let bytes = lines(
+            std::slice::from_ref(record),
+            &self.parameters,
+            self.file.is_empty(),
+        );
         self.file.append(&bytes, self.durable)
     }
 
@@ -77,8 +92,14 @@ impl CsvFile {
 
 /// Encodes `records` as CSV lines, optionally preceded by the header.
 fn lines(records: &[RunRecord], parameters: &ParameterColumns, with_header: bool) -> Vec<u8> {
-    let header = if with_header { columns::header(parameters) + "\n" } else { String::new() };
-    let lines = records.iter().flat_map(|record| columns::line(record, parameters));
+    let header = if with_header {
+        columns::header(parameters) + "\n"
+    } else {
+        String::new()
+    };
+    let lines = records
+        .iter()
+        .flat_map(|record| columns::line(record, parameters));
     header.into_bytes().into_iter().chain(lines).collect()
 }
 
@@ -161,11 +182,17 @@ pub fn read_to_extend(path: &Path) -> anyhow::Result<Rows> {
 
 fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     if is_torn_header(text) {
-        return Ok(Rows { torn_line: (!text.is_empty()).then_some(1), ..Rows::default() });
+        return Ok(Rows {
+            torn_line: (!text.is_empty()).then_some(1),
+            ..Rows::default()
+        });
     }
     let rows = recent::parsed(text, parse).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
-    let lost = rows.more.iter().find(|name| parameters.names().all(|own| own != **name));
+    let lost = rows
+        .more
+        .iter()
+        .find(|name| parameters.names().all(|own| own != **name));
     // Refuse a file with unknown columns only if it has rows. Without rows, no data can be lost.
     if let Some(name) = lost.filter(|_| !rows.records.is_empty()) {
         bail!(
@@ -195,11 +222,20 @@ pub fn parse(text: &str) -> anyhow::Result<Rows> {
     }
     let table = Table::find(text, &layout::REQUIRED)
         .map_err(|column| anyhow!("no header line found: there is no column {column:?}"))?;
-    let Lines { rows, torn, unread, more } = Lines::parse(&table, &[], |_| Ok(()), table.may_be_truncated());
+    let Lines {
+        rows,
+        torn,
+        unread,
+        more,
+    } = Lines::parse(&table, &[], |_| Ok(()), table.may_be_truncated());
     if let Some(problem) = unread.first() {
         bail!("{problem}");
     }
-    Ok(Rows { records: rows.into_iter().map(|(record, ())| record).collect(), torn_line: torn, more })
+    Ok(Rows {
+        records: rows.into_iter().map(|(record, ())| record).collect(),
+        torn_line: torn,
+        more,
+    })
 }
 
 #[cfg(test)]

@@ -61,7 +61,10 @@ impl Distribution {
     #[doc(hidden)]
     #[must_use]
     pub fn with_routes(self, routes: Option<Followed>) -> Distribution {
-        Distribution { routes: routes.map(Box::new), ..self }
+        Distribution {
+            routes: routes.map(Box::new),
+            ..self
+        }
     }
 
     pub(crate) fn routes(&self) -> Option<&Followed> {
@@ -83,7 +86,8 @@ impl Distribution {
     /// Like [`Distribution::set_causes`].
     pub(crate) fn set_tally(slot: &mut Option<Distribution>, tally: Option<Tally>) {
         if tally.is_some() {
-            slot.get_or_insert_with(|| Distribution::new(Vec::new())).tally = tally;
+            slot.get_or_insert_with(|| Distribution::new(Vec::new()))
+                .tally = tally;
         }
     }
 
@@ -92,7 +96,8 @@ impl Distribution {
     }
 
     pub(crate) fn set_batching(slot: &mut Option<Distribution>, batches: bool) {
-        slot.get_or_insert_with(|| Distribution::new(Vec::new())).batches = Some(batches);
+        slot.get_or_insert_with(|| Distribution::new(Vec::new()))
+            .batches = Some(batches);
     }
 
     /// Stores in `slot` what explains a failed run. Such a run has neither latencies nor routes.
@@ -104,13 +109,16 @@ impl Distribution {
     /// Stores `causes` in `slot`, which gets a distribution without percentiles if it needs one.
     pub(crate) fn set_causes(slot: &mut Option<Distribution>, causes: Causes) {
         if !causes.0.is_empty() {
-            slot.get_or_insert_with(|| Distribution::new(Vec::new())).causes = causes;
+            slot.get_or_insert_with(|| Distribution::new(Vec::new()))
+                .causes = causes;
         }
     }
 
     /// Returns the load in `slot`, which gets a distribution without percentiles if it has none.
     pub(crate) fn load_mut(slot: &mut Option<Distribution>) -> &mut Load {
-        &mut slot.get_or_insert_with(|| Distribution::new(Vec::new())).load
+        &mut slot
+            .get_or_insert_with(|| Distribution::new(Vec::new()))
+            .load
     }
 
     /// Replaces what `slot` has from the side tables, and keeps what it has from `sweep.csv`.
@@ -131,7 +139,9 @@ impl SideRow for Distribution {
     }
 
     fn columns() -> Vec<String> {
-        (0..PERCENTILES).map(|percent| format!("p{percent}")).collect()
+        (0..PERCENTILES)
+            .map(|percent| format!("p{percent}"))
+            .collect()
     }
 
     fn fields(&self) -> Vec<String> {
@@ -142,10 +152,13 @@ impl SideRow for Distribution {
         let mut percentiles: Vec<u64> = Vec::with_capacity(PERCENTILES);
         for (percent, field) in fields.iter().enumerate() {
             let ms = cell::number(field).ok().and_then(|ms| ms.parse().ok());
-            let ms = ms.ok_or_else(|| format!("column p{percent}: {field:?} is not a whole number"))?;
+            let ms =
+                ms.ok_or_else(|| format!("column p{percent}: {field:?} is not a whole number"))?;
             // This also reveals a line that is cut within its last field.
             if percentiles.last().is_some_and(|lower| ms < *lower) {
-                return Err(format!("column p{percent}: {ms} is less than the percentile before it"));
+                return Err(format!(
+                    "column p{percent}: {ms} is less than the percentile before it"
+                ));
             }
             percentiles.push(ms);
         }
@@ -170,31 +183,50 @@ impl LatencyFile {
     ///
     /// # Errors
     /// On an I/O error, or if the file is not a table of latencies.
-    pub fn open(folder: &Path, parameters: ParameterColumns, replace: bool) -> io::Result<LatencyFile> {
+    pub fn open(
+        folder: &Path,
+        parameters: ParameterColumns,
+        replace: bool,
+    ) -> io::Result<LatencyFile> {
         let open = || {
             let [latencies, routes, causes, tallies] =
-                [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE].map(|name| folder.join(name));
+                [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE]
+                    .map(|name| folder.join(name));
             if replace {
-                let routes = side_table::foreign::<Followed>(&routes).is_none().then_some(routes);
-                let causes = side_table::foreign::<Causes>(&causes).is_none().then_some(causes);
-                let tallies = side_table::foreign::<Tally>(&tallies).is_none().then_some(tallies);
+                let routes = side_table::foreign::<Followed>(&routes)
+                    .is_none()
+                    .then_some(routes);
+                let causes = side_table::foreign::<Causes>(&causes)
+                    .is_none()
+                    .then_some(causes);
+                let tallies = side_table::foreign::<Tally>(&tallies)
+                    .is_none()
+                    .then_some(tallies);
                 for path in [routes, causes, tallies, Some(latencies)]
                     .into_iter()
                     .flatten()
                     .filter(|path| path.exists())
                 {
-                    fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
+                    fs::remove_file(&path)
+                        .with_context(|| format!("cannot remove {}", path.display()))?;
                 }
             }
             let mut warnings = Vec::new();
-            let Some(mut latencies) = SideTable::open(folder, parameters.clone(), &mut warnings)? else {
+            let Some(mut latencies) = SideTable::open(folder, parameters.clone(), &mut warnings)?
+            else {
                 return Err(anyhow!(warnings.concat()));
             };
             latencies.create()?;
             let routes = SideTable::open(folder, parameters.clone(), &mut warnings)?;
             let tallies = SideTable::open(folder, parameters.clone(), &mut warnings)?;
             let causes = SideTable::open(folder, parameters, &mut warnings)?;
-            Ok(LatencyFile { latencies, routes, causes, tallies, warnings })
+            Ok(LatencyFile {
+                latencies,
+                routes,
+                causes,
+                tallies,
+                warnings,
+            })
         };
         open().map_err(io_error)
     }
@@ -207,24 +239,41 @@ impl LatencyFile {
     /// Appends the distributions of the records that have one, in a single write to each file.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
         self.latencies.append(records).map_err(io_error)?;
-        self.tallies.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)?;
-        self.causes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)?;
-        self.routes.as_mut().map_or(Ok(()), |table| table.append(records)).map_err(io_error)
+        self.tallies
+            .as_mut()
+            .map_or(Ok(()), |table| table.append(records))
+            .map_err(io_error)?;
+        self.causes
+            .as_mut()
+            .map_or(Ok(()), |table| table.append(records))
+            .map_err(io_error)?;
+        self.routes
+            .as_mut()
+            .map_or(Ok(()), |table| table.append(records))
+            .map_err(io_error)
     }
 
     /// Replaces the rows that `records` have atomically, and keeps all others.
     pub(crate) fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
         self.latencies.rewrite(records)?;
-        self.tallies.as_mut().map_or(Ok(()), |table| table.rewrite(records))?;
-        self.causes.as_mut().map_or(Ok(()), |table| table.rewrite(records))?;
-        self.routes.as_mut().map_or(Ok(()), |table| table.rewrite(records))
+        self.tallies
+            .as_mut()
+            .map_or(Ok(()), |table| table.rewrite(records))?;
+        self.causes
+            .as_mut()
+            .map_or(Ok(()), |table| table.rewrite(records))?;
+        self.routes
+            .as_mut()
+            .map_or(Ok(()), |table| table.rewrite(records))
     }
 }
 
 /// Converts an error, keeping its whole message and the kind of its cause.
 #[expect(clippy::needless_pass_by_value, reason = "for map_err")]
 fn io_error(error: anyhow::Error) -> io::Error {
-    let kind = error.downcast_ref().map_or(io::ErrorKind::InvalidData, io::Error::kind);
+    let kind = error
+        .downcast_ref()
+        .map_or(io::ErrorKind::InvalidData, io::Error::kind);
     io::Error::new(kind, format!("{error:#}"))
 }
 
@@ -235,18 +284,32 @@ pub fn read(folder: &Path) -> (HashMap<RunSpec, Distribution>, usize) {
 }
 
 /// Like [`read`], but also counts the rows that may have lost the connection to one of `records`.
-pub(crate) fn read_for(folder: &Path, records: &[RunRecord]) -> (HashMap<RunSpec, Distribution>, usize) {
-    let (latencies, routes) = (side_table::read(folder, records), side_table::read(folder, records));
+pub(crate) fn read_for(
+    folder: &Path,
+    records: &[RunRecord],
+) -> (HashMap<RunSpec, Distribution>, usize) {
+    let (latencies, routes) = (
+        side_table::read(folder, records),
+        side_table::read(folder, records),
+    );
     let mut distributions: HashMap<RunSpec, Distribution> = latencies.rows.into_iter().collect();
     for (run, routes) in routes.rows {
-        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).routes =
-            Some(Box::new(routes));
+        distributions
+            .entry(run)
+            .or_insert_with(|| Distribution::new(Vec::new()))
+            .routes = Some(Box::new(routes));
     }
     for (run, causes) in side_table::read::<Causes>(folder, records).rows {
-        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).causes = causes;
+        distributions
+            .entry(run)
+            .or_insert_with(|| Distribution::new(Vec::new()))
+            .causes = causes;
     }
     for (run, tally) in side_table::read::<Tally>(folder, records).rows {
-        distributions.entry(run).or_insert_with(|| Distribution::new(Vec::new())).tally = Some(tally);
+        distributions
+            .entry(run)
+            .or_insert_with(|| Distribution::new(Vec::new()))
+            .tally = Some(tally);
     }
     (distributions, latencies.unread + routes.unread)
 }
@@ -257,7 +320,10 @@ pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
         side_table::read::<Distribution>(folder, records).warning,
         side_table::read::<Followed>(folder, records).warning,
     ];
-    let of_plots = both.into_iter().flatten().map(|warning| format!("{warning}; plots leave those runs out"));
+    let of_plots = both
+        .into_iter()
+        .flatten()
+        .map(|warning| format!("{warning}; plots leave those runs out"));
     let of_causes = side_table::read::<Causes>(folder, records).warning;
     of_plots
         .chain(of_causes.map(|warning| format!("{warning}; verdicts name no cause for those runs")))
@@ -275,20 +341,29 @@ mod tests {
         let distribution = Distribution::of(&(0..1000).collect::<Vec<_>>()).unwrap();
         let shown = [0, 1, 50, 99, 100].map(|percent| distribution.percentiles()[percent]);
         assert_eq!(shown, [0, 10, 500, 990, 999]);
-        assert_eq!(Distribution::of(&[7]).unwrap().percentiles(), [7; PERCENTILES]);
+        assert_eq!(
+            Distribution::of(&[7]).unwrap().percentiles(),
+            [7; PERCENTILES]
+        );
         assert_eq!(Distribution::of(&[]), None);
     }
 
     #[test]
     fn written_latencies_read_back_and_the_last_line_of_a_run_counts() {
         let place = tempfile::tempdir().unwrap();
-        let open = |replace| LatencyFile::open(place.path(), ParameterColumns::default(), replace).unwrap();
+        let open = |replace| {
+            LatencyFile::open(place.path(), ParameterColumns::default(), replace).unwrap()
+        };
         let [one, other] = [(50, 1), (100, 2)].map(|(timeout, run)| example(timeout, run));
         let distribution = |latency| Distribution::of(&[latency]).unwrap();
         let with = |record: &RunRecord, latency| {
-            record.clone().with(|record| record.measured.distribution = Some(distribution(latency)))
+            record
+                .clone()
+                .with(|record| record.measured.distribution = Some(distribution(latency)))
         };
-        open(false).append(&[with(&one, 1), with(&other, 2), with(&one, 3)]).unwrap();
+        open(false)
+            .append(&[with(&one, 1), with(&other, 2), with(&one, 3)])
+            .unwrap();
         let path = place.path().join(LATENCIES_FILE);
         let torn = std::fs::read_to_string(&path).unwrap() + "embedded,hub,50";
         std::fs::write(&path, torn).unwrap();
@@ -307,7 +382,11 @@ mod tests {
         };
         let saved: String = text.lines().map(moved).collect();
         let last = saved.lines().last().unwrap();
-        std::fs::write(&path, format!("{saved}{}\n", last.replacen("4,", "4 ms,", 1))).unwrap();
+        std::fs::write(
+            &path,
+            format!("{saved}{}\n", last.replacen("4,", "4 ms,", 1)),
+        )
+        .unwrap();
         assert_eq!(read(place.path()), (found, 1));
         drop(open(true));
         assert!(read(place.path()).0.is_empty());
@@ -323,9 +402,14 @@ mod tests {
         for length in [1, 30, header.len() - 1] {
             std::fs::write(&path, &header[..length]).unwrap();
             let distribution = Distribution::of(&[7]);
-            let record = example(50, 1).with(|record| record.measured.distribution.clone_from(&distribution));
+            let record = example(50, 1)
+                .with(|record| record.measured.distribution.clone_from(&distribution));
             open().append(std::slice::from_ref(&record)).unwrap();
-            assert_eq!(read(place.path()).0.get(&record.run.identity()), distribution.as_ref(), "{length}");
+            assert_eq!(
+                read(place.path()).0.get(&record.run.identity()),
+                distribution.as_ref(),
+                "{length}"
+            );
         }
     }
 }

@@ -33,32 +33,55 @@ impl ColumnLayout {
         names: impl Iterator<Item = &'a str> + Clone,
         own: &[String],
     ) -> Result<ColumnLayout, String> {
-        let named: Vec<(usize, &str)> = names.enumerate().filter(|(_, name)| !name.is_empty()).collect();
+        let named: Vec<(usize, &str)> = names
+            .enumerate()
+            .filter(|(_, name)| !name.is_empty())
+            .collect();
         let mut seen = FxHashSet::default();
         if let Some((_, name)) = named.iter().find(|(_, name)| !seen.insert(*name)) {
-            return Err(format!("there are two columns {name:?}; remove one of them"));
+            return Err(format!(
+                "there are two columns {name:?}; remove one of them"
+            ));
         }
         // Of two names that differ only in case, the first counts.
-        let indices: FxHashMap<String, usize> =
-            named.iter().rev().map(|(index, name)| (name.to_ascii_lowercase(), *index)).collect();
+        let indices: FxHashMap<String, usize> = named
+            .iter()
+            .rev()
+            .map(|(index, name)| (name.to_ascii_lowercase(), *index))
+            .collect();
         let own = own.iter().map(|own| match indices.get(own) {
             None if !OPTIONAL.contains(&own.as_str()) => Err(format!("there is no column {own:?}")),
             found => Ok(found.copied()),
         });
         let own: Vec<Option<usize>> = own.collect::<Result<_, _>>()?;
-        let fixed: Vec<(usize, &Column)> =
-            all().iter().filter_map(|column| Some((*indices.get(column.name)?, column))).collect();
-        let known: FxHashSet<usize> =
-            fixed.iter().map(|(index, _)| *index).chain(own.iter().flatten().copied()).collect();
+        let fixed: Vec<(usize, &Column)> = all()
+            .iter()
+            .filter_map(|column| Some((*indices.get(column.name)?, column)))
+            .collect();
+        let known: FxHashSet<usize> = fixed
+            .iter()
+            .map(|(index, _)| *index)
+            .chain(own.iter().flatten().copied())
+            .collect();
         let parameters = named.iter().filter(|(index, name)| {
-            !known.contains(index) && !all().iter().any(|column| name.eq_ignore_ascii_case(column.name))
+            !known.contains(index)
+                && !all()
+                    .iter()
+                    .any(|column| name.eq_ignore_ascii_case(column.name))
         });
         // Some programs convert all column names to upper case. Undo that for parameter columns.
-        let restored =
-            |name: &str| if name.starts_with("PARAM_") { name.to_lowercase() } else { name.to_owned() };
+        let restored = |name: &str| {
+            if name.starts_with("PARAM_") {
+                name.to_lowercase()
+            } else {
+                name.to_owned()
+            }
+        };
         Ok(ColumnLayout {
             fixed,
-            parameters: parameters.map(|(index, name)| (*index, restored(name))).collect(),
+            parameters: parameters
+                .map(|(index, name)| (*index, restored(name)))
+                .collect(),
             own,
             width: named.last().map_or(0, |(index, _)| index + 1),
             day_first: OnceCell::new(),
@@ -69,7 +92,9 @@ impl ColumnLayout {
     /// spreadsheets do.
     pub(super) fn is_recased(&self, fields: &StringRecord) -> bool {
         let valid = self.fixed.iter().find(|(_, column)| column.name == "valid");
-        valid.and_then(|(index, _)| fields.get(*index)).is_some_and(|valid| valid.to_lowercase() != valid)
+        valid
+            .and_then(|(index, _)| fields.get(*index))
+            .is_some_and(|valid| valid.to_lowercase() != valid)
     }
 
     /// Returns the names of the columns that are not in [`all`].
@@ -79,16 +104,32 @@ impl ColumnLayout {
 
     /// Returns the fields of the caller's columns, from a row that [`ColumnLayout::read`] has accepted.
     pub(super) fn own<'a>(&self, fields: &'a StringRecord) -> Vec<&'a str> {
-        self.own.iter().map(|index| index.map_or("", |index| &fields[index])).collect()
+        self.own
+            .iter()
+            .map(|index| index.map_or("", |index| &fields[index]))
+            .collect()
     }
 
     /// Parses one row of `table` into a record.
     ///
     /// # Errors
     /// If a field is missing or has another type; the message names its column.
-    pub(super) fn read(&self, fields: &StringRecord, table: &Table<'_>) -> Result<RunRecord, String> {
-        if fields.len() < self.width || fields.iter().skip(self.width).any(|field| !field.is_empty()) {
-            return Err(format!(" has {} fields where the header has {}", fields.len(), self.width));
+    pub(super) fn read(
+        &self,
+        fields: &StringRecord,
+        table: &Table<'_>,
+    ) -> Result<RunRecord, String> {
+        if fields.len() < self.width
+            || fields
+                .iter()
+                .skip(self.width)
+                .any(|field| !field.is_empty())
+        {
+            return Err(format!(
+                " has {} fields where the header has {}",
+                fields.len(),
+                self.width
+            ));
         }
         let mut record = blank();
         for &(index, column) in &self.fixed {
@@ -96,11 +137,18 @@ impl ColumnLayout {
             // R writes `NA` for a missing value.
             let field = if field == "NA" { "" } else { field };
             let order = || {
-                let rows = || table.rows().filter_map(|row| localized::is_day_first(row.fields.get(index)?));
+                let rows = || {
+                    table
+                        .rows()
+                        .filter_map(|row| localized::is_day_first(row.fields.get(index)?))
+                };
                 *self.day_first.get_or_init(|| rows().next())
             };
-            let field =
-                if column.unit == TIME { localized::normalize_time(field, order) } else { Ok(field.into()) };
+            let field = if column.unit == TIME {
+                localized::normalize_time(field, order)
+            } else {
+                Ok(field.into())
+            };
             field
                 .and_then(|field| column.read(&mut record, &field))
                 .map_err(|problem| format!(", column {}: {problem}", column.name))?;
@@ -114,19 +162,32 @@ impl ColumnLayout {
         }
         if !record.settings().workload.is_set() {
             // The counts of values do not apply, so they are 0 as in a fresh record.
-            record.measured.figures = record.measured.figures.map(|metrics| metrics.with_value_counts(0));
+            record.measured.figures = record
+                .measured
+                .figures
+                .map(|metrics| metrics.with_value_counts(0));
         }
         // Sort by name, as in a `RunSpec` built from a sweep, whatever the column order.
-        record.run.parameters.sort_by(|(one, _), (other, _)| one.cmp(other));
+        record
+            .run
+            .parameters
+            .sort_by(|(one, _), (other, _)| one.cmp(other));
         record.void_if_cut_short();
         Ok(record)
     }
 }
 
 /// The columns that identify a CSV file as a `sweep.csv`.
-pub(super) const REQUIRED: [&str; 5] =
-    ["batch_timeout_ms", "status", "stable_p50_ms", "engine", "repetition"];
+pub(super) const REQUIRED: [&str; 5] = [
+    "batch_timeout_ms",
+    "status",
+    "stable_p50_ms",
+    "engine",
+    "repetition",
+];
 
 pub(super) fn is_header(fields: &StringRecord) -> bool {
-    fields.iter().any(|field| field.eq_ignore_ascii_case(REQUIRED[0]))
+    fields
+        .iter()
+        .any(|field| field.eq_ignore_ascii_case(REQUIRED[0]))
 }

@@ -18,7 +18,12 @@ pub(super) struct Lines<T> {
 
 impl<T> Default for Lines<T> {
     fn default() -> Lines<T> {
-        Lines { rows: Vec::new(), torn: None, unread: Vec::new(), more: Vec::new() }
+        Lines {
+            rows: Vec::new(),
+            torn: None,
+            unread: Vec::new(),
+            more: Vec::new(),
+        }
     }
 }
 
@@ -38,7 +43,12 @@ impl<T> Lines<T> {
             let Some(columns) = header.as_ref().filter(|_| !layout::is_header(&fields)) else {
                 // This line is a header. There can be several if the user has concatenated files.
                 let columns = ColumnLayout::from_header(fields.iter(), own);
-                read.more.extend(columns.iter().flat_map(ColumnLayout::extra_names).map(str::to_owned));
+                read.more.extend(
+                    columns
+                        .iter()
+                        .flat_map(ColumnLayout::extra_names)
+                        .map(str::to_owned),
+                );
                 header = Some(columns.map_err(|problem| format!("line {line}: {problem}")));
                 continue;
             };
@@ -51,7 +61,10 @@ impl<T> Lines<T> {
             };
             is_recased |= columns.is_recased(&fields);
             let row = columns.read(&fields, table).and_then(|record| {
-                Ok((record, parse_own(&columns.own(&fields)).map_err(|problem| format!(", {problem}"))?))
+                Ok((
+                    record,
+                    parse_own(&columns.own(&fields)).map_err(|problem| format!(", {problem}"))?,
+                ))
             });
             let is_last = lines.peek().is_none() && !table.ends_with_newline();
             match row {
@@ -62,7 +75,9 @@ impl<T> Lines<T> {
             }
         }
         if is_recased {
-            read.rows.iter_mut().for_each(|(record, _)| parameter_columns::restore_flags(record));
+            read.rows
+                .iter_mut()
+                .for_each(|(record, _)| parameter_columns::restore_flags(record));
         }
         read
     }

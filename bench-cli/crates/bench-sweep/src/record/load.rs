@@ -15,11 +15,21 @@ pub(crate) struct Load {
 impl Eq for Load {}
 
 impl Load {
-    pub(crate) fn new(Traffic { messages, bytes, busiest }: Traffic, operations: u64) -> Load {
+    pub(crate) fn new(
+        Traffic {
+            messages,
+            bytes,
+            busiest,
+        }: Traffic,
+        operations: u64,
+    ) -> Load {
         let ratio = |part: u64, whole: u64, steps: f64| {
             (whole > 0).then(|| (part as f64 / whole as f64 * steps).round() / steps)
         };
-        Load { bytes_per_op: ratio(bytes, operations, 1e2), busiest_share: ratio(busiest, messages, 1e4) }
+        Load {
+            bytes_per_op: ratio(bytes, operations, 1e2),
+            busiest_share: ratio(busiest, messages, 1e4),
+        }
     }
 }
 
@@ -45,16 +55,41 @@ mod tests {
 
     #[test]
     fn silent_nodes_send_no_bytes_and_none_is_the_busiest() {
-        assert_eq!(Load::new(Traffic::default(), 5), Load { bytes_per_op: Some(0.0), busiest_share: None });
+        assert_eq!(
+            Load::new(Traffic::default(), 5),
+            Load {
+                bytes_per_op: Some(0.0),
+                busiest_share: None
+            }
+        );
     }
 
     #[test]
     fn the_columns_read_back_and_may_be_empty() {
-        let (records, none) = ([with_bytes(50, 1, 238.25), example(50, 2)], ParameterColumns::default());
-        let lines = records.iter().flat_map(|record| columns::line(record, &none)).collect();
-        let text = format!("{}\n{}", columns::header(&none), String::from_utf8(lines).unwrap());
+        let (records, none) = (
+            [with_bytes(50, 1, 238.25), example(50, 2)],
+            ParameterColumns::default(),
+        );
+        let lines = records
+            .iter()
+            .flat_map(|record| columns::line(record, &none))
+            .collect();
+        let text = format!(
+            "{}\n{}",
+            columns::header(&none),
+            String::from_utf8(lines).unwrap()
+        );
         let read = csv_file::parse(&text).unwrap().records;
-        assert_eq!((read[0].bytes_per_op(), read[0].busiest_share()), (Some(238.25), Some(1.0)));
-        assert_eq!((read[0].stable_distribution(), &read[1].measured.distribution), (None, &None));
+        assert_eq!(
+            (read[0].bytes_per_op(), read[0].busiest_share()),
+            (Some(238.25), Some(1.0))
+        );
+        assert_eq!(
+            (
+                read[0].stable_distribution(),
+                &read[1].measured.distribution
+            ),
+            (None, &None)
+        );
     }
 }

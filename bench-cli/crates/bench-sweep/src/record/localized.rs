@@ -23,12 +23,18 @@ const FLAGS: [[&str; 2]; 10] = [
 /// Parses a boolean in any language of [`FLAGS`], ignoring case.
 pub(super) fn flag(text: &str) -> Option<bool> {
     let text = text.to_lowercase();
-    FLAGS.iter().find_map(|words| Some(words.iter().position(|word| *word == text)? == 0))
+    FLAGS
+        .iter()
+        .find_map(|words| Some(words.iter().position(|word| *word == text)? == 0))
 }
 
 /// Parses an RFC 3339 timestamp. One without a zone, as pandas writes it, is taken as UTC.
 pub(super) fn time(text: &str) -> Result<Timestamp, String> {
-    let without_zone = || TimeZone::UTC.to_timestamp(text.parse::<DateTime>().ok()?).ok();
+    let without_zone = || {
+        TimeZone::UTC
+            .to_timestamp(text.parse::<DateTime>().ok()?)
+            .ok()
+    };
     let time = text.parse().ok().or_else(without_zone);
     time.ok_or_else(|| format!("{text:?} is not a time such as 2026-11-28T09:30:00Z"))
 }
@@ -50,7 +56,8 @@ pub(super) fn normalize_time(
             Some(true) => day_first,
             Some(false) => month_first,
             None => {
-                let [one, other] = [day_first, month_first].map(|time| time.strftime("%-d %B").to_string());
+                let [one, other] =
+                    [day_first, month_first].map(|time| time.strftime("%-d %B").to_string());
                 return Err(format!(
                     "{text:?} may be {one} or {other}; save the column in the format yyyy-mm-dd hh:mm"
                 ));
@@ -73,12 +80,16 @@ pub(super) fn is_day_first(text: &str) -> Option<bool> {
 fn parse_both_orders(text: &str) -> [Option<DateTime>; 2] {
     let text = text.to_lowercase();
     let is_other = |c: char| c.is_alphabetic() && !"apm".contains(c);
-    let numbers: Vec<i16> =
-        text.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect();
+    let numbers: Vec<i16> = text
+        .split(|c: char| !c.is_ascii_digit())
+        .filter_map(|part| part.parse().ok())
+        .collect();
     let (first, second, third, hour, minute, seconds) = match *numbers.as_slice() {
         _ if text.contains(is_other) => return [None; 2],
         [first, second, third, hour, minute] => (first, second, third, hour, minute, 0),
-        [first, second, third, hour, minute, seconds] => (first, second, third, hour, minute, seconds),
+        [first, second, third, hour, minute, seconds] => {
+            (first, second, third, hour, minute, seconds)
+        }
         _ => return [None; 2],
     };
     let hour = match text.find(['a', 'p']) {
@@ -91,7 +102,11 @@ fn parse_both_orders(text: &str) -> [Option<DateTime>; 2] {
             [month, day, hour, minute, seconds].map(|part| i8::try_from(part).unwrap_or(-1));
         DateTime::new(year, month, day, hour, minute, seconds, 0).ok()
     };
-    match text.trim_start_matches(|c: char| c.is_ascii_digit()).chars().next() {
+    match text
+        .trim_start_matches(|c: char| c.is_ascii_digit())
+        .chars()
+        .next()
+    {
         _ if first > 31 => [at(first, second, third); 2],
         // Dates separated by dots always put the day first.
         Some('.') => [at(third, second, first), None],
@@ -122,10 +137,21 @@ mod tests {
         ] {
             assert_eq!(read(text, None), at(expected), "{text}");
         }
-        assert_eq!(read("1/2/2026 3:04", Some(true)), at("2026-02-01T03:04:00Z"));
-        assert_eq!(read("1/2/2026 3:04", Some(false)), at("2026-01-02T03:04:00Z"));
-        for other in ["1/2/2026 3:04", "13/13/2026 3:04", "27.11.2026", "27.11.2026 25:00", "run 1 2 26 3 4"]
-        {
+        assert_eq!(
+            read("1/2/2026 3:04", Some(true)),
+            at("2026-02-01T03:04:00Z")
+        );
+        assert_eq!(
+            read("1/2/2026 3:04", Some(false)),
+            at("2026-01-02T03:04:00Z")
+        );
+        for other in [
+            "1/2/2026 3:04",
+            "13/13/2026 3:04",
+            "27.11.2026",
+            "27.11.2026 25:00",
+            "run 1 2 26 3 4",
+        ] {
             assert!(read(other, None).is_err(), "{other}");
         }
     }

@@ -26,7 +26,13 @@ impl MaybeMissing for Duration {
 impl MaybeMissing for StableLatencies {
     const MISSING: StableLatencies = {
         let missing = Duration::MISSING;
-        StableLatencies { p0: missing, p50: missing, p95: missing, p99: missing, max: missing }
+        StableLatencies {
+            p0: missing,
+            p50: missing,
+            p95: missing,
+            p99: missing,
+            max: missing,
+        }
     };
 }
 

@@ -113,7 +113,9 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn has_verdict(&self) -> bool {
         !self.is_ok()
-            || self.metrics().is_none_or(|metrics| metrics.validity != Validity::Unknown)
+            || self
+                .metrics()
+                .is_none_or(|metrics| metrics.validity != Validity::Unknown)
             || self.run.has_settings()
     }
 
@@ -131,7 +133,11 @@ impl RunRecord {
 
     /// Returns what the node did wrong in a run that is ok all the same.
     pub(crate) fn warning(&self) -> Option<&str> {
-        self.metrics().filter(|_| self.is_ok())?.complaints.first().map(String::as_str)
+        self.metrics()
+            .filter(|_| self.is_ok())?
+            .complaints
+            .first()
+            .map(String::as_str)
     }
 
     /// Returns whether the run says something about the node, that is, whether the runner itself did not
@@ -150,8 +156,10 @@ impl RunRecord {
     /// on the machine, and says nothing about the node's results.
     #[doc(hidden)]
     pub fn is_undecided(&self) -> bool {
-        let is_simulated = self.run.backend() == Backend::Runner(ClockKind::Simulated) && !self.fell_back();
-        self.measured.status == Status::TimedOut && (is_simulated || self.measured.late == Some(true))
+        let is_simulated =
+            self.run.backend() == Backend::Runner(ClockKind::Simulated) && !self.fell_back();
+        self.measured.status == Status::TimedOut
+            && (is_simulated || self.measured.late == Some(true))
     }
 
     pub fn settings(&self) -> &Settings {
@@ -183,12 +191,18 @@ impl RunRecord {
 
     /// Returns whether the run fell back from simulated to real time.
     pub fn fell_back(&self) -> bool {
-        self.measured.clock.is_some_and(|clock| clock != self.run.backend().clock())
+        self.measured
+            .clock
+            .is_some_and(|clock| clock != self.run.backend().clock())
     }
 
     /// Returns the note to append to the engine's name if the run fell back; empty otherwise.
     pub fn fallback_suffix(&self) -> &'static str {
-        if self.fell_back() { " (fell back to real time)" } else { "" }
+        if self.fell_back() {
+            " (fell back to real time)"
+        } else {
+            ""
+        }
     }
 
     /// Returns the metrics, even if the run failed.
@@ -205,31 +219,48 @@ impl RunRecord {
     pub fn latencies(&self) -> Option<&StableLatencies> {
         let metrics = self.metrics()?;
         let has_stable_latencies = self.settings().workload.has_stable_latencies();
-        if has_stable_latencies { metrics.stable.as_ref() } else { metrics.operation_latencies.as_ref() }
+        if has_stable_latencies {
+            metrics.stable.as_ref()
+        } else {
+            metrics.operation_latencies.as_ref()
+        }
     }
 
     /// Returns a quantile of [`RunRecord::latencies`], or `None` if the run failed or lacks it.
     pub fn latency(&self, quantile: Quantile) -> Option<Duration> {
-        quantile.of(self.latencies()?).known().filter(|_| self.is_ok())
+        quantile
+            .of(self.latencies()?)
+            .known()
+            .filter(|_| self.is_ok())
     }
 
     /// Returns the distribution of stable latencies, if its percentiles are known.
     #[doc(hidden)]
     pub fn stable_distribution(&self) -> Option<&Distribution> {
-        self.measured.distribution.as_ref().filter(|distribution| !distribution.percentiles().is_empty())
+        self.measured
+            .distribution
+            .as_ref()
+            .filter(|distribution| !distribution.percentiles().is_empty())
     }
 
     /// Returns the habits that the run's messages prove.
     #[doc(hidden)]
     pub fn causes(&self) -> &Causes {
         static NONE: Causes = Causes(Vec::new());
-        self.measured.distribution.as_ref().map_or(&NONE, Distribution::causes)
+        self.measured
+            .distribution
+            .as_ref()
+            .map_or(&NONE, Distribution::causes)
     }
 
     /// Returns whether the routes of the run show that values wait in the nodes.
     #[doc(hidden)]
     pub fn holds_values_back(&self) -> bool {
-        let routes = self.measured.distribution.as_ref().and_then(|figures| figures.routes()?.as_ref().ok());
+        let routes = self
+            .measured
+            .distribution
+            .as_ref()
+            .and_then(|figures| figures.routes()?.as_ref().ok());
         routes.is_some_and(|routes| routes.wait_in_each_node_ms().is_some())
     }
 
@@ -272,7 +303,10 @@ pub(crate) fn number_repetitions(records: &mut [RunRecord]) {
     let mut counts = HashMap::new();
     for RunRecord { run, .. } in records {
         let configuration = (run.engine, run.series(), run.configuration());
-        run.repetition = *counts.entry(configuration).and_modify(|count| *count += 1).or_insert(1);
+        run.repetition = *counts
+            .entry(configuration)
+            .and_modify(|count| *count += 1)
+            .or_insert(1);
     }
 }
 
@@ -297,9 +331,21 @@ impl StableLatencies {
     /// Computes the latency quantiles of successful operations, truncated to microseconds. Returns `None` if
     /// none succeeded.
     pub fn of_operations(history: &History) -> Option<StableLatencies> {
-        let Quantiles { min, median, p95, p99, max } = operation_latencies(history)?;
+        let Quantiles {
+            min,
+            median,
+            p95,
+            p99,
+            max,
+        } = operation_latencies(history)?;
         let us = |nanos| Duration::from_micros(nanos / 1_000);
-        Some(StableLatencies { p0: us(min), p50: us(median), p95: us(p95), p99: us(p99), max: us(max) })
+        Some(StableLatencies {
+            p0: us(min),
+            p50: us(median),
+            p95: us(p95),
+            p99: us(p99),
+            max: us(max),
+        })
     }
 }
 
@@ -323,7 +369,11 @@ impl Quantile {
     /// Returns the word used in tables, legends and sentences.
     #[doc(hidden)]
     pub const fn label(self) -> &'static str {
-        if matches!(self, Quantile::P50) { "median" } else { self.name() }
+        if matches!(self, Quantile::P50) {
+            "median"
+        } else {
+            self.name()
+        }
     }
 
     /// Returns the name used in files for programs, such as `fits.csv`.
@@ -394,7 +444,11 @@ impl Outcome {
     /// stable latency of at least `recovery`. But a value that a partition merely delayed can have such a
     /// latency too. To tell the two apart, `missed` is called to count the values that are missing from final
     /// reads. If it returns `None`, values are assumed to be lost.
-    pub fn of(metrics: Metrics, recovery: Duration, missed: impl FnOnce() -> Option<usize>) -> Outcome {
+    pub fn of(
+        metrics: Metrics,
+        recovery: Duration,
+        missed: impl FnOnce() -> Option<usize>,
+    ) -> Outcome {
         let (status, reason) = match metrics.validity {
             Validity::Invalid => (Status::Invalid, metrics.complaint()),
             Validity::Unknown => (Status::Unknown, metrics.complaint()),
@@ -406,47 +460,89 @@ impl Outcome {
                 _ => (Status::Ok, String::new()),
             },
         };
-        Outcome { status, reason, metrics: Some(metrics), transient: false, cause: None }
+        Outcome {
+            status,
+            reason,
+            metrics: Some(metrics),
+            transient: false,
+            cause: None,
+        }
     }
 
     /// Judges the findings of a run whose verdict under Maelstrom this outcome has. The findings of a run that is ok
     /// become the `complaints` of its metrics.
     pub(crate) fn judged(mut self, findings: Findings) -> Outcome {
         let validity = self.metrics.as_ref().map(|metrics| metrics.validity);
-        let judgement = judge(&Evidence { findings, validity, ..Evidence::default() }, Policy::SWEEP);
+        let judgement = judge(
+            &Evidence {
+                findings,
+                validity,
+                ..Evidence::default()
+            },
+            Policy::SWEEP,
+        );
         let findings = judgement.findings();
-        if let Some(metrics) =
-            self.metrics.as_mut().filter(|_| self.status == Status::Ok && judgement.is_pass())
+        if let Some(metrics) = self
+            .metrics
+            .as_mut()
+            .filter(|_| self.status == Status::Ok && judgement.is_pass())
         {
-            let sentences: Vec<&str> =
-                judgement.reservations().map(|finding| finding.sentence.as_str()).collect();
+            let sentences: Vec<&str> = judgement
+                .reservations()
+                .map(|finding| finding.sentence.as_str())
+                .collect();
             metrics.complaints =
                 Vec::from_iter((!sentences.is_empty()).then(|| on_one_line(&sentences.join("; "))));
             return self;
         }
-        let Some(lead) = findings.first().and(judgement.lead()).or(findings.first()) else { return self };
-        self.cause =
-            Some(findings.iter().find(|finding| finding.cause.is_root()).unwrap_or(lead).cause.clone());
+        let Some(lead) = findings.first().and(judgement.lead()).or(findings.first()) else {
+            return self;
+        };
+        self.cause = Some(
+            findings
+                .iter()
+                .find(|finding| finding.cause.is_root())
+                .unwrap_or(lead)
+                .cause
+                .clone(),
+        );
         if self.metrics.is_none() && self.status != Status::Unknown {
             // The reason already says why the run was aborted.
             return self;
         }
         if self.status == Status::Ok {
-            self.status =
-                match (judgement.answer(), judgement.failures().first().map(|failure| &failure.cause)) {
-                    (_, Some(Cause::MissingValues)) => Status::LostValues,
-                    (Answer::Undecided(_), _) | (_, Some(Cause::NoFinalRead)) => Status::Unknown,
-                    _ => Status::Invalid,
-                };
+            self.status = match (
+                judgement.answer(),
+                judgement.failures().first().map(|failure| &failure.cause),
+            ) {
+                (_, Some(Cause::MissingValues)) => Status::LostValues,
+                (Answer::Undecided(_), _) | (_, Some(Cause::NoFinalRead)) => Status::Unknown,
+                _ => Status::Invalid,
+            };
         }
         // The node's own errors come first, since a table may cut the reason short.
-        let roots = findings.iter().filter(|finding| finding.cause.is_root()).map(Finding::headline);
-        let is_new =
-            |failure: &&Finding| !failure.cause.is_root() && !self.reason.contains(&failure.sentence);
-        let failure = judgement.failures().first().or(judgement.lead()).filter(is_new).map(Finding::headline);
-        let parts = roots.chain([self.reason]).chain(failure).filter(|part| !part.is_empty());
+        let roots = findings
+            .iter()
+            .filter(|finding| finding.cause.is_root())
+            .map(Finding::headline);
+        let is_new = |failure: &&Finding| {
+            !failure.cause.is_root() && !self.reason.contains(&failure.sentence)
+        };
+        let failure = judgement
+            .failures()
+            .first()
+            .or(judgement.lead())
+            .filter(is_new)
+            .map(Finding::headline);
+        let parts = roots
+            .chain([self.reason])
+            .chain(failure)
+            .filter(|part| !part.is_empty());
         let parts: Vec<String> = parts.map(|part| on_one_line(&part)).collect();
-        Outcome { reason: parts.join("; ").replace(".; ", "; "), ..self }
+        Outcome {
+            reason: parts.join("; ").replace(".; ", "; "),
+            ..self
+        }
     }
 
     pub(crate) fn cause(&self) -> Option<&Cause> {
@@ -456,12 +552,22 @@ impl Outcome {
     /// Creates the outcome of a run that failed without metrics.
     pub fn failed(status: Status, reason: impl Into<String>) -> Outcome {
         assert_ne!(status, Status::Ok, "a run without figures cannot be ok");
-        Outcome { status, reason: reason.into(), metrics: None, transient: false, cause: None }
+        Outcome {
+            status,
+            reason: reason.into(),
+            metrics: None,
+            transient: false,
+            cause: None,
+        }
     }
 
     /// Marks the failure as [`Status::RunnerFailed`] and worth retrying.
     pub fn transient(self) -> Outcome {
-        Outcome { transient: true, status: Status::RunnerFailed, ..self }
+        Outcome {
+            transient: true,
+            status: Status::RunnerFailed,
+            ..self
+        }
     }
 
     /// Appends `detail` to the reason.
@@ -475,7 +581,10 @@ impl Outcome {
 
     /// Marks the failure as [transient](Outcome::transient) and replaces its reason.
     pub fn excused(self, reason: String) -> Outcome {
-        Outcome { reason, ..self.transient() }
+        Outcome {
+            reason,
+            ..self.transient()
+        }
     }
 
     /// Returns whether the run should be retried, because the node did not cause the failure.
@@ -503,7 +612,10 @@ fn lost_values(slowest: Duration, missed: Option<usize>) -> String {
         Some(missed) => format!("{} {}", count(missed, "value"), were(missed)),
         None => "some value was".to_owned(),
     };
-    format!("a stable latency of {} ms: {values} still missing from a final read", slowest.as_millis())
+    format!(
+        "a stable latency of {} ms: {values} still missing from a final read",
+        slowest.as_millis()
+    )
 }
 
 #[cfg(test)]

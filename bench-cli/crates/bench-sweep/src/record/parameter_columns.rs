@@ -27,17 +27,29 @@ impl ParameterColumn {
     fn named(name: &str) -> Option<ParameterColumn> {
         let name = name.strip_prefix(PREFIX)?;
         let bare = name.strip_suffix(UNIT);
-        Some(ParameterColumn { parameter: bare.unwrap_or(name).to_owned(), in_ms: bare.is_some() })
+        Some(ParameterColumn {
+            parameter: bare.unwrap_or(name).to_owned(),
+            in_ms: bare.is_some(),
+        })
     }
 
     fn name(&self) -> String {
-        format!("{PREFIX}{}{}", self.parameter, if self.in_ms { UNIT } else { "" })
+        format!(
+            "{PREFIX}{}{}",
+            self.parameter,
+            if self.in_ms { UNIT } else { "" }
+        )
     }
 
     /// Returns the cell for `run`. Whole numbers are written without a decimal point, so that CSV readers
     /// infer an integer column.
     fn cell(&self, run: &RunSpec) -> Cell {
-        match run.parameters.iter().find(|(name, _)| *name == self.parameter).map(|(_, value)| value) {
+        match run
+            .parameters
+            .iter()
+            .find(|(name, _)| *name == self.parameter)
+            .map(|(_, value)| value)
+        {
             None => Cell::Empty,
             Some(Value::Duration(duration)) => Cell::count(Some(duration.as_millis())),
             Some(value @ Value::Number(number)) => match value.as_count() {
@@ -65,7 +77,10 @@ impl ParameterColumns {
         for (name, value) in runs.into_iter().flat_map(|run| &run.parameters) {
             if !columns.iter().any(|column| column.parameter == *name) {
                 let in_ms = value.as_duration().is_some();
-                columns.push(ParameterColumn { parameter: name.clone(), in_ms });
+                columns.push(ParameterColumn {
+                    parameter: name.clone(),
+                    in_ms,
+                });
             }
         }
         columns.sort_by(|a, b| a.parameter.cmp(&b.parameter));
@@ -74,7 +89,12 @@ impl ParameterColumns {
 
     /// Picks the parameter columns out of a file's column names.
     pub fn among<'a>(names: impl IntoIterator<Item = &'a str>) -> ParameterColumns {
-        ParameterColumns(names.into_iter().filter_map(ParameterColumn::named).collect())
+        ParameterColumns(
+            names
+                .into_iter()
+                .filter_map(ParameterColumn::named)
+                .collect(),
+        )
     }
 
     pub fn names(&self) -> impl Iterator<Item = String> + '_ {
@@ -122,15 +142,24 @@ mod tests {
         let parameters = vec![
             ("fanout".to_owned(), Value::count(3)),
             ("mode".to_owned(), Value::word("push, \"pull\"")),
-            ("period".to_owned(), Value::Duration(Duration::from_millis(1500))),
+            (
+                "period".to_owned(),
+                Value::Duration(Duration::from_millis(1500)),
+            ),
             ("share".to_owned(), Value::number(0.25)),
         ];
         let record = example(50, 1).with(|record| record.run.parameters = parameters);
         let own = ParameterColumns::of([&record.run]);
         let header = columns::header(&own);
-        assert!(header.contains(",warning,param_fanout,param_mode,param_period_ms,param_share,"), "{header}");
+        assert!(
+            header.contains(",warning,param_fanout,param_mode,param_period_ms,param_share,"),
+            "{header}"
+        );
         let line = String::from_utf8(columns::line(&record, &own)).unwrap();
-        assert!(line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25,,\n"), "{line}");
+        assert!(
+            line.ends_with(",3,\"push, \"\"pull\"\"\",1500,0.25,,\n"),
+            "{line}"
+        );
         let rows = crate::record::csv_file::parse(&format!("{header}\n{line}")).unwrap();
         assert_eq!(rows.records[0].run, record.run);
         assert_eq!(ParameterColumns::among(header.split(',')), own);

@@ -68,7 +68,11 @@ impl Metrics {
             ));
         }
         parts.extend(self.complaints.iter().cloned());
-        if parts.is_empty() { "no checker says why".to_owned() } else { parts.join("; ") }
+        if parts.is_empty() {
+            "no checker says why".to_owned()
+        } else {
+            parts.join("; ")
+        }
     }
 }
 
@@ -88,10 +92,11 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     );
     let text = text::decode(bytes)
         .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
-    let results =
-        results_edn::parse(&text).map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
-    metrics(&results, workload)
-        .map_err(|problem| anyhow!("{shown} does not hold the results of a {workload} run: {problem}"))
+    let results = results_edn::parse(&text)
+        .map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
+    metrics(&results, workload).map_err(|problem| {
+        anyhow!("{shown} does not hold the results of a {workload} run: {problem}")
+    })
 }
 
 #[doc(hidden)]
@@ -102,7 +107,9 @@ pub use self::metrics as figures;
 /// # Errors
 /// If `results` are not the complete results of a run of this workload.
 pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, String> {
-    let Value::Map(_) = results else { return Err("it is not a map".to_owned()) };
+    let Value::Map(_) = results else {
+        return Err("it is not a map".to_owned());
+    };
     let validity = ResultField::new(results, &[":valid?"]).validity()?;
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
@@ -116,7 +123,12 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         let reason = reason.trim_start_matches("Assert failed: ");
         let complaints = vec![format!("Maelstrom cannot check this run: {reason}")];
         let counts = if workload.is_set() { u64::MISSING } else { 0 };
-        return Ok(Metrics { validity, complaints, ..Metrics::default() }.with_value_counts(counts));
+        return Ok(Metrics {
+            validity,
+            complaints,
+            ..Metrics::default()
+        }
+        .with_value_counts(counts));
     }
     let count = |path: &[&str]| ResultField::new(results, path).count();
     let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);
@@ -140,7 +152,9 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
             .optional(ResultField::latencies)?;
         if metrics.stable.is_some() != (metrics.stable_count > 0) {
-            return Err(":stable-latencies and :stable-count in :workload contradict each other".to_owned());
+            return Err(
+                ":stable-latencies and :stable-count in :workload contradict each other".to_owned(),
+            );
         }
     }
     if metrics.operations > 0 && metrics.msgs_per_op.is_none() {
@@ -158,7 +172,10 @@ struct ResultField<'a> {
 
 impl<'a> ResultField<'a> {
     fn new(root: &'a Value, path: &[&str]) -> ResultField<'a> {
-        ResultField { path: path.join(" "), value: root.at(path) }
+        ResultField {
+            path: path.join(" "),
+            value: root.at(path),
+        }
     }
 
     fn mismatch(&self, expected: &str) -> String {
@@ -172,7 +189,10 @@ impl<'a> ResultField<'a> {
     }
 
     /// Applies `read` unless the field is missing or nil.
-    fn optional<T>(self, read: impl FnOnce(Self) -> Result<T, String>) -> Result<Option<T>, String> {
+    fn optional<T>(
+        self,
+        read: impl FnOnce(Self) -> Result<T, String>,
+    ) -> Result<Option<T>, String> {
         match self.value {
             None | Some(Value::Nil) => Ok(None),
             Some(_) => read(self).map(Some),
@@ -189,7 +209,9 @@ impl<'a> ResultField<'a> {
     }
 
     fn count(self) -> Result<u64, String> {
-        self.value.and_then(as_count).ok_or_else(|| self.mismatch("a count"))
+        self.value
+            .and_then(as_count)
+            .ok_or_else(|| self.mismatch("a count"))
     }
 
     fn ratio(self) -> Result<f64, String> {
@@ -202,8 +224,13 @@ impl<'a> ResultField<'a> {
 
     fn latencies(self) -> Result<StableLatencies, String> {
         let quantile = |keys: [&str; 2]| {
-            let value = self.value.and_then(|map| keys.iter().find_map(|&key| map.get(key)));
-            let field = ResultField { path: format!("{} {}", self.path, keys[0]), value };
+            let value = self
+                .value
+                .and_then(|map| keys.iter().find_map(|&key| map.get(key)));
+            let field = ResultField {
+                path: format!("{} {}", self.path, keys[0]),
+                value,
+            };
             field.count().map(Duration::from_millis)
         };
         let latencies = StableLatencies {
@@ -213,7 +240,13 @@ impl<'a> ResultField<'a> {
             p99: quantile(["0.99", "99/100"])?,
             max: quantile(["1", "1.0"])?,
         };
-        let StableLatencies { p0, p50, p95, p99, max } = latencies;
+        let StableLatencies {
+            p0,
+            p50,
+            p95,
+            p99,
+            max,
+        } = latencies;
         if [p0, p50, p95, p99, max].is_sorted() {
             Ok(latencies)
         } else {
@@ -239,7 +272,9 @@ fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
                 Value::Bool(false) => "invalid",
                 _ => "unknown",
             };
-            let detail = first_message(result).map(|text| format!(" ({text})")).unwrap_or_default();
+            let detail = first_message(result)
+                .map(|text| format!(" ({text})"))
+                .unwrap_or_default();
             Some(format!("{name} is {verdict}{detail}"))
         })
         .collect();
@@ -262,7 +297,12 @@ fn first_message(value: &Value) -> Option<String> {
 
 fn shortened(text: &str) -> String {
     const MAX_CHARS: usize = 160;
-    text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(MAX_CHARS).collect()
+    text.split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .chars()
+        .take(MAX_CHARS)
+        .collect()
 }
 
 #[cfg(test)]
@@ -273,7 +313,8 @@ mod tests {
         metrics(&results_edn::parse(text).unwrap(), WorkloadKind::Broadcast)
     }
 
-    const COMPLETE: &str = "{:stats {:count 10 :fail-count 1 :info-count 0} :availability {:ok-fraction 0.9}
+    const COMPLETE: &str =
+        "{:stats {:count 10 :fail-count 1 :info-count 0} :availability {:ok-fraction 0.9}
         :net {:all {:msgs-per-op 3.5} :servers {:msgs-per-op 1}}
         :workload {:valid? true :attempt-count 5 :stable-count 5 :lost-count 0 :never-read-count 0
                    :stable-latencies {0 0, 0.5 10, 0.95 20, 0.99 30, 1 40}}
@@ -284,7 +325,10 @@ mod tests {
         let metrics = parse(COMPLETE).unwrap();
         assert_eq!(metrics.validity, Validity::Valid);
         assert_eq!((metrics.operations, metrics.fail_count), (10, 1));
-        assert_eq!((metrics.msgs_per_op, metrics.msgs_per_op_all), (Some(1.0), Some(3.5)));
+        assert_eq!(
+            (metrics.msgs_per_op, metrics.msgs_per_op_all),
+            (Some(1.0), Some(3.5))
+        );
         assert_eq!(metrics.stable.unwrap().p95, Duration::from_millis(20));
     }
 
@@ -292,18 +336,42 @@ mod tests {
     fn a_missing_or_wrong_metric_is_named() {
         for (from, to, problem) in [
             ("        :valid? true}", "}", ":valid? is missing"),
-            (":valid? true}", ":valid? :maybe}", ":valid? should be true, false or :unknown, not :maybe"),
+            (
+                ":valid? true}",
+                ":valid? :maybe}",
+                ":valid? should be true, false or :unknown, not :maybe",
+            ),
             (":lost-count 0", "", ":workload :lost-count is missing"),
-            (":lost-count 0", ":lost-count \"0\"", ":workload :lost-count should be a count, not \"0\""),
-            (":count 10", ":count 9.6", ":stats :count should be a count, not 9.6"),
-            (":count 10", ":count -1", ":stats :count should be a count, not -1"),
-            (" 0.95 20,", "", ":workload :stable-latencies 0.95 is missing"),
+            (
+                ":lost-count 0",
+                ":lost-count \"0\"",
+                ":workload :lost-count should be a count, not \"0\"",
+            ),
+            (
+                ":count 10",
+                ":count 9.6",
+                ":stats :count should be a count, not 9.6",
+            ),
+            (
+                ":count 10",
+                ":count -1",
+                ":stats :count should be a count, not -1",
+            ),
+            (
+                " 0.95 20,",
+                "",
+                ":workload :stable-latencies 0.95 is missing",
+            ),
             (
                 "{:msgs-per-op 1}",
                 "{:msgs-per-op -1.0}",
                 ":net :servers :msgs-per-op should be a number of at least 0, not -1.0",
             ),
-            ("{:msgs-per-op 1}", "{}", ":net :servers has no :msgs-per-op although there were operations"),
+            (
+                "{:msgs-per-op 1}",
+                "{}",
+                ":net :servers has no :msgs-per-op although there were operations",
+            ),
             (
                 ":stable-count 5",
                 ":stable-count 0",
@@ -313,7 +381,11 @@ mod tests {
             assert!(COMPLETE.contains(from), "{from}");
             assert_eq!(parse(&COMPLETE.replace(from, to)).unwrap_err(), problem);
         }
-        assert!(parse(&COMPLETE.replace("0.95 20", "0.95 50")).unwrap_err().contains("in rising order"));
+        assert!(
+            parse(&COMPLETE.replace("0.95 20", "0.95 50"))
+                .unwrap_err()
+                .contains("in rising order")
+        );
         assert_eq!(parse("[1 2]").unwrap_err(), "it is not a map");
     }
 
@@ -327,8 +399,7 @@ mod tests {
         );
         let metrics = metrics.unwrap();
         assert_eq!(metrics.validity, Validity::Unknown);
-        let reason =
-            "Maelstrom cannot check this run: History includes a mix of different types for transaction keys";
+        let reason = "Maelstrom cannot check this run: History includes a mix of different types for transaction keys";
         assert_eq!(metrics.complaint(), reason);
     }
 }

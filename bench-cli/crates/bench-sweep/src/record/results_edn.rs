@@ -44,12 +44,19 @@ pub(crate) fn parse(text: &str) -> anyhow::Result<Value> {
     let guarded = Guard::new(text).rewrite()?;
     let read = move || to_value(guarded.parse::<Edn>().map_err(anyhow::Error::msg)?);
     let parser = thread::Builder::new().stack_size(STACK_BYTES).spawn(read)?;
-    parser.join().unwrap_or_else(|_| anyhow::bail!("edn-rs panicked"))
+    parser
+        .join()
+        .unwrap_or_else(|_| anyhow::bail!("edn-rs panicked"))
 }
 
 /// Converts the output of `edn-rs`, and resolves the tags that the guard wrote.
 fn to_value(edn: Edn) -> anyhow::Result<Value> {
-    let to_values = |items: Vec<Edn>| items.into_iter().map(to_value).collect::<anyhow::Result<Vec<_>>>();
+    let to_values = |items: Vec<Edn>| {
+        items
+            .into_iter()
+            .map(to_value)
+            .collect::<anyhow::Result<Vec<_>>>()
+    };
     Ok(match edn {
         Edn::Nil => Value::Nil,
         Edn::Bool(value) => Value::Bool(value),
@@ -99,7 +106,12 @@ struct Collection<'a> {
 
 impl<'a> Guard<'a> {
     fn new(text: &'a str) -> Guard<'a> {
-        Guard { text, position: 0, open: Vec::new(), output: String::with_capacity(text.len()) }
+        Guard {
+            text,
+            position: 0,
+            open: Vec::new(),
+            output: String::with_capacity(text.len()),
+        }
     }
 
     /// Rewrites the whole text into the form that is passed to `edn-rs`, with exactly one space after each
@@ -108,11 +120,21 @@ impl<'a> Guard<'a> {
         loop {
             let Some(start) = self.step()? else { continue };
             self.output.push(' ');
-            let Some(parent) = self.open.last_mut() else { break };
+            let Some(parent) = self.open.last_mut() else {
+                break;
+            };
             let source = &self.text[start..self.position];
             parent.len += 1;
-            if parent.len % 2 == 1 && parent.keys.as_mut().is_some_and(|keys| !keys.insert(source)) {
-                return Err(self.error(start, format!("the key {source} for the second time in one map")));
+            if parent.len % 2 == 1
+                && parent
+                    .keys
+                    .as_mut()
+                    .is_some_and(|keys| !keys.insert(source))
+            {
+                return Err(self.error(
+                    start,
+                    format!("the key {source} for the second time in one map"),
+                ));
             }
         }
         match self.peek() {
@@ -140,7 +162,9 @@ impl<'a> Guard<'a> {
                 return Err(self.error(self.position, "a '#' form that Maelstrom does not write"));
             }
             Some(b'\\') => {
-                return Err(self.error(self.position, "a character, which Maelstrom does not write"));
+                return Err(
+                    self.error(self.position, "a character, which Maelstrom does not write")
+                );
             }
             Some(b'"') => self.string()?,
             Some(_) => self.token()?,
@@ -177,7 +201,9 @@ impl<'a> Guard<'a> {
             self.take_token();
             match self.peek() {
                 None => return Err(self.error(tag, "a tag without a value; the text is cut off")),
-                Some(b')' | b']' | b'}') => return Err(self.error(self.position, "a tag without a value")),
+                Some(b')' | b']' | b'}') => {
+                    return Err(self.error(self.position, "a tag without a value"));
+                }
                 Some(_) => {}
             }
         }
@@ -189,7 +215,13 @@ impl<'a> Guard<'a> {
             return Err(self.error(self.position, format!("nested more than {MAX_DEPTH} deep")));
         }
         let keys = (opening == MAP).then(FxHashSet::default);
-        self.open.push(Collection { bracket: self.position, start, close, len: 0, keys });
+        self.open.push(Collection {
+            bracket: self.position,
+            start,
+            close,
+            len: 0,
+            keys,
+        });
         self.output.push_str(opening);
         self.position += 1;
         Ok(())
@@ -202,9 +234,9 @@ impl<'a> Guard<'a> {
             Some(Collection { close, .. }) if close != bracket => {
                 format!("'{bracket}' where '{close}' should close")
             }
-            Some(Collection { keys: Some(_), len, .. }) if len % 2 == 1 => {
-                "a map with a key that has no value".to_owned()
-            }
+            Some(Collection {
+                keys: Some(_), len, ..
+            }) if len % 2 == 1 => "a map with a key that has no value".to_owned(),
             Some(Collection { start, .. }) => {
                 self.output.push(if bracket == ')' { ')' } else { ']' });
                 self.position += 1;
@@ -246,7 +278,10 @@ impl<'a> Guard<'a> {
                 Some(special @ ('\\' | '"')) => self.output.extend(['\\', special]),
                 Some(plain) => self.output.push(plain),
                 None => {
-                    return Err(self.error(end - 1, format!("\"\\{escape}\" is not an escape in a string")));
+                    return Err(self.error(
+                        end - 1,
+                        format!("\"\\{escape}\" is not an escape in a string"),
+                    ));
                 }
             }
         }
@@ -260,14 +295,21 @@ impl<'a> Guard<'a> {
         let number = token.strip_suffix(['N', 'M']).unwrap_or(token);
         let unsigned = number.strip_prefix(['+', '-']).unwrap_or(number);
         let is_number = unsigned.starts_with(|c: char| c.is_ascii_digit());
-        let is_ratio = || unsigned.split_once('/').is_some_and(|(p, q)| is_digits(p) && is_digits(q));
+        let is_ratio = || {
+            unsigned
+                .split_once('/')
+                .is_some_and(|(p, q)| is_digits(p) && is_digits(q))
+        };
         match token {
             "##NaN" | "##Inf" | "##-Inf" => self.output.extend(["#float \"", &token[2..], "\""]),
             _ if number.parse::<i64>().is_ok() => self.output.push_str(number),
             _ if is_digits(unsigned) => {
-                self.output.extend(["#integer \"", number.trim_start_matches('+'), "\""]);
+                self.output
+                    .extend(["#integer \"", number.trim_start_matches('+'), "\""]);
             }
-            _ if is_number && (is_ratio() || number.parse::<f64>().is_ok()) => self.output.push_str(number),
+            _ if is_number && (is_ratio() || number.parse::<f64>().is_ok()) => {
+                self.output.push_str(number)
+            }
             _ if !is_number && is_keyword_or_symbol(token) => self.output.push_str(token),
             _ => {
                 let shown: String = token.chars().take(40).collect();
@@ -280,15 +322,21 @@ impl<'a> Guard<'a> {
     fn unexpected_end(&self) -> ReadError {
         match self.open.last() {
             None => self.error(self.position, "no value at all; the text is empty"),
-            Some(Collection { bracket, close, .. }) => self
-                .error(*bracket, format!("opened here and never closed by '{close}'; the text is cut off")),
+            Some(Collection { bracket, close, .. }) => self.error(
+                *bracket,
+                format!("opened here and never closed by '{close}'; the text is cut off"),
+            ),
         }
     }
 
     fn error(&self, position: usize, problem: impl Into<String>) -> ReadError {
         let before = &self.text[..position];
         let column = before.chars().rev().take_while(|&c| c != '\n').count() + 1;
-        ReadError { line: before.matches('\n').count() + 1, column, problem: problem.into() }
+        ReadError {
+            line: before.matches('\n').count() + 1,
+            column,
+            problem: problem.into(),
+        }
     }
 }
 

@@ -40,7 +40,12 @@ impl SideRow for Followed {
 
     fn fields(&self) -> Vec<String> {
         let text = |text: &str| Cell::from(text).field();
-        let Routes { median, last_wait_ms, slowest, messages } = match self {
+        let Routes {
+            median,
+            last_wait_ms,
+            slowest,
+            messages,
+        } = match self {
             Ok(routes) => routes,
             Err(why) => return [vec![String::new(); 12], vec![text(why), String::new()]].concat(),
         };
@@ -49,21 +54,39 @@ impl SideRow for Followed {
         };
         let mut fields = [cost(median), cost(&slowest.cost)].concat();
         fields.extend([slowest.value.to_string(), text(&slowest.nodes.join(" "))]);
-        fields.extend([messages.new, messages.known, messages.empty].map(|count| count.to_string()));
-        fields.extend([text(&messages.empty_type), String::new(), last_wait_ms.to_string()]);
+        fields
+            .extend([messages.new, messages.known, messages.empty].map(|count| count.to_string()));
+        fields.extend([
+            text(&messages.empty_type),
+            String::new(),
+            last_wait_ms.to_string(),
+        ]);
         fields
     }
 
     fn parse(fields: &[&str]) -> Result<Followed, String> {
         // R writes `NA` for a missing value.
-        let text = |index: usize| if fields[index] == "NA" { "" } else { cell::unescaped(fields[index]) };
+        let text = |index: usize| {
+            if fields[index] == "NA" {
+                ""
+            } else {
+                cell::unescaped(fields[index])
+            }
+        };
         if !text(12).is_empty() {
             return Ok(Err(text(12).to_owned()));
         }
         // pandas writes `5.0` in a column that has an empty field.
         let number = |index: usize| {
-            let number = cell::number(fields[index]).ok().and_then(|text| text.parse::<f64>().ok());
-            number.ok_or_else(|| format!("column {}: {:?} is not a number", COLUMNS[index], fields[index]))
+            let number = cell::number(fields[index])
+                .ok()
+                .and_then(|text| text.parse::<f64>().ok());
+            number.ok_or_else(|| {
+                format!(
+                    "column {}: {:?} is not a number",
+                    COLUMNS[index], fields[index]
+                )
+            })
         };
         let count = |index: usize| number(index).map(|number| number as u64);
         let cost = |first: usize| {
@@ -77,7 +100,11 @@ impl SideRow for Followed {
         Ok(Ok(Routes {
             median: cost(0)?,
             last_wait_ms: if text(13).is_empty() { 0 } else { count(13)? },
-            slowest: Slowest { value: number(6)? as i64, nodes, cost: cost(3)? },
+            slowest: Slowest {
+                value: number(6)? as i64,
+                nodes,
+                cost: cost(3)?,
+            },
             messages: MessageUses {
                 new: count(8)?,
                 known: count(9)?,
@@ -94,17 +121,36 @@ mod tests {
 
     #[test]
     fn a_row_reads_back_and_its_text_is_no_formula() {
-        let cost = |hops| Cost { hops, waited_ms: 30, network_ms: 200 };
+        let cost = |hops| Cost {
+            hops,
+            waited_ms: 30,
+            network_ms: 200,
+        };
         let routes = Routes {
             median: cost(2),
             last_wait_ms: 70,
-            slowest: Slowest { value: 17, nodes: vec!["n1".to_owned(), "n0".to_owned()], cost: cost(1) },
-            messages: MessageUses { new: 3, known: 4, empty: 5, empty_type: "=ack".to_owned() },
+            slowest: Slowest {
+                value: 17,
+                nodes: vec!["n1".to_owned(), "n0".to_owned()],
+                cost: cost(1),
+            },
+            messages: MessageUses {
+                new: 3,
+                known: 4,
+                empty: 5,
+                empty_type: "=ack".to_owned(),
+            },
         };
         for row in [Ok(routes), Err("why".to_owned())] {
             let fields = row.fields();
-            assert!(fields.iter().all(|field| !field.starts_with('=')), "{fields:?}");
-            assert_eq!(Followed::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()), Ok(row));
+            assert!(
+                fields.iter().all(|field| !field.starts_with('=')),
+                "{fields:?}"
+            );
+            assert_eq!(
+                Followed::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()),
+                Ok(row)
+            );
         }
     }
 }

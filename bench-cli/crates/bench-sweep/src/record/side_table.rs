@@ -56,9 +56,16 @@ impl<R: SideRow> SideTable<R> {
         warnings: &mut Vec<String>,
     ) -> anyhow::Result<Option<SideTable<R>>> {
         let path = folder.join(R::FILE);
-        let mut table = SideTable { path: path.clone(), file: None, parameters, rows: PhantomData };
+        let mut table = SideTable {
+            path: path.clone(),
+            file: None,
+            parameters,
+            rows: PhantomData,
+        };
         if let Some(problem) = foreign::<R>(&path) {
-            warnings.push(format!("{problem}; it stays as it is, and gets no rows of new runs"));
+            warnings.push(format!(
+                "{problem}; it stays as it is, and gets no rows of new runs"
+            ));
             return Ok(None);
         }
         if !path.exists() {
@@ -68,15 +75,22 @@ impl<R: SideRow> SideTable<R> {
         let loss = file.read(|text| {
             let lines = parse::<R>(text).map_err(anyhow::Error::msg)?;
             let rows = lines.rows.iter().map(|(record, row)| (&record.run, row));
-            let column = lines.more.iter().find(|name| table.parameters.names().all(|own| own != **name));
+            let column = lines
+                .more
+                .iter()
+                .find(|name| table.parameters.names().all(|own| own != **name));
             let column = column.filter(|_| !lines.rows.is_empty());
-            let column = column.map(|name| format!("{} has an unknown column {name:?}", path.display()));
+            let column =
+                column.map(|name| format!("{} has an unknown column {name:?}", path.display()));
             Ok((damage(&path, &lines).or(column), table.lines(rows, true)))
         })?;
         if let Some(loss) = loss {
             let backup = back_up(&path)?;
             file.append(b"", false)?;
-            warnings.push(format!("{loss}; the file is kept as {}, and rewritten", backup.display()));
+            warnings.push(format!(
+                "{loss}; the file is kept as {}, and rewritten",
+                backup.display()
+            ));
         }
         table.file = Some(file);
         Ok(Some(table))
@@ -87,7 +101,10 @@ impl<R: SideRow> SideTable<R> {
         if rows::<R>(records).next().is_none() {
             return Ok(());
         }
-        let lines = self.lines(rows(records), self.file.as_ref().is_none_or(TableFile::is_empty));
+        let lines = self.lines(
+            rows(records),
+            self.file.as_ref().is_none_or(TableFile::is_empty),
+        );
         self.file()?.append(&lines, false)
     }
 
@@ -95,14 +112,21 @@ impl<R: SideRow> SideTable<R> {
     pub(super) fn create(&mut self) -> anyhow::Result<()> {
         let header = self.lines(std::iter::empty(), true);
         let file = self.file()?;
-        if file.is_empty() { file.append(&header, false) } else { Ok(()) }
+        if file.is_empty() {
+            file.append(&header, false)
+        } else {
+            Ok(())
+        }
     }
 
     /// Replaces the rows that `records` have atomically. Other rows follow them, since this may be their only copy.
     pub(super) fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
-        let replaced: HashSet<RunSpec> = rows::<R>(records).map(|(run, _)| run.identity()).collect();
+        let replaced: HashSet<RunSpec> =
+            rows::<R>(records).map(|(run, _)| run.identity()).collect();
         let stored = text_of(&self.path).and_then(|text| parse::<R>(&text));
-        let stored = stored.map_err(|problem| anyhow::Error::msg(unreadable(&self.path, &problem)))?.rows;
+        let stored = stored
+            .map_err(|problem| anyhow::Error::msg(unreadable(&self.path, &problem)))?
+            .rows;
         let others = stored.iter().map(|(record, row)| (&record.run, row));
         let others = others.filter(|(run, _)| !replaced.contains(&run.identity()));
         let lines = self.lines(rows(records).chain(others), true);
@@ -113,12 +137,19 @@ impl<R: SideRow> SideTable<R> {
     }
 
     fn file(&mut self) -> anyhow::Result<&mut TableFile> {
-        let file = self.file.take().map_or_else(|| TableFile::open(&self.path), Ok)?;
+        let file = self
+            .file
+            .take()
+            .map_or_else(|| TableFile::open(&self.path), Ok)?;
         Ok(self.file.insert(file))
     }
 
     /// Encodes `rows` as CSV lines, optionally preceded by the header.
-    fn lines<'a>(&self, rows: impl Iterator<Item = (&'a RunSpec, &'a R)>, with_header: bool) -> Vec<u8>
+    fn lines<'a>(
+        &self,
+        rows: impl Iterator<Item = (&'a RunSpec, &'a R)>,
+        with_header: bool,
+    ) -> Vec<u8>
     where
         R: 'a,
     {
@@ -127,29 +158,52 @@ impl<R: SideRow> SideTable<R> {
             columns::arranged(columns::identity(), |column| column.name.to_owned(), own)
         });
         let rows = rows.map(|(run, row)| {
-            let record = RunRecord { run: run.clone(), ..columns::blank() };
-            let own = self.parameters.cells(run).map(|cell| cell.field()).chain(row.fields());
-            columns::arranged(columns::identity(), |column| column.cell(&record).field(), own)
+            let record = RunRecord {
+                run: run.clone(),
+                ..columns::blank()
+            };
+            let own = self
+                .parameters
+                .cells(run)
+                .map(|cell| cell.field())
+                .chain(row.fields());
+            columns::arranged(
+                columns::identity(),
+                |column| column.cell(&record).field(),
+                own,
+            )
         });
-        header.into_iter().chain(rows).flat_map(columns::encoded).collect()
+        header
+            .into_iter()
+            .chain(rows)
+            .flat_map(columns::encoded)
+            .collect()
     }
 }
 
-fn rows<'a, R: SideRow + 'a>(records: &'a [RunRecord]) -> impl Iterator<Item = (&'a RunSpec, &'a R)> {
-    records.iter().filter_map(|record| Some((&record.run, R::of(record)?)))
+fn rows<'a, R: SideRow + 'a>(
+    records: &'a [RunRecord],
+) -> impl Iterator<Item = (&'a RunSpec, &'a R)> {
+    records
+        .iter()
+        .filter_map(|record| Some((&record.run, R::of(record)?)))
 }
 
 /// Copies the file to the first free name of the form `routes.csv.1.bak`.
 fn back_up(path: &Path) -> anyhow::Result<PathBuf> {
     let mut names = (1..u32::MAX).map(|number| path.with_extension(format!("csv.{number}.bak")));
-    let backup = names.find(|name| !name.exists()).context("there are too many backups")?;
+    let backup = names
+        .find(|name| !name.exists())
+        .context("there are too many backups")?;
     fs::copy(path, &backup).with_context(|| format!("cannot write {}", backup.display()))?;
     Ok(backup)
 }
 
 /// Says why the file at `path` is not a side table of `R`, not even a damaged one. `None` if it is, or is missing.
 pub(super) fn foreign<R: SideRow>(path: &Path) -> Option<String> {
-    let problem = text_of(path).and_then(|text| find::<R>(&text).map(drop)).err()?;
+    let problem = text_of(path)
+        .and_then(|text| find::<R>(&text).map(drop))
+        .err()?;
     Some(unreadable(path, &problem))
 }
 
@@ -162,10 +216,15 @@ fn damage<R>(path: &Path, lines: &Lines<R>) -> Option<String> {
     let path = path.display();
     match lines.unread.first() {
         Some(first) => {
-            let all = count(lines.unread.len() + usize::from(lines.torn.is_some()), "line");
+            let all = count(
+                lines.unread.len() + usize::from(lines.torn.is_some()),
+                "line",
+            );
             Some(format!("{all} of {path} cannot be read ({first})"))
         }
-        None => lines.torn.map(|line| format!("line {line} of {path} is cut off")),
+        None => lines
+            .torn
+            .map(|line| format!("line {line} of {path} is cut off")),
     }
 }
 
@@ -184,25 +243,42 @@ pub(super) fn read<R: SideRow>(folder: &Path, records: &[RunRecord]) -> Contents
     let lines = match text_of(&path).and_then(|text| parse::<R>(&text)) {
         Ok(lines) => lines,
         Err(problem) => {
-            return Contents { rows: Vec::new(), unread: 1, warning: Some(unreadable(&path, &problem)) };
+            return Contents {
+                rows: Vec::new(),
+                unread: 1,
+                warning: Some(unreadable(&path, &problem)),
+            };
         }
     };
-    let (unread, damage) = (lines.unread.len() + usize::from(lines.torn.is_some()), damage(&path, &lines));
-    let rows: Vec<_> = lines.rows.into_iter().map(|(record, row)| (record.run.identity(), row)).collect();
+    let (unread, damage) = (
+        lines.unread.len() + usize::from(lines.torn.is_some()),
+        damage(&path, &lines),
+    );
+    let rows: Vec<_> = lines
+        .rows
+        .into_iter()
+        .map(|(record, row)| (record.run.identity(), row))
+        .collect();
     let unmatched = unmatched(&rows, records);
     let warning = damage.or_else(|| {
         let rows = count(unmatched, "row");
         (unmatched > 0).then(|| format!("no run has the settings of {rows} of {}", path.display()))
     });
-    Contents { rows, unread: unread + unmatched, warning }
+    Contents {
+        rows,
+        unread: unread + unmatched,
+        warning,
+    }
 }
 
 /// Counts the rows that belong to none of `records`, if an ok run lacks its row: the columns that identify it may have
 /// been edited. Otherwise such rows are harmless, and left by a crash or by runs that the user has deleted.
 fn unmatched<R>(rows: &[(RunSpec, R)], records: &[RunRecord]) -> usize {
     let mut runs: HashSet<&RunSpec> = rows.iter().map(|(run, _)| run).collect();
-    let lacking =
-        records.iter().filter(|record| !runs.remove(&record.run.identity()) && record.is_ok()).count();
+    let lacking = records
+        .iter()
+        .filter(|record| !runs.remove(&record.run.identity()) && record.is_ok())
+        .count();
     if lacking > 0 { runs.len() } else { 0 }
 }
 
@@ -219,7 +295,9 @@ fn find<R: SideRow>(text: &str) -> Result<Option<Table<'_>>, String> {
         return Ok(None);
     }
     let table = Table::find(text, &REQUIRED).or_else(|_| Table::find(text, &[R::MARK]));
-    table.map(Some).map_err(|column| format!("there is no column {column:?}"))
+    table
+        .map(Some)
+        .map_err(|column| format!("there is no column {column:?}"))
 }
 
 fn parse<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
@@ -227,11 +305,21 @@ fn parse<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
 }
 
 fn parse_lines<R: SideRow>(text: &str) -> Result<Lines<R>, String> {
-    let Some(table) = find::<R>(text)? else { return Ok(Lines::default()) };
-    let own: Vec<String> = R::columns().into_iter().chain(REQUIRED.map(str::to_owned)).collect();
+    let Some(table) = find::<R>(text)? else {
+        return Ok(Lines::default());
+    };
+    let own: Vec<String> = R::columns()
+        .into_iter()
+        .chain(REQUIRED.map(str::to_owned))
+        .collect();
     // A row that is cut within its last field is not repeated, as one of `sweep.csv` is, so a guess that it may be
     // would lose complete rows.
-    Ok(Lines::parse(&table, &own, |fields| R::parse(&fields[..fields.len() - REQUIRED.len()]), false))
+    Ok(Lines::parse(
+        &table,
+        &own,
+        |fields| R::parse(&fields[..fields.len() - REQUIRED.len()]),
+        false,
+    ))
 }
 
 #[cfg(test)]

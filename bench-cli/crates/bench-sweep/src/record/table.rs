@@ -28,7 +28,10 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// If there is no such header, returns the first required column that the best candidate lacks.
-    pub(super) fn find(text: &'a str, required: &[&'static str]) -> Result<Table<'a>, &'static str> {
+    pub(super) fn find(
+        text: &'a str,
+        required: &[&'static str],
+    ) -> Result<Table<'a>, &'static str> {
         let starts = std::iter::once(0).chain(text.match_indices('\n').map(|(end, _)| end + 1));
         let tables: Vec<Table<'_>> = starts
             .take(MAX_HEADER_LINE)
@@ -44,9 +47,15 @@ impl<'a> Table<'a> {
             })
             .collect();
         let missing = |table: &Table<'_>| -> Vec<&'static str> {
-            let names = table.text.lines().next().unwrap_or_default().split(table.delimiter);
+            let names = table
+                .text
+                .lines()
+                .next()
+                .unwrap_or_default()
+                .split(table.delimiter);
             let names: Vec<&str> = names.map(|name| name.trim().trim_matches('"')).collect();
-            let is_missing = |name: &&str| names.iter().all(|other| !other.eq_ignore_ascii_case(name));
+            let is_missing =
+                |name: &&str| names.iter().all(|other| !other.eq_ignore_ascii_case(name));
             required.iter().copied().filter(is_missing).collect()
         };
         let complete = tables.iter().find(|table| missing(table).is_empty());
@@ -55,15 +64,25 @@ impl<'a> Table<'a> {
             .expect("every text has a first line");
         match missing(best).first() {
             Some(name) => Err(name),
-            None => Ok(Table { has_decimal_commas: best.uses_decimal_commas(), ..*best }),
+            None => Ok(Table {
+                has_decimal_commas: best.uses_decimal_commas(),
+                ..*best
+            }),
         }
     }
 
     /// Returns the non-empty rows, starting with the header.
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
         let mut reader = ReaderBuilder::new();
-        reader.delimiter(self.delimiter as u8).has_headers(false).flexible(true).trim(Trim::All);
-        let records = reader.from_reader(self.text.as_bytes()).into_records().map_while(Result::ok);
+        reader
+            .delimiter(self.delimiter as u8)
+            .has_headers(false)
+            .flexible(true)
+            .trim(Trim::All);
+        let records = reader
+            .from_reader(self.text.as_bytes())
+            .into_records()
+            .map_while(Result::ok);
         let (mut counted, mut line) = (0, self.lines_above + 1);
         let rows = records.map(move |fields| {
             // The reader's position includes blank lines before the record, so skip them.
@@ -72,8 +91,19 @@ impl<'a> Table<'a> {
             line += self.text[counted..start].matches('\n').count();
             counted = start;
             let has_apostrophe = fields.iter().any(|field| field.starts_with('\''));
-            let fields = if has_apostrophe { fields.iter().map(cell::unescaped).collect() } else { fields };
-            Row { line, fields: if self.has_decimal_commas { with_points(&fields) } else { fields } }
+            let fields = if has_apostrophe {
+                fields.iter().map(cell::unescaped).collect()
+            } else {
+                fields
+            };
+            Row {
+                line,
+                fields: if self.has_decimal_commas {
+                    with_points(&fields)
+                } else {
+                    fields
+                },
+            }
         });
         rows.filter(|row| row.fields.iter().any(|field| !field.is_empty()))
     }
@@ -98,14 +128,20 @@ impl<'a> Table<'a> {
             return false;
         }
         let is_decimal = |field: &str| {
-            let is_clear =
-                |(whole, part): (&str, &str)| self.delimiter != ',' || part.len() != 3 || whole == "0";
+            let is_clear = |(whole, part): (&str, &str)| {
+                self.delimiter != ',' || part.len() != 3 || whole == "0"
+            };
             field.split_once(',').is_some_and(is_clear) && with_point(field).is_some()
         };
         let mut rows = self.rows();
         let names = rows.next().map(|header| header.fields).unwrap_or_default();
         let numbers: Vec<bool> = names.iter().map(columns::is_number).collect();
-        rows.any(|row| row.fields.iter().zip(&numbers).any(|(field, number)| *number && is_decimal(field)))
+        rows.any(|row| {
+            row.fields
+                .iter()
+                .zip(&numbers)
+                .any(|(field, number)| *number && is_decimal(field))
+        })
     }
 }
 
@@ -116,5 +152,8 @@ fn with_point(field: &str) -> Option<String> {
 }
 
 fn with_points(fields: &StringRecord) -> StringRecord {
-    fields.iter().map(|field| with_point(field).unwrap_or_else(|| field.to_owned())).collect()
+    fields
+        .iter()
+        .map(|field| with_point(field).unwrap_or_else(|| field.to_owned()))
+        .collect()
 }

@@ -26,9 +26,19 @@ pub(super) struct TableFile {
 impl TableFile {
     /// Opens or creates the file. Call [`TableFile::read`] or [`TableFile::clear`] before appending.
     pub(super) fn open(path: &Path) -> anyhow::Result<TableFile> {
-        let file = OpenOptions::new().read(true).append(true).create(true).open(path);
+        let file = OpenOptions::new()
+            .read(true)
+            .append(true)
+            .create(true)
+            .open(path);
         let file = file.with_context(|| format!("cannot create or write {}", path.display()))?;
-        Ok(TableFile { path: path.to_owned(), file, length: 0, rewritten: None, is_locked: false })
+        Ok(TableFile {
+            path: path.to_owned(),
+            file,
+            length: 0,
+            rewritten: None,
+            is_locked: false,
+        })
     }
 
     pub(super) fn file(&self) -> &File {
@@ -47,8 +57,11 @@ impl TableFile {
         // Read through the descriptor that holds the lock. On an SMB share, no other descriptor can read a
         // locked file, not even one in the same process.
         let mut bytes = Vec::new();
-        let text = (&self.file).read_to_end(&mut bytes).and_then(|_| text::saved(bytes.clone()));
-        let (parsed, own) = convert(&text.with_context(|| format!("cannot read {}", self.path.display()))?)?;
+        let text = (&self.file)
+            .read_to_end(&mut bytes)
+            .and_then(|_| text::saved(bytes.clone()));
+        let (parsed, own) =
+            convert(&text.with_context(|| format!("cannot read {}", self.path.display()))?)?;
         self.length = bytes.len() as u64;
         self.rewritten = Some(own).filter(|own| !bytes.is_empty() && *own != bytes);
         Ok(parsed)
@@ -62,7 +75,11 @@ impl TableFile {
 
     /// Truncates the file to `self.length`, dropping a partly written row.
     fn truncate(&self) -> io::Result<()> {
-        if self.file.metadata()?.len() > self.length { self.file.set_len(self.length) } else { Ok(()) }
+        if self.file.metadata()?.len() > self.length {
+            self.file.set_len(self.length)
+        } else {
+            Ok(())
+        }
     }
 
     /// Appends whole lines, and syncs them to disk if `durable`.
@@ -71,14 +88,23 @@ impl TableFile {
     /// If the write fails or the file was replaced. Earlier rows remain intact.
     pub(super) fn append(&mut self, lines: &[u8], durable: bool) -> anyhow::Result<()> {
         if !self.is_at_path() {
-            bail!("{} was replaced or removed; does another sweep write to it?", self.path.display());
+            bail!(
+                "{} was replaced or removed; does another sweep write to it?",
+                self.path.display()
+            );
         }
         if let Some(rows) = &self.rewritten {
             return self.replace(&[rows.as_slice(), lines].concat());
         }
         // Use a single write, so that a crash can leave only the last line incomplete.
         let written = self.file.write_all(lines);
-        let written = written.and_then(|()| if durable { self.file.sync_data() } else { Ok(()) });
+        let written = written.and_then(|()| {
+            if durable {
+                self.file.sync_data()
+            } else {
+                Ok(())
+            }
+        });
         if let Err(error) = written {
             // If truncating fails too, the incomplete line is detected when the file is next read.
             let _ = self.truncate();
@@ -92,7 +118,11 @@ impl TableFile {
     pub(super) fn replace(&mut self, bytes: &[u8]) -> anyhow::Result<()> {
         let fresh = self.path.with_extension("csv.new");
         let written: io::Result<File> = (|| {
-            let mut file = File::options().append(true).create(true).truncate(false).open(&fresh)?;
+            let mut file = File::options()
+                .append(true)
+                .create(true)
+                .truncate(false)
+                .open(&fresh)?;
             file.set_len(0)?;
             file.write_all(bytes)?;
             file.sync_data()?;

@@ -10,7 +10,12 @@ use crate::spec::Limits;
 /// The name of the file in the folder of a sweep.
 pub const TALLIES_FILE: &str = "tallies.csv";
 
-const COLUMNS: [&str; 4] = ["ending", "messages", "messages_before_recovery", "elapsed_ms"];
+const COLUMNS: [&str; 4] = [
+    "ending",
+    "messages",
+    "messages_before_recovery",
+    "elapsed_ms",
+];
 
 impl SideRow for Tally {
     const FILE: &'static str = TALLIES_FILE;
@@ -25,9 +30,19 @@ impl SideRow for Tally {
     }
 
     fn fields(&self) -> Vec<String> {
-        let ending = serde_json::json!(self.ending).as_str().unwrap_or_default().to_owned();
-        let counts = [self.messages, self.messages_before_recovery, self.elapsed_ms];
-        [ending].into_iter().chain(counts.map(|count| count.to_string())).collect()
+        let ending = serde_json::json!(self.ending)
+            .as_str()
+            .unwrap_or_default()
+            .to_owned();
+        let counts = [
+            self.messages,
+            self.messages_before_recovery,
+            self.elapsed_ms,
+        ];
+        [ending]
+            .into_iter()
+            .chain(counts.map(|count| count.to_string()))
+            .collect()
     }
 
     fn parse(fields: &[&str]) -> Result<Tally, String> {
@@ -42,8 +57,15 @@ impl SideRow for Tally {
 }
 
 fn whole_number(fields: &[&str], index: usize) -> Result<u64, String> {
-    let number = cell::number(fields[index]).ok().and_then(|number| number.parse().ok());
-    number.ok_or_else(|| format!("column {}: {:?} is not a whole number", COLUMNS[index], fields[index]))
+    let number = cell::number(fields[index])
+        .ok()
+        .and_then(|number| number.parse().ok());
+    number.ok_or_else(|| {
+        format!(
+            "column {}: {:?} is not a whole number",
+            COLUMNS[index], fields[index]
+        )
+    })
 }
 
 /// Returns a number of operations that no run with these settings exceeds, with its final reads.
@@ -70,7 +92,9 @@ impl RunRecord {
 
     /// Returns whether the run was stopped with more messages than `limits` allow a whole one.
     pub(crate) fn is_storm_beyond(&self, limits: &Limits) -> bool {
-        self.min_msgs_per_op().zip(limits.msgs_per_op).is_some_and(|(at_least, limit)| at_least >= limit)
+        self.min_msgs_per_op()
+            .zip(limits.msgs_per_op)
+            .is_some_and(|(at_least, limit)| at_least >= limit)
     }
 
     /// Returns the factor from the msgs/op of this short run to those of a run with `stretch` times its operations.
@@ -80,7 +104,11 @@ impl RunRecord {
         let tally = Tally::of(self)?;
         let growing_messages = tally.messages_before_recovery as f64 / tally.messages.max(1) as f64;
         let final_reads = self.settings().client_count() as f64;
-        let growing_operations = (1.0 - final_reads / self.metrics()?.operations.max(1) as f64).max(0.0);
-        Some((1.0 + growing_messages * (stretch - 1.0)) / (1.0 + growing_operations * (stretch - 1.0)))
+        let growing_operations =
+            (1.0 - final_reads / self.metrics()?.operations.max(1) as f64).max(0.0);
+        Some(
+            (1.0 + growing_messages * (stretch - 1.0))
+                / (1.0 + growing_operations * (stretch - 1.0)),
+        )
     }
 }

@@ -55,10 +55,22 @@ mod tests {
         for (engine, node, expected) in [
             (EngineKind::Maelstrom, &Node::Bundled, Backend::Maelstrom),
             (EngineKind::Maelstrom, &program, Backend::Maelstrom),
-            (EngineKind::Embedded, &Node::Bundled, Backend::Runner(ClockKind::Real)),
-            (EngineKind::Embedded, &program, Backend::Runner(ClockKind::Real)),
+            (
+                EngineKind::Embedded,
+                &Node::Bundled,
+                Backend::Runner(ClockKind::Real),
+            ),
+            (
+                EngineKind::Embedded,
+                &program,
+                Backend::Runner(ClockKind::Real),
+            ),
             (EngineKind::Simulated, &Node::Bundled, Backend::InProcess),
-            (EngineKind::Simulated, &program, Backend::Runner(ClockKind::Simulated)),
+            (
+                EngineKind::Simulated,
+                &program,
+                Backend::Runner(ClockKind::Simulated),
+            ),
         ] {
             let backend = Backend::new(engine, node);
             assert_eq!(backend, expected, "{engine} with {node:?}");

@@ -22,7 +22,9 @@ impl SweepSpec {
     /// Finds the directory from which the node's relative path resolves: the current directory, or else
     /// `folder` or an ancestor of it. Returns `None` if the path is not relative or the file is not found.
     pub fn start(&self, folder: &Path) -> Option<PathBuf> {
-        let Node::Program(program) = &self.node else { return None };
+        let Node::Program(program) = &self.node else {
+            return None;
+        };
         let here = std::env::current_dir().ok()?;
         let folder = std::path::absolute(folder).ok()?;
         let mut places = std::iter::once(here.as_path()).chain(folder.ancestors());
@@ -37,13 +39,17 @@ impl SweepSpec {
     /// Returns whether the node is built by `--source`.
     #[doc(hidden)]
     pub fn has_source(&self) -> bool {
-        self.env.iter().any(|variable| variable.name() == SOURCE_VARIABLE)
+        self.env
+            .iter()
+            .any(|variable| variable.name() == SOURCE_VARIABLE)
     }
 
     /// Returns whether the batch timeouts are those of a batcher in front of the node.
     #[doc(hidden)]
     pub fn has_batcher(&self) -> bool {
-        self.env.iter().any(|variable| variable.name() == BATCHER_VARIABLE)
+        self.env
+            .iter()
+            .any(|variable| variable.name() == BATCHER_VARIABLE)
     }
 
     /// Returns whether the batch timeouts include all the default ones.
@@ -70,14 +76,18 @@ impl SweepSpec {
             flag("engine", self.engine.to_string());
             if let Node::Program(program) = &self.node {
                 let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
-                for pair in node_flags(program, &mut env)
-                    .chunks(2)
-                    .filter(|pair| !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0]))
-                {
-                    flag(pair[0].trim_start_matches('-'), pair.get(1).cloned().unwrap_or_default());
+                for pair in node_flags(program, &mut env).chunks(2).filter(|pair| {
+                    !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0])
+                }) {
+                    flag(
+                        pair[0].trim_start_matches('-'),
+                        pair.get(1).cloned().unwrap_or_default(),
+                    );
                 }
             }
-            self.label.iter().for_each(|label| flag("label", label.clone()));
+            self.label
+                .iter()
+                .for_each(|label| flag("label", label.clone()));
             if !self.args.is_empty() {
                 flag("node-args", self.args.to_string());
             }
@@ -87,7 +97,11 @@ impl SweepSpec {
                 .for_each(|variable| flag("node-env", variable.to_string()));
         }
         for (parameter, values) in self.grid.own_first() {
-            let list = values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(",");
+            let list = values
+                .iter()
+                .map(|one| one.text.as_str())
+                .collect::<Vec<_>>()
+                .join(",");
             match parameter {
                 Parameter::BatchTimeout => flag("batch-timeout", list.replace("ms", "")),
                 _ if values == known.values(parameter) => {}
@@ -95,12 +109,16 @@ impl SweepSpec {
                 _ => flag(&parameter.name().replace('_', "-"), list),
             }
         }
-        if self.grid.users().next().is_none() && self.grid.values(&Parameter::BatchTimeout).is_empty() {
+        if self.grid.users().next().is_none()
+            && self.grid.values(&Parameter::BatchTimeout).is_empty()
+        {
             flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
         }
         flag("runs", self.grid.repetitions.to_string());
         if existing.is_none_or(|(existing, _)| existing.limits != self.limits) {
-            Limits::flags(&self.limits).into_iter().for_each(|(name, value)| flag(name, value));
+            Limits::flags(&self.limits)
+                .into_iter()
+                .for_each(|(name, value)| flag(name, value));
         }
         if existing.is_none() && self.has_batcher() {
             words.push("--batcher".to_owned());
@@ -120,8 +138,11 @@ mod tests {
 
     fn spec() -> SweepSpec {
         let timeouts = [400, 50].map(Duration::from_millis);
-        let mut spec =
-            SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Tree, StrategyKind::Hub], &timeouts);
+        let mut spec = SweepSpec::bundled(
+            EngineKind::Embedded,
+            &[StrategyKind::Tree, StrategyKind::Hub],
+            &timeouts,
+        );
         spec.grid.repetitions = 2;
         spec.seed = 7;
         spec
@@ -140,12 +161,21 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let folder = place.path().join("results/mine");
         std::fs::create_dir_all(&folder).unwrap();
-        let start = |node: &str| SweepSpec { node: Node::Program(node.into()), ..spec() }.start(&folder);
+        let start = |node: &str| {
+            SweepSpec {
+                node: Node::Program(node.into()),
+                ..spec()
+            }
+            .start(&folder)
+        };
         assert_eq!(start("./my-node"), None);
         std::fs::write(place.path().join("my-node"), "").unwrap();
         assert_eq!(start("./my-node").as_deref(), Some(place.path()));
         assert_eq!((start("/bin/sh"), spec().start(&folder)), (None, None));
-        assert_eq!(from(Path::new("/my work"), "bench-cli"), "cd '/my work' && bench-cli");
+        assert_eq!(
+            from(Path::new("/my work"), "bench-cli"),
+            "cd '/my work' && bench-cli"
+        );
     }
 
     #[test]
@@ -185,11 +215,19 @@ mod tests {
     fn a_program_has_its_arguments_as_they_were_typed() {
         let args = "--ms {batch_timeout_ms} 'a b {{x}}'".parse().unwrap();
         let label = Some("my node".to_owned());
-        let spec = SweepSpec { node: Node::Program("my node.py".into()), label, args, ..spec() };
+        let spec = SweepSpec {
+            node: Node::Program("my node.py".into()),
+            label,
+            args,
+            ..spec()
+        };
         let command = spec.command(None);
         let words = shlex::split(&command).unwrap();
         let after = |flag: &str| &words[words.iter().position(|word| word == flag).unwrap() + 1];
-        assert_eq!((after("--bin").as_str(), after("--label").as_str()), ("my node.py", "my node"));
+        assert_eq!(
+            (after("--bin").as_str(), after("--label").as_str()),
+            ("my node.py", "my node")
+        );
         assert_eq!(after("--node-args"), "--ms {batch_timeout_ms} 'a b {{x}}'");
     }
 }

@@ -28,7 +28,11 @@ use crate::recent;
 
 /// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields, expecting = "a table [build] with the keys command and source")]
+#[serde(
+    default,
+    deny_unknown_fields,
+    expecting = "a table [build] with the keys command and source"
+)]
 pub struct Build {
     /// The shell command of `--build`. An empty one cancels that of a lower layer.
     pub command: Option<String>,
@@ -57,36 +61,57 @@ pub struct SourceTable {
 
 impl Build {
     fn overlaid(self, over: Build) -> Build {
-        let Build { command, source, start_date } = over;
+        let Build {
+            command,
+            source,
+            start_date,
+        } = over;
         let source = match (self.source, source) {
-            (Some(old), Some(SourceTable { bin, vary, is_retry_timer, batcher_timeouts })) => {
+            (
+                Some(old),
                 Some(SourceTable {
-                    bin: bin.or(old.bin),
+                    bin,
+                    vary,
                     is_retry_timer,
-                    batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
-                    vary: if vary.is_empty() { old.vary } else { vary },
-                })
-            }
+                    batcher_timeouts,
+                }),
+            ) => Some(SourceTable {
+                bin: bin.or(old.bin),
+                is_retry_timer,
+                batcher_timeouts: batcher_timeouts.or(old.batcher_timeouts),
+                vary: if vary.is_empty() { old.vary } else { vary },
+            }),
             (old, new) => new.or(old),
         };
-        Build { command: command.or(self.command), source, start_date: start_date.or(self.start_date) }
+        Build {
+            command: command.or(self.command),
+            source,
+            start_date: start_date.or(self.start_date),
+        }
     }
 
     /// Returns the command, unless there is nothing to run.
     pub fn command(&self) -> Option<&str> {
-        self.command.as_deref().filter(|command| !command.trim().is_empty())
+        self.command
+            .as_deref()
+            .filter(|command| !command.trim().is_empty())
     }
 
     /// Returns how the node is made from `path`, if that is its source code.
     pub fn recipe<'a>(&'a self, path: &'a Path) -> Option<Recipe<'a>> {
-        Some(Recipe { path, command: self.command(), bin: self.source.as_ref()?.bin.as_deref() })
+        Some(Recipe {
+            path,
+            command: self.command(),
+            bin: self.source.as_ref()?.bin.as_deref(),
+        })
     }
 
     /// Returns the parameter of each varied constant, with the value that the source has there, if that is stored.
     pub fn written(&self) -> Vec<(&str, &str)> {
         let anchors = self.source.iter().flat_map(|table| &table.vary);
-        let mut written: Vec<_> =
-            anchors.filter_map(|anchor| Some((&*anchor.parameter, anchor.value.as_deref()?))).collect();
+        let mut written: Vec<_> = anchors
+            .filter_map(|anchor| Some((&*anchor.parameter, anchor.value.as_deref()?)))
+            .collect();
         written.sort_by_key(|(name, _)| *name);
         written.dedup();
         written
@@ -97,10 +122,19 @@ impl Build {
     pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
         let value = |same: &[(&str, &str)]| {
             let [(name, text)] = *same else { return None };
-            let [only] = Parameter::named(name).ok()?.read(text).ok()?.try_into().ok()?;
+            let [only] = Parameter::named(name)
+                .ok()?
+                .read(text)
+                .ok()?
+                .try_into()
+                .ok()?;
             Some((name.to_owned(), only.value))
         };
-        self.written().chunk_by(|a, b| a.0 == b.0).map(value).collect::<Option<_>>().unwrap_or_default()
+        self.written()
+            .chunk_by(|a, b| a.0 == b.0)
+            .map(value)
+            .collect::<Option<_>>()
+            .unwrap_or_default()
     }
 
     /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.
@@ -113,7 +147,10 @@ impl Build {
         Ok(if build == Build::default() {
             String::new()
         } else {
-            format!("\n{}", toml::to_string(&BTreeMap::from([("build", build)]))?)
+            format!(
+                "\n{}",
+                toml::to_string(&BTreeMap::from([("build", build)]))?
+            )
         })
     }
 }
@@ -129,7 +166,10 @@ pub struct Description {
 
 impl From<SpecFile> for Description {
     fn from(file: SpecFile) -> Description {
-        Description { file, ..Description::default() }
+        Description {
+            file,
+            ..Description::default()
+        }
     }
 }
 
@@ -153,23 +193,38 @@ impl Description {
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
         let file = SpecFile::from_toml(text)?;
-        let Rest { build, start_date, parameters } = toml::from_str(text)?;
-        let build = Build { start_date: start_date.or(Some(StartDate::UNDATED)), ..build };
+        let Rest {
+            build,
+            start_date,
+            parameters,
+        } = toml::from_str(text)?;
+        let build = Build {
+            start_date: start_date.or(Some(StartDate::UNDATED)),
+            ..build
+        };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
         names.sort_by_key(|name| name.span().start);
-        Ok(Description { file, build, order: names.into_iter().map(Spanned::into_inner).collect() })
+        Ok(Description {
+            file,
+            build,
+            order: names.into_iter().map(Spanned::into_inner).collect(),
+        })
     }
 
     /// Lays `over` over this description.
     pub fn overlaid(self, over: Description) -> Description {
         let Description { file, build, order } = over;
         // The same script is another node with --bin than with --source.
-        let is_same_kind = file.node.bin.is_none() || self.build.source.is_some() == build.source.is_some();
+        let is_same_kind =
+            file.node.bin.is_none() || self.build.source.is_some() == build.source.is_some();
         let is_same_program = self.file.node.keeps_program(&file.node) && is_same_kind;
         let kept = if is_same_program {
             self.build
         } else {
-            Build { start_date: self.build.start_date, ..Build::default() }
+            Build {
+                start_date: self.build.start_date,
+                ..Build::default()
+            }
         };
         Description {
             file: self.file.overlaid(file),
@@ -183,7 +238,11 @@ impl Description {
     /// The seed, the limits, the axis and the like carry over. The node and the settings do not, so that a command with
     /// other ones is refused. Only a command that names no node at all gets the stored source.
     pub fn resuming(mut self, stored: Description) -> Description {
-        let Description { file, build, order: _ } = stored;
+        let Description {
+            file,
+            build,
+            order: _,
+        } = stored;
         // The engine is that of the recorded runs, which `--engine auto` keeps too.
         let SpecFile {
             seed,
@@ -196,8 +255,14 @@ impl Description {
             parameters: _,
             extends: _,
         } = file;
-        let NodeTable { label, bin, args: _, env: _ } = node;
-        let names_node = self.file.node.bin.is_some() || self.file.parameters.contains_key(STRATEGY);
+        let NodeTable {
+            label,
+            bin,
+            args: _,
+            env: _,
+        } = node;
+        let names_node =
+            self.file.node.bin.is_some() || self.file.parameters.contains_key(STRATEGY);
         if !names_node && build.source.is_some() {
             self.file.node.bin = bin;
             self.build.source = Some(SourceTable::default());
@@ -207,9 +272,23 @@ impl Description {
             // The stored axis stays even if this command alone does not vary it; see `resume::extended`.
             self.order.clear();
         }
-        let node = NodeTable { label, bin: self.file.node.bin.clone(), ..NodeTable::default() };
-        let file = SpecFile { seed, limits, node, ..SpecFile::default() };
-        Description { file, build, order: Vec::new() }.overlaid(self)
+        let node = NodeTable {
+            label,
+            bin: self.file.node.bin.clone(),
+            ..NodeTable::default()
+        };
+        let file = SpecFile {
+            seed,
+            limits,
+            node,
+            ..SpecFile::default()
+        };
+        Description {
+            file,
+            build,
+            order: Vec::new(),
+        }
+        .overlaid(self)
     }
 
     /// Like [`SpecFile::resolve`], but the default axis is the first parameter that the user gave.
@@ -229,7 +308,10 @@ impl Description {
     fn first_axis(&self, runs: &[RunSpec]) -> Option<Parameter> {
         let (default, varying) = (Parameter::default_axis(runs), Parameter::varying(runs));
         let runs: Vec<&RunSpec> = runs.iter().collect();
-        let mut given = self.order.iter().filter_map(|name| Parameter::named(name).ok());
+        let mut given = self
+            .order
+            .iter()
+            .filter_map(|name| Parameter::named(name).ok());
         let first = given.find(|parameter| {
             matches!(parameter, Parameter::User(_))
                 && varying.contains(parameter)
@@ -260,20 +342,30 @@ mod tests {
     fn a_resumed_sweep_keeps_what_the_command_does_not_replace() {
         let stored = read(STORED);
         let Description { file, build, .. } = read("[node]\nbin = 'n'").resuming(stored.clone());
-        assert_eq!((file.seed, &file.limits, &file.node), (Some(9), &stored.file.limits, &stored.file.node));
+        assert_eq!(
+            (file.seed, &file.limits, &file.node),
+            (Some(9), &stored.file.limits, &stored.file.node)
+        );
         assert_eq!(build.command(), Some("make n"));
         assert!(file.parameters.is_empty());
-        let other = read("[node]\nlabel = 'new'\n[[limits]]\nchallenge = '3e'\n[build]\ncommand = ''");
+        let other =
+            read("[node]\nlabel = 'new'\n[[limits]]\nchallenge = '3e'\n[build]\ncommand = ''");
         let resumed = other.clone().resuming(stored);
-        assert_eq!((&resumed.file.limits, &resumed.file.node), (&other.file.limits, &other.file.node));
+        assert_eq!(
+            (&resumed.file.limits, &resumed.file.node),
+            (&other.file.limits, &other.file.node)
+        );
         assert_eq!(resumed.build.to_toml().unwrap(), "");
     }
 
     #[test]
     fn the_label_and_the_build_belong_to_their_program() {
-        for (over, is_kept) in
-            [("", true), ("bin = 'n'", true), ("bin = './n'", true), ("bin = 'other'", false)]
-        {
+        for (over, is_kept) in [
+            ("", true),
+            ("bin = 'n'", true),
+            ("bin = './n'", true),
+            ("bin = 'other'", false),
+        ] {
             let both = read(STORED).overlaid(read(&format!("[node]\n{over}")));
             assert_eq!(
                 (both.file.node.label.is_some(), both.build.command.is_some()),
@@ -292,7 +384,10 @@ mod tests {
         };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);
-        for (wrong, problem) in [("build = 'make'", "a table [build]"), ("[build]\ncomand = ''", "line 2")] {
+        for (wrong, problem) in [
+            ("build = 'make'", "a table [build]"),
+            ("[build]\ncomand = ''", "line 2"),
+        ] {
             let error = format!("{:#}", try_read(wrong).unwrap_err());
             assert!(error.contains(problem), "{error}");
         }
@@ -301,14 +396,22 @@ mod tests {
     #[test]
     fn the_axis_is_the_first_numeric_parameter_that_varies() {
         let axis = |parameters: &str| {
-            let text = format!("[node]\nbin = 'n'\nargs = '{{a}} {{b}} {{c}}'\n[parameters]\n{parameters}");
+            let text = format!(
+                "[node]\nbin = 'n'\nargs = '{{a}} {{b}} {{c}}'\n[parameters]\n{parameters}"
+            );
             let spec = read(&text).resolve(EngineKind::Embedded, 1).unwrap();
             let default = Parameter::default_axis(&spec.outline().unwrap());
             spec.axis.unwrap_or(default).name().to_owned()
         };
         assert_eq!(axis("c = [1, 2]\nb = [1, 2]\na = [1, 2]"), "c");
         assert_eq!(axis("c = 1\nb = [1, 2]\na = [1, 2]"), "b");
-        assert_eq!(axis("rate = [1, 2]\nc = ['x', 'y']\nb = [1, 2]\na = [1, 2]"), "b");
-        assert_eq!(axis("c = [1, 2]\nb = 1\na = 1\nbatch_timeout = [1, 2]"), "batch_timeout");
+        assert_eq!(
+            axis("rate = [1, 2]\nc = ['x', 'y']\nb = [1, 2]\na = [1, 2]"),
+            "b"
+        );
+        assert_eq!(
+            axis("c = [1, 2]\nb = 1\na = 1\nbatch_timeout = [1, 2]"),
+            "batch_timeout"
+        );
     }
 }

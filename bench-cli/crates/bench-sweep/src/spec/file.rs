@@ -83,8 +83,29 @@ struct Keys {
 
 impl From<Keys> for SpecFile {
     fn from(keys: Keys) -> SpecFile {
-        let Keys { engine, seed, repetitions, sample, x, node, parameters, limits, extends, .. } = keys;
-        SpecFile { engine, seed, repetitions, sample, x, node, parameters, limits, extends }
+        let Keys {
+            engine,
+            seed,
+            repetitions,
+            sample,
+            x,
+            node,
+            parameters,
+            limits,
+            extends,
+            ..
+        } = keys;
+        SpecFile {
+            engine,
+            seed,
+            repetitions,
+            sample,
+            x,
+            node,
+            parameters,
+            limits,
+            extends,
+        }
     }
 }
 
@@ -122,7 +143,12 @@ impl NodeTable {
         }
         // Assume that another program is a new version: keep the arguments and the environment, but not the label.
         let is_same_program = self.keeps_program(&over);
-        let NodeTable { bin, label, args, env } = over;
+        let NodeTable {
+            bin,
+            label,
+            args,
+            env,
+        } = over;
         NodeTable {
             bin: bin.or(self.bin),
             label: label.or(self.label.filter(|_| is_same_program)),
@@ -148,8 +174,13 @@ fn overlaid_variables(
     over: Vec<EnvTemplate>,
     is_same_program: bool,
 ) -> Vec<EnvTemplate> {
-    let has_batcher = over.iter().any(is_batcher) || (is_same_program && under.iter().any(is_batcher));
-    let mut variables = if over.iter().all(is_batcher) { under } else { over };
+    let has_batcher =
+        over.iter().any(is_batcher) || (is_same_program && under.iter().any(is_batcher));
+    let mut variables = if over.iter().all(is_batcher) {
+        under
+    } else {
+        over
+    };
     variables.retain(|variable| !is_batcher(variable));
     if has_batcher {
         variables.insert(0, batcher::template());
@@ -159,7 +190,10 @@ fn overlaid_variables(
 
 /// Deserializes an engine name, ignoring case.
 fn engine<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<EngineKind>, D::Error> {
-    String::deserialize(deserializer)?.parse().map(Some).map_err(D::Error::custom)
+    String::deserialize(deserializer)?
+        .parse()
+        .map(Some)
+        .map_err(D::Error::custom)
 }
 
 impl SpecFile {
@@ -188,7 +222,9 @@ impl SpecFile {
         self.engine.is_some()
             && self.seed.is_some()
             && self.repetitions.is_some()
-            && SETTINGS.split(' ').all(|name| self.parameters.contains_key(name))
+            && SETTINGS
+                .split(' ')
+                .all(|name| self.parameters.contains_key(name))
     }
 
     /// Returns whether the sweep uses [`DEFAULT_BATCH_TIMEOUTS`] when no batch timeouts are given. The only
@@ -199,13 +235,27 @@ impl SpecFile {
         };
         self.node.bin.is_none()
             || self.node.args.iter().any(|args| args.uses(BATCH_TIMEOUT))
-            || self.node.env.iter().any(|variable| variable.uses(BATCH_TIMEOUT))
+            || self
+                .node
+                .env
+                .iter()
+                .any(|variable| variable.uses(BATCH_TIMEOUT))
             || !self.parameters.keys().any(is_users)
     }
 
     /// Merges two specifications; values in `over` take precedence.
     pub fn overlaid(mut self, over: SpecFile) -> SpecFile {
-        let SpecFile { engine, seed, repetitions, sample, x, node, parameters, limits, extends } = over;
+        let SpecFile {
+            engine,
+            seed,
+            repetitions,
+            sample,
+            x,
+            node,
+            parameters,
+            limits,
+            extends,
+        } = over;
         if node.bin.is_some() {
             // Only the bundled node has strategies.
             self.parameters.remove(STRATEGY);
@@ -257,11 +307,16 @@ impl SpecFile {
         if spec.run_count() == usize::MAX {
             bail!("the parameters have too many combinations; give fewer values");
         }
-        let runs = spec.outline().map_err(|error| match error.is::<UsageError>() {
-            true => error,
-            false => error.context("--node-args, --node-env"),
-        })?;
-        spec.axis = self.x.map(|name| Parameter::axis(&name, &runs)).transpose()?;
+        let runs = spec
+            .outline()
+            .map_err(|error| match error.is::<UsageError>() {
+                true => error,
+                false => error.context("--node-args, --node-env"),
+            })?;
+        spec.axis = self
+            .x
+            .map(|name| Parameter::axis(&name, &runs))
+            .transpose()?;
         spec.ensure_runnable(&runs)?;
         Ok(spec)
     }
@@ -274,7 +329,11 @@ impl SpecFile {
 
 impl From<&SweepSpec> for SpecFile {
     fn from(spec: &SweepSpec) -> SpecFile {
-        let bin = if let Node::Program(program) = &spec.node { Some(program.clone()) } else { None };
+        let bin = if let Node::Program(program) = &spec.node {
+            Some(program.clone())
+        } else {
+            None
+        };
         SpecFile {
             engine: Some(spec.engine),
             seed: Some(spec.seed),
@@ -300,7 +359,11 @@ fn grid(
     (repetitions, sample): (u32, Option<u32>),
     given: &BTreeMap<String, ValueList>,
 ) -> anyhow::Result<Grid> {
-    let mut grid = Grid { repetitions, sample, ..Grid::of(&Settings::default()) };
+    let mut grid = Grid {
+        repetitions,
+        sample,
+        ..Grid::of(&Settings::default())
+    };
     if has_timeout {
         grid.give(BATCH_TIMEOUT, DEFAULT_BATCH_TIMEOUTS)?;
     }
@@ -313,8 +376,13 @@ fn grid(
         }
         let is_users = matches!(Parameter::named(name), Ok(Parameter::User(_)));
         // Built-in parameters accept nested lists such as ["50,100", "200..=400:100"], which arrive quoted.
-        let values = if is_users { values.clone() } else { values.replace('"', "") };
-        grid.give(name, &values).with_context(|| format!("the parameter {name}"))?;
+        let values = if is_users {
+            values.clone()
+        } else {
+            values.replace('"', "")
+        };
+        grid.give(name, &values)
+            .with_context(|| format!("the parameter {name}"))?;
     }
     if *node == Node::Bundled && grid.values(&Parameter::BatchTimeout).is_empty() {
         bail!("the bundled node always has a batch timeout; \"none\" needs --bin");
@@ -326,13 +394,23 @@ fn grid(
 
 /// Converts a grid to the `[parameters]` table, keeping each value's original spelling.
 pub fn parameters(grid: &Grid) -> BTreeMap<String, ValueList> {
-    let list = |values: &[Choice]| values.iter().map(|one| one.text.clone()).collect::<Vec<_>>().join(",");
-    let given =
-        grid.axes.iter().map(|(parameter, values)| (parameter.name().to_owned(), ValueList(list(values))));
+    let list = |values: &[Choice]| {
+        values
+            .iter()
+            .map(|one| one.text.clone())
+            .collect::<Vec<_>>()
+            .join(",")
+    };
+    let given = grid
+        .axes
+        .iter()
+        .map(|(parameter, values)| (parameter.name().to_owned(), ValueList(list(values))));
     let mut parameters: BTreeMap<String, ValueList> = given.collect();
     if grid.users().next().is_none() {
         let none = || ValueList(NO_BATCH_TIMEOUT.to_owned());
-        parameters.entry(BATCH_TIMEOUT.to_owned()).or_insert_with(none);
+        parameters
+            .entry(BATCH_TIMEOUT.to_owned())
+            .or_insert_with(none);
     }
     parameters
 }

@@ -38,8 +38,17 @@ impl Limits {
     ];
 
     const fn from_challenge(name: &'static str, limits: EfficiencyLimits) -> Limits {
-        let EfficiencyLimits { msgs_per_op, median_latency, max_latency } = limits;
-        Limits { name, msgs_per_op: Some(msgs_per_op), median: Some(median_latency), max: Some(max_latency) }
+        let EfficiencyLimits {
+            msgs_per_op,
+            median_latency,
+            max_latency,
+        } = limits;
+        Limits {
+            name,
+            msgs_per_op: Some(msgs_per_op),
+            median: Some(median_latency),
+            max: Some(max_latency),
+        }
     }
 
     #[doc(hidden)]
@@ -62,26 +71,42 @@ impl Limits {
     #[doc(hidden)]
     #[must_use]
     pub fn at<'a>(self, runs: impl IntoIterator<Item = &'a Settings>) -> Limits {
-        Goal { deviations: self.differences(runs).join(", "), ..self.goal() }.into()
+        Goal {
+            deviations: self.differences(runs).join(", "),
+            ..self.goal()
+        }
+        .into()
     }
 
     /// Describes each setting in which `runs` differ from the challenge, if these are the limits of one.
-    pub(crate) fn differences<'a>(&self, runs: impl IntoIterator<Item = &'a Settings>) -> Vec<String> {
-        let Some(stage) = self.stage() else { return Vec::new() };
+    pub(crate) fn differences<'a>(
+        &self,
+        runs: impl IntoIterator<Item = &'a Settings>,
+    ) -> Vec<String> {
+        let Some(stage) = self.stage() else {
+            return Vec::new();
+        };
         let mut distinct: Vec<&Settings> = runs.into_iter().filter(|run| are_known(run)).collect();
         distinct.dedup();
-        let differing: BTreeSet<&str> =
-            distinct.iter().flat_map(|run| stage.differences(run)).map(|setting| setting.name).collect();
+        let differing: BTreeSet<&str> = distinct
+            .iter()
+            .flat_map(|run| stage.differences(run))
+            .map(|setting| setting.name)
+            .collect();
         let describe = |setting: &SettingDef| {
-            let labels: BTreeMap<_, _> =
-                distinct.iter().map(|run| ((setting.get)(run), setting.label_of(run))).collect();
+            let labels: BTreeMap<_, _> = distinct
+                .iter()
+                .map(|run| ((setting.get)(run), setting.label_of(run)))
+                .collect();
             let labels: Vec<String> = labels.into_values().collect();
             match &labels[..] {
                 [first, _, .., last] => format!("{first} to {last}"),
                 _ => labels.join(" or "),
             }
         };
-        let settings = SettingDef::ALL.iter().filter(|setting| differing.contains(setting.name));
+        let settings = SettingDef::ALL
+            .iter()
+            .filter(|setting| differing.contains(setting.name));
         settings.map(describe).collect()
     }
 
@@ -96,18 +121,32 @@ impl Limits {
                 self.challenge()
             ));
         }
-        let mut flags = runs.iter().map(|run| stage.deviations(run, None)).max_by_key(String::len)?;
+        let mut flags = runs
+            .iter()
+            .map(|run| stage.deviations(run, None))
+            .max_by_key(String::len)?;
         if runs.iter().any(|run| self.is_too_short(run)) {
             let seconds = stage.settings().time_limit.as_secs();
-            flags = format!("{flags} --time-limit {seconds}; a shorter run inflates the msgs/op of a timer");
+            flags = format!(
+                "{flags} --time-limit {seconds}; a shorter run inflates the msgs/op of a timer"
+            );
         }
-        (!flags.is_empty()).then(|| format!("not challenge {}, which has {}", self.challenge(), flags.trim()))
+        (!flags.is_empty()).then(|| {
+            format!(
+                "not challenge {}, which has {}",
+                self.challenge(),
+                flags.trim()
+            )
+        })
     }
 
     /// Returns whether `run` is shorter than the challenge. A timer also ticks during the recovery, and its messages are
     /// then divided among fewer operations.
     pub(crate) fn is_too_short(&self, run: &Settings) -> bool {
-        are_known(run) && self.stage().is_some_and(|stage| run.time_limit < stage.settings().time_limit)
+        are_known(run)
+            && self
+                .stage()
+                .is_some_and(|stage| run.time_limit < stage.settings().time_limit)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -117,14 +156,30 @@ impl Limits {
     /// Returns the command-line flags, with their values, that select the limits in `several`. Flags can
     /// express only one set of user-defined limits, so any further sets are dropped.
     pub fn flags(several: &[Limits]) -> Vec<(&'static str, String)> {
-        let (own, challenges): (Vec<&Limits>, Vec<&Limits>) =
-            several.iter().partition(|limits| limits.challenge().is_empty());
-        let names = challenges.iter().map(|limits| limits.challenge()).collect::<Vec<_>>().join(",");
+        let (own, challenges): (Vec<&Limits>, Vec<&Limits>) = several
+            .iter()
+            .partition(|limits| limits.challenge().is_empty());
+        let names = challenges
+            .iter()
+            .map(|limits| limits.challenge())
+            .collect::<Vec<_>>()
+            .join(",");
         let own = own.first().copied().copied().unwrap_or_default();
-        let bytes = several.iter().find_map(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP));
+        let bytes = several
+            .iter()
+            .find_map(|limits| limits.goal().bound(MetricDef::BYTES_PER_OP));
         let bytes = bytes.map(|limit| ("max-bytes-per-op", limit.to_string()));
-        let own = RunLimits { msgs_per_op: own.msgs_per_op, median: own.median, max: own.max };
-        (!names.is_empty()).then_some(("limit", names)).into_iter().chain(own.flags()).chain(bytes).collect()
+        let own = RunLimits {
+            msgs_per_op: own.msgs_per_op,
+            median: own.median,
+            max: own.max,
+        };
+        (!names.is_empty())
+            .then_some(("limit", names))
+            .into_iter()
+            .chain(own.flags())
+            .chain(bytes)
+            .collect()
     }
 
     /// Returns a heading: the challenge's name, or else the limits themselves.
@@ -155,28 +210,61 @@ struct LimitsTable {
 
 impl<'de> Deserialize<'de> for Limits {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Limits, D::Error> {
-        let LimitsTable { challenge, msgs_per_op, median_ms, max_ms, bytes_per_op } =
-            Deserialize::deserialize(deserializer)?;
+        let LimitsTable {
+            challenge,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+            bytes_per_op,
+        } = Deserialize::deserialize(deserializer)?;
         let [median, max] = [median_ms, max_ms].map(|ms| ms.map(Duration::from_millis));
-        let own = Limits { name: "", msgs_per_op, median, max };
+        let own = Limits {
+            name: "",
+            msgs_per_op,
+            median,
+            max,
+        };
         if challenge.is_some() && !own.is_empty() {
             return Err(D::Error::custom(
                 "a challenge has its own limits; put yours below another [[limits]]",
             ));
         }
-        let limits = challenge.map_or(Ok(own), |name| name.parse()).map_err(D::Error::custom)?;
-        Ok(limits.goal().with(MetricDef::BYTES_PER_OP, bytes_per_op).into())
+        let limits = challenge
+            .map_or(Ok(own), |name| name.parse())
+            .map_err(D::Error::custom)?;
+        Ok(limits
+            .goal()
+            .with(MetricDef::BYTES_PER_OP, bytes_per_op)
+            .into())
     }
 }
 
 impl From<Limits> for LimitsTable {
-    fn from(limits @ Limits { msgs_per_op, median, max, .. }: Limits) -> LimitsTable {
+    fn from(
+        limits @ Limits {
+            msgs_per_op,
+            median,
+            max,
+            ..
+        }: Limits,
+    ) -> LimitsTable {
         let bytes_per_op = limits.goal().bound(MetricDef::BYTES_PER_OP);
         if let Some(name) = limits.goal().challenge {
-            return LimitsTable { challenge: Some(name.to_owned()), bytes_per_op, ..LimitsTable::default() };
+            return LimitsTable {
+                challenge: Some(name.to_owned()),
+                bytes_per_op,
+                ..LimitsTable::default()
+            };
         }
-        let [median_ms, max_ms] = [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
-        LimitsTable { challenge: None, msgs_per_op, median_ms, max_ms, bytes_per_op }
+        let [median_ms, max_ms] =
+            [median, max].map(|limit| limit.map(|limit| limit.as_millis() as u64));
+        LimitsTable {
+            challenge: None,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+            bytes_per_op,
+        }
     }
 }
 
@@ -184,8 +272,12 @@ impl FromStr for Limits {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Limits, &'static str> {
-        let challenge = Limits::CHALLENGES.into_iter().find(|limits| limits.name.eq_ignore_ascii_case(text));
-        challenge.ok_or("choose 3d or 3e, or set limits by --max-msgs-per-op, --max-median and --max-latency")
+        let challenge = Limits::CHALLENGES
+            .into_iter()
+            .find(|limits| limits.name.eq_ignore_ascii_case(text));
+        challenge.ok_or(
+            "choose 3d or 3e, or set limits by --max-msgs-per-op, --max-median and --max-latency",
+        )
     }
 }
 
@@ -202,8 +294,14 @@ mod tests {
     #[test]
     fn a_challenge_or_own_limits() {
         let limits: Limits = "3d".parse().unwrap();
-        assert_eq!(limits.to_string(), "3d (msgs/op < 30.00, median < 400 ms, max < 600 ms)");
-        let own = Limits { max: Some(Duration::from_secs(2)), ..Limits::default() };
+        assert_eq!(
+            limits.to_string(),
+            "3d (msgs/op < 30.00, median < 400 ms, max < 600 ms)"
+        );
+        let own = Limits {
+            max: Some(Duration::from_secs(2)),
+            ..Limits::default()
+        };
         assert_eq!(own.to_string(), "max < 2000 ms");
         assert_eq!("3D".parse(), Ok(limits));
         assert!("3f".parse::<Limits>().unwrap_err().contains("3d or 3e"));
@@ -211,34 +309,64 @@ mod tests {
 
     #[test]
     fn a_limit_on_bytes_is_shown_stored_and_repeated() {
-        let limits = Limits { msgs_per_op: Some(2.0), ..Limits::default() };
+        let limits = Limits {
+            msgs_per_op: Some(2.0),
+            ..Limits::default()
+        };
         let limits = Limits::from(limits.goal().with(MetricDef::BYTES_PER_OP, Some(200.5)));
         assert_eq!(limits.short(), "msgs/op < 2.00, bytes/op < 200.5");
-        assert_eq!((limits.at([&Settings::default()]), limits.challenge()), (limits, ""));
-        assert_eq!(Limits::flags(&[limits])[1], ("max-bytes-per-op", "200.5".to_owned()));
+        assert_eq!(
+            (limits.at([&Settings::default()]), limits.challenge()),
+            (limits, "")
+        );
+        assert_eq!(
+            Limits::flags(&[limits])[1],
+            ("max-bytes-per-op", "200.5".to_owned())
+        );
         let stored = toml::to_string(&limits).unwrap();
         assert_eq!(stored, "msgs_per_op = 2.0\nbytes_per_op = 200.5\n");
         assert_eq!(toml::from_str::<Limits>(&stored).unwrap(), limits);
         let joined = "challenge = \"3e\"\nbytes_per_op = 1.0\n";
-        assert_eq!(toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(), joined);
+        assert_eq!(
+            toml::to_string(&toml::from_str::<Limits>(joined).unwrap()).unwrap(),
+            joined
+        );
         assert!(toml::from_str::<Limits>("challenge = '3e'\nmax_ms = 1").is_err());
     }
 
     #[test]
     fn a_challenge_is_named_with_the_settings_that_differ_from_it() {
         let [_, limits] = Limits::CHALLENGES;
-        let nodes =
-            |node_count| Settings { node_count, time_limit: Duration::from_secs(30), ..Settings::default() };
-        assert_eq!((limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])), (limits, None));
-        let short = Settings { time_limit: Duration::from_secs(3), ..nodes(25) };
+        let nodes = |node_count| Settings {
+            node_count,
+            time_limit: Duration::from_secs(30),
+            ..Settings::default()
+        };
+        assert_eq!(
+            (limits.at([&nodes(25)]), limits.disclaimer([&nodes(25)])),
+            (limits, None)
+        );
+        let short = Settings {
+            time_limit: Duration::from_secs(3),
+            ..nodes(25)
+        };
         assert_eq!(limits.at([&short]), limits);
         assert!(
-            limits.disclaimer([&short]).unwrap().starts_with("not challenge 3e, which has --time-limit 20;")
+            limits
+                .disclaimer([&short])
+                .unwrap()
+                .starts_with("not challenge 3e, which has --time-limit 20;")
         );
         let smaller = limits.at([&nodes(25), &nodes(5)]);
         assert_eq!(smaller.short(), "3e with 5 nodes or 25 nodes");
-        assert_eq!([smaller.name, &smaller.stored_label()], ["3e at 5 nodes or 25 nodes"; 2]);
-        assert_eq!(smaller.disclaimer([&nodes(5)]).unwrap(), "not challenge 3e, which has --node-count 25");
+        assert_eq!(
+            [smaller.name, &smaller.stored_label()],
+            ["3e at 5 nodes or 25 nodes"; 2]
+        );
+        assert_eq!(
+            smaller.disclaimer([&nodes(5)]).unwrap(),
+            "not challenge 3e, which has --node-count 25"
+        );
         assert_eq!(Limits::flags(&[smaller]), [("limit", "3e".to_owned())]);
         assert_eq!(smaller.at([&nodes(25)]), limits);
     }

@@ -25,13 +25,16 @@ pub(super) fn did_you_mean(name: &str) -> String {
     /// The minimum Jaro-Winkler similarity at which a name counts as a typo of a built-in parameter. Genuine
     /// user parameters such as `fanout` score lower.
     const MIN_SIMILARITY: f64 = 0.8;
-    let known =
-        [BATCH_TIMEOUT, STRATEGY].into_iter().chain(SettingDef::ALL.iter().map(|setting| setting.name));
+    let known = [BATCH_TIMEOUT, STRATEGY]
+        .into_iter()
+        .chain(SettingDef::ALL.iter().map(|setting| setting.name));
     let similarity = |known: &str| match known.contains(name.trim_end_matches('s')) {
         true => 1.0,
         false => strsim::jaro_winkler(known, name),
     };
-    let best = known.map(|known| (similarity(known), known)).max_by(|a, b| a.0.total_cmp(&b.0));
+    let best = known
+        .map(|known| (similarity(known), known))
+        .max_by(|a, b| a.0.total_cmp(&b.0));
     let best = best.filter(|(similarity, _)| name.len() > 2 && *similarity >= MIN_SIMILARITY);
     best.map_or_else(String::new, |(_, known)| format!("; did you mean {known}?"))
 }
@@ -98,7 +101,9 @@ impl Parameter {
     /// If the list is malformed or a value is invalid for this parameter.
     pub fn read(&self, list: &str) -> anyhow::Result<Vec<Choice>> {
         match self {
-            Parameter::BatchTimeout if list.eq_ignore_ascii_case(NO_BATCH_TIMEOUT) => Ok(Vec::new()),
+            Parameter::BatchTimeout if list.eq_ignore_ascii_case(NO_BATCH_TIMEOUT) => {
+                Ok(Vec::new())
+            }
             Parameter::BatchTimeout => list::choices(list, Some(DefaultUnit::Milliseconds)),
             Parameter::Strategy => {
                 let mut values: Vec<Choice> = Vec::new();
@@ -110,9 +115,11 @@ impl Parameter {
                 }
                 Ok(values)
             }
-            Parameter::Setting(setting) => {
-                Ok(setting.parse_list(list)?.into_iter().map(|value| self.choice(value)).collect())
-            }
+            Parameter::Setting(setting) => Ok(setting
+                .parse_list(list)?
+                .into_iter()
+                .map(|value| self.choice(value))
+                .collect()),
             Parameter::User(_) => list::choices(list, None),
         }
     }
@@ -120,7 +127,10 @@ impl Parameter {
     /// Pairs `value` with its command-line spelling.
     pub(crate) fn choice(&self, value: Value) -> Choice {
         match self {
-            Parameter::Setting(setting) => Choice { text: setting.text(&value), value },
+            Parameter::Setting(setting) => Choice {
+                text: setting.text(&value),
+                value,
+            },
             _ => value.into(),
         }
     }
@@ -131,7 +141,9 @@ impl Parameter {
             Parameter::BatchTimeout => run.batch_timeout = choice.value.as_duration(),
             Parameter::Strategy => run.strategy = strategy(&choice.text).ok(),
             Parameter::Setting(setting) => {
-                setting.apply(&mut run.settings, &choice.value).map_err(|error| UsageError::new(error.0))?;
+                setting
+                    .apply(&mut run.settings, &choice.value)
+                    .map_err(|error| UsageError::new(error.0))?;
             }
             Parameter::User(name) => run.parameters.push((name.clone(), choice.value.clone())),
         }
@@ -142,16 +154,25 @@ impl Parameter {
     /// settings.
     pub fn all<'a>(runs: impl IntoIterator<Item = &'a RunSpec>) -> Vec<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
-        let mut users: Vec<&str> =
-            runs.iter().flat_map(|run| &run.parameters).map(|(name, _)| name.as_str()).collect();
+        let mut users: Vec<&str> = runs
+            .iter()
+            .flat_map(|run| &run.parameters)
+            .map(|(name, _)| name.as_str())
+            .collect();
         users.sort_unstable();
         users.dedup();
         let built_in = [Parameter::BatchTimeout, Parameter::Strategy];
-        let built_in =
-            built_in.into_iter().filter(|parameter| runs.iter().any(|run| parameter.of(run).is_some()));
-        let users = users.into_iter().map(|name| Parameter::User(name.to_owned()));
+        let built_in = built_in
+            .into_iter()
+            .filter(|parameter| runs.iter().any(|run| parameter.of(run).is_some()));
+        let users = users
+            .into_iter()
+            .map(|name| Parameter::User(name.to_owned()));
         let has_settings = runs.is_empty() || runs.iter().any(|run| run.has_settings());
-        let settings = SettingDef::ALL.iter().filter(|_| has_settings).map(Parameter::Setting);
+        let settings = SettingDef::ALL
+            .iter()
+            .filter(|_| has_settings)
+            .map(Parameter::Setting);
         built_in.chain(users).chain(settings).collect()
     }
 
@@ -162,11 +183,18 @@ impl Parameter {
             // The node count alone sets runs with unknown settings apart, which keeps names short.
             let needs_settings =
                 matches!(parameter, Parameter::Setting(setting) if setting.name != "node_count");
-            let mut values =
-                runs.iter().filter(|run| !needs_settings || run.has_settings()).map(|run| parameter.of(run));
-            values.next().is_some_and(|first| values.any(|value| value != first))
+            let mut values = runs
+                .iter()
+                .filter(|run| !needs_settings || run.has_settings())
+                .map(|run| parameter.of(run));
+            values
+                .next()
+                .is_some_and(|first| values.any(|value| value != first))
         };
-        Parameter::all(runs.iter().copied()).into_iter().filter(varies).collect()
+        Parameter::all(runs.iter().copied())
+            .into_iter()
+            .filter(varies)
+            .collect()
     }
 
     /// Chooses the default horizontal axis of fits and plots: the batch timeout if the runs have one,
@@ -179,7 +207,10 @@ impl Parameter {
         }
         let numeric = |parameter: &&Parameter| parameter.is_numeric(&runs);
         let varying = Parameter::varying(runs.iter().copied());
-        let first = varying.iter().find(numeric).or_else(|| all.iter().find(numeric));
+        let first = varying
+            .iter()
+            .find(numeric)
+            .or_else(|| all.iter().find(numeric));
         first.cloned().unwrap_or(Parameter::BatchTimeout)
     }
 
@@ -187,21 +218,30 @@ impl Parameter {
     ///
     /// # Errors
     /// If the runs have no such parameter, or if it is neither numeric nor varies among words.
-    pub fn axis<'a>(name: &str, runs: impl IntoIterator<Item = &'a RunSpec>) -> anyhow::Result<Parameter> {
+    pub fn axis<'a>(
+        name: &str,
+        runs: impl IntoIterator<Item = &'a RunSpec>,
+    ) -> anyhow::Result<Parameter> {
         let runs: Vec<&RunSpec> = runs.into_iter().collect();
         let mut all = Parameter::all(runs.iter().copied());
         let varying = Parameter::varying(runs.iter().copied());
         all.retain(|parameter| {
             parameter.is_numeric(&runs) || parameter.has_words(&runs) && varying.contains(parameter)
         });
-        all.iter().find(|parameter| parameter.name() == name).cloned().with_context(|| {
-            let names = varying.iter().filter(|parameter| all.contains(parameter)).map(Parameter::name);
-            let others = match &*names.collect::<Vec<_>>().join(", ") {
-                "" => "no parameter varies, so leave it out".to_owned(),
-                names => format!("those that vary are: {names}"),
-            };
-            format!("--x {name:?} cannot be the axis of these runs; {others}")
-        })
+        all.iter()
+            .find(|parameter| parameter.name() == name)
+            .cloned()
+            .with_context(|| {
+                let names = varying
+                    .iter()
+                    .filter(|parameter| all.contains(parameter))
+                    .map(Parameter::name);
+                let others = match &*names.collect::<Vec<_>>().join(", ") {
+                    "" => "no parameter varies, so leave it out".to_owned(),
+                    names => format!("those that vary are: {names}"),
+                };
+                format!("--x {name:?} cannot be the axis of these runs; {others}")
+            })
     }
 
     /// Returns whether every run has this parameter, and some value is a word.
@@ -232,7 +272,11 @@ impl Parameter {
     /// Returns the title of a plot axis: the name and the unit of [`Parameter::number`].
     pub fn axis_title(&self, run: &RunSpec) -> String {
         let unit = self.unit(run);
-        if unit.is_empty() { self.words() } else { format!("{} ({unit})", self.words()) }
+        if unit.is_empty() {
+            self.words()
+        } else {
+            format!("{} ({unit})", self.words())
+        }
     }
 
     /// Returns the unit of [`Parameter::number`]; empty if there is none.
@@ -251,9 +295,11 @@ impl Parameter {
             Parameter::BatchTimeout => run.batch_timeout.map(Value::Duration),
             Parameter::Strategy => run.strategy.map(|strategy| Value::word(strategy.name())),
             Parameter::Setting(setting) => run.has_settings().then(|| (setting.get)(&run.settings)),
-            Parameter::User(name) => {
-                run.parameters.iter().find(|(own, _)| own == name).map(|(_, value)| value.clone())
-            }
+            Parameter::User(name) => run
+                .parameters
+                .iter()
+                .find(|(own, _)| own == name)
+                .map(|(_, value)| value.clone()),
         }
     }
 
@@ -270,7 +316,9 @@ impl Parameter {
     pub fn label(&self, run: &RunSpec) -> String {
         match self {
             Parameter::BatchTimeout => self.of(run).as_ref().map_or_else(String::new, shown),
-            Parameter::Strategy => run.strategy.map_or_else(String::new, |one| one.name().to_owned()),
+            Parameter::Strategy => run
+                .strategy
+                .map_or_else(String::new, |one| one.name().to_owned()),
             Parameter::Setting(_) if !run.has_settings() => "unknown settings".to_owned(),
             Parameter::Setting(setting) => setting.label_of(&run.settings),
             Parameter::User(_) => self.of(run).map_or_else(
@@ -283,7 +331,9 @@ impl Parameter {
     /// Formats the value in `run` without the parameter's name: `50 ms`, `3`, `grid`.
     pub fn shown(&self, run: &RunSpec) -> String {
         match (self, self.of(run)) {
-            (Parameter::Setting(setting), Some(value @ Value::Duration(_))) => spaced(&setting.text(&value)),
+            (Parameter::Setting(setting), Some(value @ Value::Duration(_))) => {
+                spaced(&setting.text(&value))
+            }
             (_, value) => value.as_ref().map_or_else(|| "–".to_owned(), shown),
         }
     }
@@ -324,7 +374,15 @@ mod tests {
         ] {
             assert_eq!(did_you_mean(typed), format!("; did you mean {meant}?"));
         }
-        for own in ["fanout", "k", "period", "wait", "gossip_interval", "buffer", "s"] {
+        for own in [
+            "fanout",
+            "k",
+            "period",
+            "wait",
+            "gossip_interval",
+            "buffer",
+            "s",
+        ] {
             assert_eq!(did_you_mean(own), "", "{own}");
         }
     }
@@ -332,11 +390,24 @@ mod tests {
     #[test]
     fn a_name_is_a_placeholder_and_a_column() {
         let error = |name| Parameter::named(name).unwrap_err().to_string();
-        assert!(error("fan-out").contains("letters, digits and _"), "{}", error("fan-out"));
+        assert!(
+            error("fan-out").contains("letters, digits and _"),
+            "{}",
+            error("fan-out")
+        );
         assert!(error("").contains("not a name") && error("2x").contains("not a name"));
-        assert!(error("period_ms").contains("as in period=50ms"), "{}", error("period_ms"));
+        assert!(
+            error("period_ms").contains("as in period=50ms"),
+            "{}",
+            error("period_ms")
+        );
         let read = |list| Parameter::named("fan_out").unwrap().read(list);
-        assert!(read("").unwrap_err().to_string().contains("a value is missing"));
+        assert!(
+            read("")
+                .unwrap_err()
+                .to_string()
+                .contains("a value is missing")
+        );
         assert_eq!(read("1..=5").unwrap().len(), 5);
     }
 }

@@ -103,8 +103,14 @@ impl RunSpec {
 
     /// Creates a run whose settings and engine nobody recorded, as in a typed table or a bare `results.edn`.
     pub(crate) fn without_settings(node: Node) -> RunSpec {
-        let settings = Settings { node_count: UNKNOWN_NODE_COUNT, ..Settings::default() };
-        RunSpec { settings, ..RunSpec::of(EngineKind::Maelstrom, node) }
+        let settings = Settings {
+            node_count: UNKNOWN_NODE_COUNT,
+            ..Settings::default()
+        };
+        RunSpec {
+            settings,
+            ..RunSpec::of(EngineKind::Maelstrom, node)
+        }
     }
 
     /// Returns whether `settings` are those of the run, and not placeholders.
@@ -121,7 +127,11 @@ impl RunSpec {
 
     /// Returns the run without its seed and label, as a key that identifies it within a sweep.
     pub fn identity(&self) -> RunSpec {
-        RunSpec { seed: None, label: None, ..self.clone() }
+        RunSpec {
+            seed: None,
+            label: None,
+            ..self.clone()
+        }
     }
 
     /// Returns the name of the run's series: the user's label, else the strategy, else the program's name.
@@ -131,7 +141,11 @@ impl RunSpec {
             (None, Some(strategy)) => strategy.name().to_owned(),
             (None, None) => self.node.program_name(),
         };
-        if self.has_batcher() && !name.contains(WITH_A_BATCHER) { name + WITH_A_BATCHER } else { name }
+        if self.has_batcher() && !name.contains(WITH_A_BATCHER) {
+            name + WITH_A_BATCHER
+        } else {
+            name
+        }
     }
 
     /// Returns whether the batch timeout is that of a batcher in front of the node.
@@ -141,13 +155,17 @@ impl RunSpec {
     }
 
     pub fn batch_timeout_ms(&self) -> Option<u64> {
-        self.batch_timeout.map(|timeout| u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX))
+        self.batch_timeout
+            .map(|timeout| u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX))
     }
 
     /// Returns the bundled node's configuration, or `None` for any other node.
     pub fn config(&self) -> Option<node::Config> {
         let (strategy, batch_timeout) = self.strategy.zip(self.batch_timeout)?;
-        Some(node::Config { strategy, batch_timeout })
+        Some(node::Config {
+            strategy,
+            batch_timeout,
+        })
     }
 
     /// Returns the node's arguments, quoted for a shell.
@@ -158,15 +176,24 @@ impl RunSpec {
     /// Returns the values of the node's own parameters, by name.
     #[doc(hidden)]
     pub fn values(&self) -> Vec<(String, Value)> {
-        let timeout = self
-            .batch_timeout
-            .map(|timeout| (super::parameter::BATCH_TIMEOUT.to_owned(), Value::Duration(timeout)));
-        timeout.into_iter().chain(self.parameters.iter().cloned()).collect()
+        let timeout = self.batch_timeout.map(|timeout| {
+            (
+                super::parameter::BATCH_TIMEOUT.to_owned(),
+                Value::Duration(timeout),
+            )
+        });
+        timeout
+            .into_iter()
+            .chain(self.parameters.iter().cloned())
+            .collect()
     }
 
     /// Returns the flags with which `--source` has built the node, if it has.
     pub(crate) fn source_flags(&self) -> Option<&str> {
-        self.env.iter().find(|(name, _)| name == SOURCE_VARIABLE).map(|(_, flags)| flags.as_str())
+        self.env
+            .iter()
+            .find(|(name, _)| name == SOURCE_VARIABLE)
+            .map(|(_, flags)| flags.as_str())
     }
 
     /// Returns the variables to add to the node's environment: the batch timeout, then the user's.
@@ -174,9 +201,13 @@ impl RunSpec {
         if self.has_batcher() {
             return self.env.clone();
         }
-        let batch_timeout =
-            self.batch_timeout_ms().map(|ms| (BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
-        batch_timeout.into_iter().chain(self.env.iter().cloned()).collect()
+        let batch_timeout = self
+            .batch_timeout_ms()
+            .map(|ms| (BATCH_TIMEOUT_VARIABLE.to_owned(), ms.to_string()));
+        batch_timeout
+            .into_iter()
+            .chain(self.env.iter().cloned())
+            .collect()
     }
 }
 

@@ -47,7 +47,9 @@ fn sobol_index(lengths: &[usize], point: u32, seed: u32) -> usize {
     lengths.iter().fold(0, |index, &length| {
         let share = match length {
             1 => 0.0,
-            _ => dimensions.next().map_or(0.0, |dimension| sobol_burley::sample(point, dimension, seed)),
+            _ => dimensions.next().map_or(0.0, |dimension| {
+                sobol_burley::sample(point, dimension, seed)
+            }),
         };
         index * length + ((f64::from(share) * length as f64) as usize).min(length - 1)
     })
@@ -60,7 +62,17 @@ mod tests {
     #[test]
     fn the_last_axis_changes_fastest() {
         let points: Vec<Vec<usize>> = (0..6).map(|index| coordinates(&[2, 1, 3], index)).collect();
-        assert_eq!(points, [[0, 0, 0], [0, 0, 1], [0, 0, 2], [1, 0, 0], [1, 0, 1], [1, 0, 2]]);
+        assert_eq!(
+            points,
+            [
+                [0, 0, 0],
+                [0, 0, 1],
+                [0, 0, 2],
+                [1, 0, 0],
+                [1, 0, 1],
+                [1, 0, 2]
+            ]
+        );
     }
 
     #[test]
@@ -70,17 +82,35 @@ mod tests {
         assert_eq!(indices, sample(&lengths, 64, 7));
         assert_ne!(indices, sample(&lengths, 64, 8));
         for axis in [1, 8, 64] {
-            let of_value = |value| indices.iter().filter(|index| *index / axis % 8 == value).count();
-            assert!((0..8).all(|value| (6..=10).contains(&of_value(value))), "{indices:?}");
+            let of_value = |value| {
+                indices
+                    .iter()
+                    .filter(|index| *index / axis % 8 == value)
+                    .count()
+            };
+            assert!(
+                (0..8).all(|value| (6..=10).contains(&of_value(value))),
+                "{indices:?}"
+            );
         }
         let pairs: BTreeSet<usize> = indices.iter().map(|index| index % 64).collect();
-        assert!(pairs.len() > 40, "{} of 64 pairs; 40 are expected of chance", pairs.len());
+        assert!(
+            pairs.len() > 40,
+            "{} of 64 pairs; 40 are expected of chance",
+            pairs.len()
+        );
     }
 
     #[test]
     fn a_larger_sample_holds_the_smaller_one() {
-        let of = |count| sample(&[5, 4, 3], count, 3).into_iter().collect::<BTreeSet<_>>();
-        assert!((1..60).all(|count| of(count).len() == count && of(count).is_subset(&of(count + 1))));
+        let of = |count| {
+            sample(&[5, 4, 3], count, 3)
+                .into_iter()
+                .collect::<BTreeSet<_>>()
+        };
+        assert!(
+            (1..60).all(|count| of(count).len() == count && of(count).is_subset(&of(count + 1)))
+        );
         assert_eq!(of(60), (0..60).collect());
         assert_eq!(of(1000).len(), 60);
     }

@@ -17,11 +17,19 @@ impl RunSpec {
             Parameter::Setting(setting) => (setting.get)(&self.settings) != (setting.get)(&default),
             _ => true,
         };
-        let value = |parameter: Parameter| Some(format!("{}={}\n", parameter.name(), parameter.of(self)?));
-        let key: String = Parameter::all([self]).into_iter().filter(is_hashed).filter_map(value).collect();
+        let value =
+            |parameter: Parameter| Some(format!("{}={}\n", parameter.name(), parameter.of(self)?));
+        let key: String = Parameter::all([self])
+            .into_iter()
+            .filter(is_hashed)
+            .filter_map(value)
+            .collect();
         // FNV-1a, folded to 32 bits so that the seed is short enough to type.
-        let bytes =
-            base.to_le_bytes().into_iter().chain(self.repetition.to_le_bytes()).chain(key.into_bytes());
+        let bytes = base
+            .to_le_bytes()
+            .into_iter()
+            .chain(self.repetition.to_le_bytes())
+            .chain(key.into_bytes());
         let hash = bytes.fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
         });

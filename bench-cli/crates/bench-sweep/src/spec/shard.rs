@@ -58,8 +58,9 @@ impl FromStr for Shard {
             let number = |text: &str| text.parse::<u32>().ok();
             Shard::new(number(index)?, number(count)?)
         });
-        numbers
-            .ok_or_else(|| format!("{text:?} is not a valid shard; use I/N with 1 <= I <= N, such as 3/16"))
+        numbers.ok_or_else(|| {
+            format!("{text:?} is not a valid shard; use I/N with 1 <= I <= N, such as 3/16")
+        })
     }
 }
 
@@ -77,7 +78,10 @@ impl SweepSpec {
     pub fn runs_of(&self, shard: Option<Shard>) -> anyhow::Result<Vec<RunSpec>> {
         match shard {
             None => self.runs(),
-            Some(shard) => Ok(self.shards(shard.count())?.swap_remove(shard.index() as usize - 1).1),
+            Some(shard) => Ok(self
+                .shards(shard.count())?
+                .swap_remove(shard.index() as usize - 1)
+                .1),
         }
     }
 
@@ -112,15 +116,18 @@ mod tests {
     use super::*;
 
     fn spec(points: u64, repetitions: u32) -> SweepSpec {
-        let timeouts: Vec<Duration> = (1..=points).map(|ms| Duration::from_millis(ms * 10)).collect();
+        let timeouts: Vec<Duration> = (1..=points)
+            .map(|ms| Duration::from_millis(ms * 10))
+            .collect();
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = repetitions;
         spec
     }
 
     fn shards(spec: &SweepSpec, count: u32) -> Vec<Vec<RunSpec>> {
-        let shards: Vec<_> =
-            Shard::all(count).map(|shard| (shard, spec.runs_of(Some(shard)).unwrap())).collect();
+        let shards: Vec<_> = Shard::all(count)
+            .map(|shard| (shard, spec.runs_of(Some(shard)).unwrap()))
+            .collect();
         assert_eq!(shards, spec.shards(count).unwrap());
         shards.into_iter().map(|(_, runs)| runs).collect()
     }
@@ -128,7 +135,10 @@ mod tests {
     #[test]
     fn shards_are_written_as_they_are_read() {
         let shard: Shard = "3/16".parse().unwrap();
-        assert_eq!((shard.index(), shard.count(), shard.to_string().as_str()), (3, 16, "3/16"));
+        assert_eq!(
+            (shard.index(), shard.count(), shard.to_string().as_str()),
+            (3, 16, "3/16")
+        );
         assert_eq!(shard.folder_name(), "3-of-16");
         for wrong in ["", "3", "0/4", "5/4", "1/0", "-1/4", "1/4/2", "a/b"] {
             assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
@@ -137,13 +147,21 @@ mod tests {
 
     #[test]
     fn every_run_is_in_one_shard_and_shards_are_equally_long() {
-        for (points, repetitions, count) in
-            [(6, 3, 1), (6, 3, 4), (6, 3, 16), (4, 8, 4), (5, 1, 3), (2, 2, 9)]
-        {
+        for (points, repetitions, count) in [
+            (6, 3, 1),
+            (6, 3, 4),
+            (6, 3, 16),
+            (4, 8, 4),
+            (5, 1, 3),
+            (2, 2, 9),
+        ] {
             let spec = spec(points, repetitions);
             let shards = shards(&spec, count);
             let lengths: Vec<usize> = shards.iter().map(Vec::len).collect();
-            assert!(lengths.iter().max().unwrap() - lengths.iter().min().unwrap() <= 1, "{lengths:?}");
+            assert!(
+                lengths.iter().max().unwrap() - lengths.iter().min().unwrap() <= 1,
+                "{lengths:?}"
+            );
             let all: HashSet<RunSpec> = shards.concat().into_iter().collect();
             assert_eq!(all, spec.runs().unwrap().into_iter().collect());
             assert_eq!(shards.concat().len(), all.len());
@@ -156,9 +174,14 @@ mod tests {
         for (points, repetitions, count) in [(4, 4, 4), (6, 3, 6), (6, 5, 3), (8, 2, 4)] {
             for shard in shards(&spec(points, repetitions), count) {
                 for timeout in (1..=points).map(|ms| ms * 10) {
-                    let here =
-                        shard.iter().filter(|run| run.batch_timeout_ms() == Some(timeout)).count() as u32;
-                    assert!(here <= repetitions.div_ceil(count) && here < repetitions, "{here} of {timeout}");
+                    let here = shard
+                        .iter()
+                        .filter(|run| run.batch_timeout_ms() == Some(timeout))
+                        .count() as u32;
+                    assert!(
+                        here <= repetitions.div_ceil(count) && here < repetitions,
+                        "{here} of {timeout}"
+                    );
                 }
             }
         }

@@ -63,32 +63,49 @@ impl Grid {
             let value = parameter.choice((setting.get)(settings));
             (parameter, vec![value])
         };
-        Grid { repetitions: 1, sample: None, axes: SettingDef::ALL.iter().map(axis).collect() }
+        Grid {
+            repetitions: 1,
+            sample: None,
+            axes: SettingDef::ALL.iter().map(axis).collect(),
+        }
     }
 
     /// Returns the values of `parameter`; empty if the grid lacks it.
     pub fn values(&self, parameter: &Parameter) -> &[Choice] {
-        self.axes.iter().find(|(own, _)| own == parameter).map_or(&[], |(_, values)| values)
+        self.axes
+            .iter()
+            .find(|(own, _)| own == parameter)
+            .map_or(&[], |(_, values)| values)
     }
 
     /// Returns the axes of user-defined parameters.
     pub fn users(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
-        self.axes.iter().filter(|(parameter, _)| matches!(parameter, Parameter::User(_)))
+        self.axes
+            .iter()
+            .filter(|(parameter, _)| matches!(parameter, Parameter::User(_)))
     }
 
     /// Returns whether two grids have the same axes, ignoring strategy and batch timeout.
     pub fn has_same_settings(&self, other: &Grid) -> bool {
-        let varies =
-            |parameter: &Parameter| matches!(parameter, Parameter::Strategy | Parameter::BatchTimeout);
-        let settings =
-            |grid: &Grid| grid.axes.iter().filter(|(one, _)| !varies(one)).cloned().collect::<Vec<_>>();
+        let varies = |parameter: &Parameter| {
+            matches!(parameter, Parameter::Strategy | Parameter::BatchTimeout)
+        };
+        let settings = |grid: &Grid| {
+            grid.axes
+                .iter()
+                .filter(|(one, _)| !varies(one))
+                .cloned()
+                .collect::<Vec<_>>()
+        };
         settings(self) == settings(other)
     }
 
     /// Returns the axes in display order: the node's parameters first, then the settings.
     pub fn own_first(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
-        let (settings, own): (Vec<_>, Vec<_>) =
-            self.axes.iter().partition(|(parameter, _)| matches!(parameter, Parameter::Setting(_)));
+        let (settings, own): (Vec<_>, Vec<_>) = self
+            .axes
+            .iter()
+            .partition(|(parameter, _)| matches!(parameter, Parameter::Setting(_)));
         own.into_iter().chain(settings)
     }
 
@@ -123,14 +140,19 @@ impl Grid {
     }
 
     pub fn set_timeouts(&mut self, timeouts: impl IntoIterator<Item = Duration>) {
-        let values = timeouts.into_iter().map(|timeout| Value::Duration(timeout).into());
+        let values = timeouts
+            .into_iter()
+            .map(|timeout| Value::Duration(timeout).into());
         self.set(Parameter::BatchTimeout, values.collect());
     }
 
     /// Extends each axis with the values that only `other` has.
     pub fn include(&mut self, other: &Grid) {
         for (parameter, mut values) in self.axes.clone() {
-            let new = other.values(&parameter).iter().filter(|one| !values.contains(one));
+            let new = other
+                .values(&parameter)
+                .iter()
+                .filter(|one| !values.contains(one));
             let new: Vec<Choice> = new.cloned().collect();
             values.extend(new);
             self.set(parameter, values);
@@ -164,18 +186,27 @@ impl SweepSpec {
 
     /// Fails if one of `runs` uses a setting that the engine or the node does not support.
     pub(super) fn ensure_runnable(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
-        let any = |predicate: fn(&Settings) -> bool| runs.iter().any(|run| predicate(&run.settings));
-        if self.node == Node::Bundled && any(|settings| settings.workload != WorkloadKind::default()) {
+        let any =
+            |predicate: fn(&Settings) -> bool| runs.iter().any(|run| predicate(&run.settings));
+        if self.node == Node::Bundled
+            && any(|settings| settings.workload != WorkloadKind::default())
+        {
             bail!(
                 "the bundled node is for {}; name a node for this workload with --bin",
                 WorkloadKind::default()
             );
         }
         let default = Settings::default();
-        let unsupported = SettingDef::ALL.iter().filter(|setting| !setting.engines.contains(&self.engine));
+        let unsupported = SettingDef::ALL
+            .iter()
+            .filter(|setting| !setting.engines.contains(&self.engine));
         for setting in unsupported {
-            if runs.iter().any(|run| (setting.get)(&run.settings) != (setting.get)(&default)) {
-                let engines: Vec<&str> = setting.engines.iter().map(|engine| engine.name()).collect();
+            if runs
+                .iter()
+                .any(|run| (setting.get)(&run.settings) != (setting.get)(&default))
+            {
+                let engines: Vec<&str> =
+                    setting.engines.iter().map(|engine| engine.name()).collect();
                 bail!(
                     "the engine {} has no --{}, which is always {}; use --engine {}",
                     self.engine,
@@ -193,12 +224,18 @@ impl SweepSpec {
     pub fn refuse_idle_settings(&self) -> anyhow::Result<()> {
         let runs = self.outline()?;
         for (parameter, values) in self.grid.axes.iter().filter(|(_, values)| values.len() > 1) {
-            let Parameter::Setting(setting) = parameter else { continue };
+            let Parameter::Setting(setting) = parameter else {
+                continue;
+            };
             ensure!(
                 runs.iter().any(|run| setting.scope.includes(&run.settings)),
                 "--{} {} makes no difference to these runs; give one value, or {}",
                 setting.flag(),
-                values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(","),
+                values
+                    .iter()
+                    .map(|one| one.text.as_str())
+                    .collect::<Vec<_>>()
+                    .join(","),
                 setting.scope.remedy()
             );
         }
@@ -212,8 +249,17 @@ impl SweepSpec {
         strategies: &[StrategyKind],
         batch_timeouts: &[Duration],
     ) -> SweepSpec {
-        let mut grid = Grid { repetitions: 3, ..Grid::of(&Settings::default()) };
-        grid.set(Parameter::Strategy, strategies.iter().map(|one| Value::word(one.name()).into()).collect());
+        let mut grid = Grid {
+            repetitions: 3,
+            ..Grid::of(&Settings::default())
+        };
+        grid.set(
+            Parameter::Strategy,
+            strategies
+                .iter()
+                .map(|one| Value::word(one.name()).into())
+                .collect(),
+        );
         grid.set_timeouts(batch_timeouts.iter().copied());
         SweepSpec {
             engine,
@@ -247,11 +293,25 @@ impl SweepSpec {
         self.ensure_parameters_used()?;
         let lengths = self.lengths();
         let run = |index: usize| self.run_at(&coordinates(&lengths, index));
-        let once = self.points().into_iter().take(max).map(run).collect::<Result<Vec<RunSpec>, _>>()?;
-        let repeated = |repetition| once.iter().map(move |run| RunSpec { repetition, ..run.clone() });
-        let mut runs: Vec<RunSpec> = (1..=self.grid.repetitions).flat_map(repeated).take(max).collect();
+        let once = self
+            .points()
+            .into_iter()
+            .take(max)
+            .map(run)
+            .collect::<Result<Vec<RunSpec>, _>>()?;
+        let repeated = |repetition| {
+            once.iter().map(move |run| RunSpec {
+                repetition,
+                ..run.clone()
+            })
+        };
+        let mut runs: Vec<RunSpec> = (1..=self.grid.repetitions)
+            .flat_map(repeated)
+            .take(max)
+            .collect();
         if self.engine.takes_seed() {
-            runs.iter_mut().for_each(|run| run.seed = Some(run.seed_from(self.seed)));
+            runs.iter_mut()
+                .for_each(|run| run.seed = Some(run.seed_from(self.seed)));
         }
         Ok(runs)
     }
@@ -259,7 +319,10 @@ impl SweepSpec {
     /// Counts the runs without generating them. Saturates at `usize::MAX`.
     pub fn run_count(&self) -> usize {
         let all = self.size();
-        let points = self.grid.sample.map_or(all, |sample| all.min(sample as usize));
+        let points = self
+            .grid
+            .sample
+            .map_or(all, |sample| all.min(sample as usize));
         points.saturating_mul(self.grid.repetitions as usize)
     }
 
@@ -299,8 +362,11 @@ impl SweepSpec {
     }
 
     fn ensure_parameters_used(&self) -> anyhow::Result<()> {
-        let unused =
-            self.grid.users().map(|(parameter, _)| parameter.name()).find(|name| !self.mentions(name));
+        let unused = self
+            .grid
+            .users()
+            .map(|(parameter, _)| parameter.name())
+            .find(|name| !self.mentions(name));
         let Some(name) = unused else { return Ok(()) };
         bail!(
             "nothing uses the parameter {name}: write {{{name}}} in --node-args or --node-env where the node should find it{}",
@@ -323,14 +389,21 @@ impl SweepSpec {
         run.label = self.label_of(run.strategy);
         run.args = bundled_args(run.strategy, run.batch_timeout);
         run.args.extend(self.args.fill(&bindings)?);
-        run.env = self.env.iter().map(|one| one.fill(&bindings)).collect::<Result<_, _>>()?;
+        run.env = self
+            .env
+            .iter()
+            .map(|one| one.fill(&bindings))
+            .collect::<Result<_, _>>()?;
         Ok(run)
     }
 
     /// Returns the grid's axes, omitting the strategy unless the node is the bundled one.
     fn axes(&self) -> impl Iterator<Item = &(Parameter, Vec<Choice>)> {
         let is_bundled = self.node == Node::Bundled;
-        self.grid.axes.iter().filter(move |(parameter, _)| is_bundled || *parameter != Parameter::Strategy)
+        self.grid
+            .axes
+            .iter()
+            .filter(move |(parameter, _)| is_bundled || *parameter != Parameter::Strategy)
     }
 
     /// Returns the row-major indices of the grid points to measure.
@@ -350,9 +423,16 @@ impl SweepSpec {
     /// measured.
     pub fn sampled(&self) -> Option<String> {
         let all = self.size();
-        let sample = self.grid.sample.map(|sample| sample as usize).filter(|sample| *sample < all)?;
+        let sample = self
+            .grid
+            .sample
+            .map(|sample| sample as usize)
+            .filter(|sample| *sample < all)?;
         let rest = all - sample;
-        Some(format!("{sample} of {all} configurations, spread evenly; {rest} {} left out", are(rest)))
+        Some(format!(
+            "{sample} of {all} configurations, spread evenly; {rest} {} left out",
+            are(rest)
+        ))
     }
 
     /// Returns the user's label for the runs of `strategy`. If the sweep has other strategies, the strategy's
@@ -373,7 +453,10 @@ impl SweepSpec {
 
     /// Returns this sweep with a batcher in front of its node, which gets `timeouts`.
     pub(crate) fn behind_batcher(&self, timeouts: &ValueList) -> anyhow::Result<SweepSpec> {
-        let mut batched = SweepSpec { axis: None, ..self.clone() };
+        let mut batched = SweepSpec {
+            axis: None,
+            ..self.clone()
+        };
         batched.env.insert(0, batcher::template());
         batched.grid.give(BATCH_TIMEOUT, &timeouts.0)?;
         Ok(batched)
@@ -386,15 +469,30 @@ impl SweepSpec {
     pub fn like(spec: Option<&SweepSpec>, runs: &[&RunSpec]) -> Option<SweepSpec> {
         let first = runs.first()?;
         let like = spec.cloned().or_else(|| first.as_sweep())?;
-        Some(SweepSpec { grid: Grid { sample: None, ..like.grid.among(runs) }, ..like })
+        Some(SweepSpec {
+            grid: Grid {
+                sample: None,
+                ..like.grid.among(runs)
+            },
+            ..like
+        })
     }
 }
 
 /// Returns the arguments that pass the strategy and batch timeout to the bundled node.
 fn bundled_args(strategy: Option<StrategyKind>, batch_timeout: Option<Duration>) -> Vec<String> {
-    let Some((strategy, batch_timeout)) = strategy.zip(batch_timeout) else { return Vec::new() };
+    let Some((strategy, batch_timeout)) = strategy.zip(batch_timeout) else {
+        return Vec::new();
+    };
     let batch_timeout = format!("{}ms", batch_timeout.as_millis());
-    ["--batch-timeout", &batch_timeout, "--strategy", strategy.name()].map(str::to_owned).into()
+    [
+        "--batch-timeout",
+        &batch_timeout,
+        "--strategy",
+        strategy.name(),
+    ]
+    .map(str::to_owned)
+    .into()
 }
 
 impl RunSpec {
@@ -403,13 +501,19 @@ impl RunSpec {
     /// Returns `None` if the node has user-supplied arguments or environment variables. These may have this
     /// run's batch timeout filled in, and would then be wrong for any other timeout.
     pub fn as_sweep(&self) -> Option<SweepSpec> {
-        let own = self.args.strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
+        let own = self
+            .args
+            .strip_prefix(bundled_args(self.strategy, self.batch_timeout).as_slice())?;
         let strategies = self.strategy.as_slice();
         (own.is_empty() && self.env.is_empty()).then(|| {
-            let mut sweep = SweepSpec::bundled(self.engine, strategies, self.batch_timeout.as_slice());
+            let mut sweep =
+                SweepSpec::bundled(self.engine, strategies, self.batch_timeout.as_slice());
             sweep.node.clone_from(&self.node);
             sweep.label.clone_from(&self.label);
-            sweep.grid = Grid { repetitions: 1, ..sweep.grid.among(&[self]) };
+            sweep.grid = Grid {
+                repetitions: 1,
+                ..sweep.grid.among(&[self])
+            };
             sweep.seed = self.seed.unwrap_or(1);
             sweep
         })
@@ -419,14 +523,23 @@ impl RunSpec {
     /// repeated, not given other values.
     #[doc(hidden)]
     pub fn as_fixed_sweep(&self) -> Option<SweepSpec> {
-        let bare = RunSpec { args: Vec::new(), env: Vec::new(), parameters: Vec::new(), ..self.clone() }
-            .as_sweep()?;
+        let bare = RunSpec {
+            args: Vec::new(),
+            env: Vec::new(),
+            parameters: Vec::new(),
+            ..self.clone()
+        }
+        .as_sweep()?;
         let env = self
             .env
             .iter()
             .map(|(name, value)| format!("{name}={value}").parse().ok())
             .collect::<Option<_>>()?;
-        Some(SweepSpec { args: bare.args.extended(&self.args).ok()?, env, ..bare })
+        Some(SweepSpec {
+            args: bare.args.extended(&self.args).ok()?,
+            env,
+            ..bare
+        })
     }
 }
 

@@ -35,15 +35,24 @@ impl SweepSpec {
         &self,
         program: &str,
         limits: &Limits,
-        Repetition { seed, is_strict, plan }: Repetition,
+        Repetition {
+            seed,
+            is_strict,
+            plan,
+        }: Repetition,
     ) -> Option<String> {
-        let Node::Program(bin) = &self.node else { return None };
+        let Node::Program(bin) = &self.node else {
+            return None;
+        };
         let mut run = self.first_run().ok()?;
         if plan.is_some() {
             run.settings.nemesis = Nemesis::default();
         }
         let mut words = vec!["test".to_owned()];
-        let implied = match Challenge::ALL.iter().find(|challenge| challenge.name == limits.challenge()) {
+        let implied = match Challenge::ALL
+            .iter()
+            .find(|challenge| challenge.name == limits.challenge())
+        {
             Some(challenge) => {
                 words.extend(["--challenge".to_owned(), challenge.name.to_owned()]);
                 challenge.last_stage().settings()
@@ -51,7 +60,10 @@ impl SweepSpec {
             None => {
                 words.extend(["-w".to_owned(), run.settings.workload.to_string()]);
                 // Without this flag, the nodes are n1 to n5, and not n0 to n4.
-                words.extend(["--node-count".to_owned(), run.settings.node_count.to_string()]);
+                words.extend([
+                    "--node-count".to_owned(),
+                    run.settings.node_count.to_string(),
+                ]);
                 Settings {
                     workload: run.settings.workload,
                     node_count: run.settings.node_count,
@@ -60,18 +72,32 @@ impl SweepSpec {
             }
         };
         words.extend(differing_flags(&run.settings, &implied));
-        words.extend(seed.into_iter().flat_map(|seed| ["--seed".to_owned(), seed.to_string()]));
-        words.extend(plan.into_iter().flat_map(|plan| ["--replay".to_owned(), plan.display().to_string()]));
+        words.extend(
+            seed.into_iter()
+                .flat_map(|seed| ["--seed".to_owned(), seed.to_string()]),
+        );
+        words.extend(
+            plan.into_iter()
+                .flat_map(|plan| ["--replay".to_owned(), plan.display().to_string()]),
+        );
         words.extend(is_strict.then(|| "--strict".to_owned()));
         words.extend((self.engine != EngineKind::Simulated).then(|| "--real-time".to_owned()));
         // If a placeholder already passes the batch timeout to the node, omit the variable `BATCH_TIMEOUT_MS`.
-        let mut variables = if self.mentions(BATCH_TIMEOUT) { run.env.clone() } else { run.environment() };
+        let mut variables = if self.mentions(BATCH_TIMEOUT) {
+            run.env.clone()
+        } else {
+            run.environment()
+        };
         words.extend(node_flags(bin, &mut variables));
         if !run.args.is_empty() {
             words.push("--".to_owned());
             words.extend(run.args.iter().cloned());
         }
-        Some(format!("{}{program} {}", assignments(&variables), shell::join(&words)))
+        Some(format!(
+            "{}{program} {}",
+            assignments(&variables),
+            shell::join(&words)
+        ))
     }
 }
 
@@ -80,12 +106,19 @@ impl SweepSpec {
 fn assignments(variables: &[(String, String)]) -> String {
     let is_identifier = |name: &str| {
         !name.starts_with(|first: char| first.is_ascii_digit())
-            && name.chars().all(|one| one.is_ascii_alphanumeric() || one == '_')
+            && name
+                .chars()
+                .all(|one| one.is_ascii_alphanumeric() || one == '_')
     };
     let needs_env = !variables.iter().all(|(name, _)| is_identifier(name));
-    let words =
-        variables.iter().map(|(name, value)| format!("{}={} ", shell::quote(name), shell::quote(value)));
-    needs_env.then(|| "env ".to_owned()).into_iter().chain(words).collect()
+    let words = variables
+        .iter()
+        .map(|(name, value)| format!("{}={} ", shell::quote(name), shell::quote(value)));
+    needs_env
+        .then(|| "env ".to_owned())
+        .into_iter()
+        .chain(words)
+        .collect()
 }
 
 #[cfg(test)]
@@ -95,19 +128,33 @@ mod tests {
     use super::*;
 
     fn command(args: &str, env: &[&str]) -> String {
-        let mut spec = SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(612)]);
+        let mut spec =
+            SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(612)]);
         spec.node = Node::Program("./node".into());
         spec.args = args.parse().unwrap();
-        spec.env = env.iter().map(|variable| variable.parse().unwrap()).collect();
-        spec.test_command("bench-cli", &Limits::CHALLENGES[1]).unwrap()
+        spec.env = env
+            .iter()
+            .map(|variable| variable.parse().unwrap())
+            .collect();
+        spec.test_command("bench-cli", &Limits::CHALLENGES[1])
+            .unwrap()
     }
 
     #[test]
     fn the_batch_timeout_reaches_the_node_as_it_did_in_the_sweep() {
         let test = "bench-cli test --challenge 3e --bin ./node";
-        assert_eq!(command("-batch={batch_timeout}", &[]), format!("{test} -- -batch=612ms"));
+        assert_eq!(
+            command("-batch={batch_timeout}", &[]),
+            format!("{test} -- -batch=612ms")
+        );
         assert_eq!(command("", &[]), format!("BATCH_TIMEOUT_MS=612 {test}"));
-        assert_eq!(command("", &["WAIT={batch_timeout_s} s"]), format!("WAIT='0.612 s' {test}"));
-        assert_eq!(command("", &["a.b={batch_timeout_ms}"]), format!("env a.b=612 {test}"));
+        assert_eq!(
+            command("", &["WAIT={batch_timeout_s} s"]),
+            format!("WAIT='0.612 s' {test}")
+        );
+        assert_eq!(
+            command("", &["a.b={batch_timeout_ms}"]),
+            format!("env a.b=612 {test}")
+        );
     }
 }

@@ -31,7 +31,9 @@ pub(crate) fn ceilings(runs: &[Vec<f64>], bias: f64, lines: &[Vec<(usize, f64)>]
     let mut ceilings: Vec<f64> = groups
         .iter()
         .map(|group| {
-            group.as_ref().map_or(f64::INFINITY, |group| group.ceiling(groups.iter().flatten(), bias))
+            group.as_ref().map_or(f64::INFINITY, |group| {
+                group.ceiling(groups.iter().flatten(), bias)
+            })
         })
         .collect();
     for line in lines {
@@ -42,11 +44,16 @@ pub(crate) fn ceilings(runs: &[Vec<f64>], bias: f64, lines: &[Vec<(usize, f64)>]
 
 /// Raises the ceiling of a latency whose few runs may all have been fast, to that of a neighbour with both groups.
 /// Latency falls at most in proportion to the batch timeout. `line` has indices into the other two, with their timeouts.
-fn allow_for_unseen_groups(line: &[(usize, f64)], groups: &[Option<SlowGroup>], ceilings: &mut [f64]) {
-    let (both, single): (Vec<_>, Vec<_>) = line
-        .iter()
-        .copied()
-        .partition(|(index, _)| groups[*index].as_ref().is_some_and(|group| group.has_faster));
+fn allow_for_unseen_groups(
+    line: &[(usize, f64)],
+    groups: &[Option<SlowGroup>],
+    ceilings: &mut [f64],
+) {
+    let (both, single): (Vec<_>, Vec<_>) = line.iter().copied().partition(|(index, _)| {
+        groups[*index]
+            .as_ref()
+            .is_some_and(|group| group.has_faster)
+    });
     for (index, timeout) in single {
         for &(neighbour, its_timeout) in &both {
             let ratio = timeout / its_timeout;
@@ -70,7 +77,10 @@ impl SlowGroup {
     /// Finds the slow group of each configuration that has runs. A gap must exceed the pooled noise.
     /// Otherwise the slower of two noisy runs would set the level, and the noise would count twice.
     pub fn of_each(runs: &[Vec<f64>]) -> Vec<Option<SlowGroup>> {
-        let narrow: Vec<_> = runs.iter().map(|values| SlowGroup::new(values.clone(), MIN_GAP)).collect();
+        let narrow: Vec<_> = runs
+            .iter()
+            .map(|values| SlowGroup::new(values.clone(), MIN_GAP))
+            .collect();
         let recut = |(values, own): (&Vec<f64>, &Option<SlowGroup>)| {
             let explained = DEVIATIONS * SQRT_2 * own.as_ref()?.noise(narrow.iter().flatten());
             SlowGroup::new(values.clone(), explained.max(MIN_GAP))
@@ -82,11 +92,14 @@ impl SlowGroup {
     fn new(mut values: Vec<f64>, min_gap: f64) -> Option<SlowGroup> {
         values.sort_by(|a, b| b.total_cmp(a));
         let highest = *values.first()?;
-        let cut = values
-            .windows(2)
-            .position(|pair| pair[0] - pair[1] > (min_gap * highest).max(2.0 * (highest - pair[0])));
+        let cut = values.windows(2).position(|pair| {
+            pair[0] - pair[1] > (min_gap * highest).max(2.0 * (highest - pair[0]))
+        });
         values.truncate(cut.map_or(values.len(), |index| index + 1));
-        Some(SlowGroup { group: Group { x: 0.0, ys: values }, has_faster: cut.is_some() })
+        Some(SlowGroup {
+            group: Group { x: 0.0, ys: values },
+            has_faster: cut.is_some(),
+        })
     }
 
     pub fn level(&self) -> f64 {
@@ -102,14 +115,17 @@ impl SlowGroup {
 
     fn noise<'a>(&self, all: impl Iterator<Item = &'a SlowGroup>) -> f64 {
         let level = self.level();
-        let similar = all
-            .filter(|other| (level / MAX_POOLED_RATIO..=level * MAX_POOLED_RATIO).contains(&other.level()));
+        let similar = all.filter(|other| {
+            (level / MAX_POOLED_RATIO..=level * MAX_POOLED_RATIO).contains(&other.level())
+        });
         let points = similar
             .zip(0..)
             .flat_map(|(other, index)| other.group.ys.iter().map(move |y| (f64::from(index), *y)));
         let groups = Groups::of(&points.collect::<Vec<_>>());
-        let (weight, measured) =
-            (groups.degrees_of_freedom() as f64, groups.relative_noise().unwrap_or_default());
+        let (weight, measured) = (
+            groups.degrees_of_freedom() as f64,
+            groups.relative_noise().unwrap_or_default(),
+        );
         ((PRIOR_NOISE.powi(2) + weight * measured.powi(2)) / (1.0 + weight)).sqrt()
     }
 }
@@ -126,7 +142,10 @@ mod tests {
     #[test]
     fn a_gap_separates_groups_only_among_quiet_runs() {
         let has_faster = |others: [f64; 4]| {
-            SlowGroup::of_each(&[vec![872.0, 977.0], others.to_vec()])[0].as_ref().unwrap().has_faster
+            SlowGroup::of_each(&[vec![872.0, 977.0], others.to_vec()])[0]
+                .as_ref()
+                .unwrap()
+                .has_faster
         };
         assert!(has_faster([700.0, 705.0, 710.0, 715.0]));
         assert!(!has_faster([660.0, 700.0, 730.0, 770.0]));

@@ -37,7 +37,9 @@ pub fn t_two_sided(t: f64, degrees_of_freedom: f64) -> f64 {
 /// Returns the upper tail probability of `f` under the F distribution. Both degrees of freedom must be
 /// positive.
 pub fn f_tail(f: f64, (between, within): (f64, f64)) -> f64 {
-    FisherSnedecor::new(between, within).expect("degrees of freedom are above 0").sf(f)
+    FisherSnedecor::new(between, within)
+        .expect("degrees of freedom are above 0")
+        .sf(f)
 }
 
 /// Returns the one-sided p-value of Fisher's exact test that hits are more frequent in `after`. Each sample is its
@@ -46,15 +48,28 @@ pub(crate) fn fisher_exact(before: (usize, usize), after: (usize, usize)) -> f64
     let [hits, draws] = [before.0 + after.0, after.0 + after.1].map(|count| count as u64);
     let all = (before.0 + before.1) as u64 + draws;
     let distribution = Hypergeometric::new(all, hits, draws).expect("hits and draws are among all");
-    after.0.checked_sub(1).map_or(1.0, |fewer| distribution.sf(fewer as u64))
+    after
+        .0
+        .checked_sub(1)
+        .map_or(1.0, |fewer| distribution.sf(fewer as u64))
 }
 
 /// Sums independent estimates of variance, each with its degrees of freedom. Returns the sum, and its degrees of
 /// freedom by the equation of Welch and Satterthwaite.
 pub(crate) fn satterthwaite(terms: &[(f64, f64)]) -> (f64, f64) {
     let sum: f64 = terms.iter().map(|(variance, _)| variance).sum();
-    let spread: f64 = terms.iter().map(|(variance, degrees)| variance.powi(2) / degrees).sum();
-    (sum, if spread > 0.0 { (sum.powi(2) / spread).max(1.0) } else { 1.0 })
+    let spread: f64 = terms
+        .iter()
+        .map(|(variance, degrees)| variance.powi(2) / degrees)
+        .sum();
+    (
+        sum,
+        if spread > 0.0 {
+            (sum.powi(2) / spread).max(1.0)
+        } else {
+            1.0
+        },
+    )
 }
 
 fn students_t(degrees_of_freedom: f64) -> StudentsT {

@@ -36,7 +36,14 @@ impl Groups {
         let mut sorted = points.to_vec();
         sorted.sort_by(|a, b| a.0.total_cmp(&b.0));
         let groups = sorted.chunk_by(|a, b| a.0 == b.0);
-        Groups(groups.map(|group| Group { x: group[0].0, ys: group.iter().map(|p| p.1).collect() }).collect())
+        Groups(
+            groups
+                .map(|group| Group {
+                    x: group[0].0,
+                    ys: group.iter().map(|p| p.1).collect(),
+                })
+                .collect(),
+        )
     }
 
     /// Returns the groups in ascending order of x.
@@ -72,7 +79,9 @@ impl Groups {
     /// The noise is relative because latencies and message counts vary in proportion to their size.
     pub fn relative_noise(&self) -> Option<f64> {
         let sized = || self.0.iter().filter(|group| group.mean() != 0.0);
-        let squares: f64 = sized().map(|group| group.squares() / group.mean().powi(2)).sum();
+        let squares: f64 = sized()
+            .map(|group| group.squares() / group.mean().powi(2))
+            .sum();
         let repeated: usize = sized().map(|group| group.ys.len() - 1).sum();
         (self.degrees_of_freedom() > 0).then(|| (squares / repeated.max(1) as f64).sqrt())
     }
@@ -84,13 +93,35 @@ mod tests {
 
     #[test]
     fn repetitions_are_gathered_and_their_noise_pooled() {
-        let groups = Groups::of(&[(2.0, 20.0), (1.0, 9.0), (2.0, 20.0), (1.0, 11.0), (3.0, 5.0)]);
-        assert_eq!(groups.as_slice()[0], Group { x: 1.0, ys: vec![9.0, 11.0] });
+        let groups = Groups::of(&[
+            (2.0, 20.0),
+            (1.0, 9.0),
+            (2.0, 20.0),
+            (1.0, 11.0),
+            (3.0, 5.0),
+        ]);
+        assert_eq!(
+            groups.as_slice()[0],
+            Group {
+                x: 1.0,
+                ys: vec![9.0, 11.0]
+            }
+        );
         assert_eq!((groups.degrees_of_freedom(), groups.pure_error()), (2, 2.0));
         // The squares are 0.1² + 0.1² and 0, over 2 degrees of freedom.
         assert!((groups.relative_noise().unwrap() - 0.1).abs() < 1e-12);
-        let xs = |x| groups.around(x).as_slice().iter().map(|group| group.x).collect::<Vec<_>>();
-        assert_eq!((xs(1.0), xs(2.0), xs(3.0)), (vec![1.0, 2.0], vec![1.0, 2.0, 3.0], vec![2.0, 3.0]));
+        let xs = |x| {
+            groups
+                .around(x)
+                .as_slice()
+                .iter()
+                .map(|group| group.x)
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            (xs(1.0), xs(2.0), xs(3.0)),
+            (vec![1.0, 2.0], vec![1.0, 2.0, 3.0], vec![2.0, 3.0])
+        );
         assert_eq!(Groups::of(&[(1.0, 2.0), (2.0, 3.0)]).relative_noise(), None);
     }
 }

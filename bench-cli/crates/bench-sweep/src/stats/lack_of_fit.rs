@@ -48,8 +48,15 @@ impl LackOfFit {
         }
         let (between, within) = (count - 2, groups.degrees_of_freedom());
         let distance = |x: f64, mean: f64| mean - line.at(x);
-        let means = || groups.as_slice().iter().map(|group| (group.x, group.mean(), group.ys.len()));
-        let lack: f64 = means().map(|(x, mean, count)| count as f64 * distance(x, mean).powi(2)).sum();
+        let means = || {
+            groups
+                .as_slice()
+                .iter()
+                .map(|group| (group.x, group.mean(), group.ys.len()))
+        };
+        let lack: f64 = means()
+            .map(|(x, mean, count)| count as f64 * distance(x, mean).powi(2))
+            .sum();
         let f = (lack / between as f64) / (pure_error / within as f64);
         let relative = means().map(|(x, mean, _)| (distance(x, mean) / line.at(x)).abs());
         Some(LackOfFit {

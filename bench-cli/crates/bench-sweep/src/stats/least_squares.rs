@@ -72,7 +72,10 @@ impl Line {
         let intercept = mean_y - slope * mean_x;
         // Sum the squared residuals directly. The shortcut `sum_yy − slope·sum_xy` loses precision to
         // cancellation.
-        let residuals: f64 = points.iter().map(|p| (p.1 - intercept - slope * p.0).powi(2)).sum();
+        let residuals: f64 = points
+            .iter()
+            .map(|p| (p.1 - intercept - slope * p.0).powi(2))
+            .sum();
         let variance = residuals / (count - 2.0);
         Ok(Line {
             slope,
@@ -106,8 +109,15 @@ impl Line {
             covariance[1] += variance * of_mean * of_slope;
             covariance[2] += variance * of_slope * of_slope;
         }
-        let line = Line { covariance, slope_error: covariance[2].sqrt(), ..line };
-        Ok(Line { intercept_error: line.error_at(0.0), ..line })
+        let line = Line {
+            covariance,
+            slope_error: covariance[2].sqrt(),
+            ..line
+        };
+        Ok(Line {
+            intercept_error: line.error_at(0.0),
+            ..line
+        })
     }
 
     /// Returns how far the slope moves if one point at `x` rises by 1.
@@ -143,7 +153,9 @@ impl Line {
     /// Returns the standard error of the line at `x`.
     fn error_at(&self, x: f64) -> f64 {
         let ([centre, mixed, slope], offset) = (self.covariance, x - self.mean_x);
-        (centre + 2.0 * offset * mixed + offset.powi(2) * slope).max(0.0).sqrt()
+        (centre + 2.0 * offset * mixed + offset.powi(2) * slope)
+            .max(0.0)
+            .sqrt()
     }
 
     /// Returns the two-sided critical value of Student's t.
@@ -197,7 +209,10 @@ mod tests {
     ];
 
     fn close(actual: f64, expected: f64) {
-        assert!(((actual - expected) / expected).abs() < 1e-11, "{actual} is not {expected}");
+        assert!(
+            ((actual - expected) / expected).abs() < 1e-11,
+            "{actual} is not {expected}"
+        );
     }
 
     #[test]
@@ -231,7 +246,10 @@ mod tests {
         close(line.r_squared, 0.9990285680646916);
         close(line.residual_deviation, 8.949087152025012);
         let near = |actual: f64, expected: f64| {
-            assert!(((actual - expected) / expected).abs() < 1e-9, "{actual} is not {expected}");
+            assert!(
+                ((actual - expected) / expected).abs() < 1e-9,
+                "{actual} is not {expected}"
+            );
         };
         near(line.slope - line.slope_margin(), 0.9803283875802051);
         near(line.slope + line.slope_margin(), 1.0132751311128525);
@@ -241,15 +259,27 @@ mod tests {
 
     #[test]
     fn points_without_a_line_say_why() {
-        assert_eq!(Line::fit(&[(1.0, 1.0), (2.0, 2.0)]), Err(FitError::TooFew(2)));
-        assert_eq!(Line::fit(&[(1.0, 1.0), (1.0, 2.0), (1.0, 3.0)]), Err(FitError::OneX));
-        assert_eq!(Line::fit(&[(1.0, 1.0), (2.0, 1.0), (3.0, 1.0)]), Err(FitError::OneY));
+        assert_eq!(
+            Line::fit(&[(1.0, 1.0), (2.0, 2.0)]),
+            Err(FitError::TooFew(2))
+        );
+        assert_eq!(
+            Line::fit(&[(1.0, 1.0), (1.0, 2.0), (1.0, 3.0)]),
+            Err(FitError::OneX)
+        );
+        assert_eq!(
+            Line::fit(&[(1.0, 1.0), (2.0, 1.0), (3.0, 1.0)]),
+            Err(FitError::OneY)
+        );
     }
 
     #[test]
     fn an_exact_line_has_no_uncertainty() {
         let line = Line::fit(&[(0.0, 1.0), (1.0, 3.0), (2.0, 5.0)]).unwrap();
-        assert_eq!((line.slope, line.intercept, line.r_squared), (2.0, 1.0, 1.0));
+        assert_eq!(
+            (line.slope, line.intercept, line.r_squared),
+            (2.0, 1.0, 1.0)
+        );
         assert_eq!(line.band_margin(10.0), 0.0);
     }
 
@@ -263,7 +293,10 @@ mod tests {
             (line.intercept_margin(), 7.09735878869),
             (line.band_margin(300.0), 4.51992049902),
         ] {
-            assert!((actual / expected - 1.0).abs() < 1e-8, "{actual} is not {expected}");
+            assert!(
+                (actual / expected - 1.0).abs() < 1e-8,
+                "{actual} is not {expected}"
+            );
         }
     }
 

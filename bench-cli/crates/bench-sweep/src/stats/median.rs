@@ -21,8 +21,16 @@ impl Spread {
         let (below, &mut upper, above) = values.select_nth_unstable_by(middle, f64::total_cmp);
         let smallest = |of: &[f64]| of.iter().copied().min_by(f64::total_cmp).unwrap_or(upper);
         let largest = |of: &[f64]| of.iter().copied().max_by(f64::total_cmp).unwrap_or(upper);
-        let median = if is_odd { upper } else { f64::midpoint(largest(below), upper) };
-        Some(Spread { median, min: smallest(below), max: largest(above) })
+        let median = if is_odd {
+            upper
+        } else {
+            f64::midpoint(largest(below), upper)
+        };
+        Some(Spread {
+            median,
+            min: smallest(below),
+            max: largest(above),
+        })
     }
 }
 
@@ -33,7 +41,14 @@ mod tests {
     #[test]
     fn the_median_is_the_middle_or_the_mean_of_the_two_in_it() {
         assert_eq!(Spread::of([]), None);
-        assert_eq!(Spread::of([3.0, 1.0, 2.0]), Some(Spread { median: 2.0, min: 1.0, max: 3.0 }));
+        assert_eq!(
+            Spread::of([3.0, 1.0, 2.0]),
+            Some(Spread {
+                median: 2.0,
+                min: 1.0,
+                max: 3.0
+            })
+        );
         assert_eq!(Spread::of([4.0, 1.0, 2.0, 3.0]).unwrap().median, 2.5);
     }
 }

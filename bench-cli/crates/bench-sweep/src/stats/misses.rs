@@ -34,11 +34,17 @@ impl Misses {
         let is_missed = |group: &Group| distance(group, line) > 1.0;
         let missed = groups.as_slice().iter().filter(|group| is_missed(group));
         let largest = missed.max_by(|a, b| distance(a, line).total_cmp(&distance(b, line)))?;
-        let holds = groups.as_slice().split(is_missed).filter_map(|part| match part {
-            [first, .., last] => Some(first.x..=last.x),
-            _ => None,
-        });
-        Some(Misses { holds: holds.collect(), largest: (largest.x, largest.mean()) })
+        let holds = groups
+            .as_slice()
+            .split(is_missed)
+            .filter_map(|part| match part {
+                [first, .., last] => Some(first.x..=last.x),
+                _ => None,
+            });
+        Some(Misses {
+            holds: holds.collect(),
+            largest: (largest.x, largest.mean()),
+        })
     }
 }
 
@@ -50,7 +56,10 @@ pub(crate) fn is_linear(groups: &Groups, line: &Line) -> Option<bool> {
     let (noise, all) = (groups.relative_noise()?, groups.as_slice());
     let variance = |group: &Group| match group.deviation() {
         Some(deviation) => (deviation.powi(2), group.ys.len() as f64 - 1.0),
-        None => ((noise * group.mean()).powi(2), groups.degrees_of_freedom() as f64),
+        None => (
+            (noise * group.mean()).powi(2),
+            groups.degrees_of_freedom() as f64,
+        ),
     };
     let is_significant = |missed: &Group| {
         let term = |group: &Group| {
@@ -62,5 +71,8 @@ pub(crate) fn is_linear(groups: &Groups, line: &Line) -> Option<bool> {
         let t = (missed.mean() - line.at(missed.x)) / variance.sqrt();
         variance == 0.0 || t_two_sided(t, degrees) * (all.len() as f64) < SIGNIFICANCE
     };
-    (all.len() >= 3).then(|| !all.iter().any(|group| distance(group, line) > 1.0 && is_significant(group)))
+    (all.len() >= 3).then(|| {
+        !all.iter()
+            .any(|group| distance(group, line) > 1.0 && is_significant(group))
+    })
 }

@@ -16,7 +16,9 @@ const MAX_EXACT_PAIRS: usize = 2_500;
 /// Returns the confidence interval for the ratio of `numerators` to `denominators`, which must all be
 /// positive. Returns `None` if the samples are too small to reach [`CONFIDENCE`].
 pub fn ratio_interval(numerators: &[f64], denominators: &[f64]) -> Option<(f64, f64)> {
-    let pairs = numerators.iter().flat_map(|n| denominators.iter().map(move |d| n / d));
+    let pairs = numerators
+        .iter()
+        .flat_map(|n| denominators.iter().map(move |d| n / d));
     let mut ratios: Vec<f64> = pairs.collect();
     ratios.sort_by(f64::total_cmp);
     let rank = rank(numerators.len(), denominators.len())?;
@@ -77,9 +79,15 @@ mod tests {
         let y = [1.15, 0.88, 0.90, 0.74, 1.21];
         let interval = |x, y| ratio_interval(x, y).unwrap();
         let (low, high) = interval(&x, &y);
-        assert!((low - 0.8595041).abs() < 1e-7 && (high - 1.9594595).abs() < 1e-7, "{low} {high}");
+        assert!(
+            (low - 0.8595041).abs() < 1e-7 && (high - 1.9594595).abs() < 1e-7,
+            "{low} {high}"
+        );
         let (low, high) = interval(&x[..7], &y[..3]);
-        assert!((low - 0.7217391).abs() < 1e-7 && (high - 2.1477273).abs() < 1e-7, "{low} {high}");
+        assert!(
+            (low - 0.7217391).abs() < 1e-7 && (high - 2.1477273).abs() < 1e-7,
+            "{low} {high}"
+        );
     }
 
     /// The rank is one more than the critical U in printed tables (two-sided, 5 %). For large samples, the
@@ -112,6 +120,9 @@ mod tests {
         let before: Vec<f64> = (0..15).map(|i| 100.0 + f64::from(i % 5)).collect();
         let after: Vec<f64> = before.iter().map(|value| 1.2 * value).collect();
         let (low, high) = ratio_interval(&after, &before).unwrap();
-        assert!(1.15 < low && low < 1.2 && 1.2 < high && high < 1.25, "{low} {high}");
+        assert!(
+            1.15 < low && low < 1.2 && 1.2 < high && high < 1.25,
+            "{low} {high}"
+        );
     }
 }

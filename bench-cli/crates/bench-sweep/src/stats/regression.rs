@@ -60,16 +60,30 @@ impl NormalEquations {
             pivots.push(pivot);
             rows[pivot].iter_mut().for_each(|cell| *cell /= value);
             let own = rows[pivot].clone();
-            for (_, row) in rows.iter_mut().enumerate().filter(|(index, _)| *index != pivot) {
+            for (_, row) in rows
+                .iter_mut()
+                .enumerate()
+                .filter(|(index, _)| *index != pivot)
+            {
                 let factor = row[pivot];
-                row.iter_mut().zip(&own).for_each(|(cell, own)| *cell -= factor * own);
+                row.iter_mut()
+                    .zip(&own)
+                    .for_each(|(cell, own)| *cell -= factor * own);
             }
         }
         for &pivot in &pivots {
             coefficients[pivot] = rows[pivot][count];
         }
-        let squares = columns.iter().zip(&coefficients).map(|(&i, b)| self.right[i] * b).sum();
-        Explained { squares, rank: pivots.len(), coefficients }
+        let squares = columns
+            .iter()
+            .zip(&coefficients)
+            .map(|(&i, b)| self.right[i] * b)
+            .sum();
+        Explained {
+            squares,
+            rank: pivots.len(),
+            coefficients,
+        }
     }
 }
 
@@ -79,13 +93,20 @@ mod tests {
 
     #[test]
     fn a_plane_is_found_and_a_column_that_says_nothing_new_is_left_out() {
-        let rows: Vec<[f64; 4]> =
-            [(0.0, 0.0), (1.0, 0.0), (0.0, 1.0), (2.0, 3.0)].map(|(a, b)| [1.0, a, b, a + b]).into();
+        let rows: Vec<[f64; 4]> = [(0.0, 0.0), (1.0, 0.0), (0.0, 1.0), (2.0, 3.0)]
+            .map(|(a, b)| [1.0, a, b, a + b])
+            .into();
         let y = |row: &[f64; 4]| 5.0 + 2.0 * row[1] - 3.0 * row[2];
         let equations = NormalEquations::of(rows.iter().map(|row| (row.to_vec(), 1.0, y(row))));
         let all = equations.explained(&[0, 1, 2, 3]);
         let expected = [5.0, 2.0, -3.0, 0.0];
-        assert!(all.coefficients.iter().zip(expected).all(|(a, b)| (a - b).abs() < 1e-9), "{all:?}");
+        assert!(
+            all.coefficients
+                .iter()
+                .zip(expected)
+                .all(|(a, b)| (a - b).abs() < 1e-9),
+            "{all:?}"
+        );
         assert_eq!(all.rank, 3);
         assert!((all.squares - rows.iter().map(|row| y(row).powi(2)).sum::<f64>()).abs() < 1e-9);
         // The mean alone explains n · mean².

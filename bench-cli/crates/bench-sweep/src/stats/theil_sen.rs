@@ -22,8 +22,11 @@ pub struct TheilSen {
 impl TheilSen {
     /// Fits a line to `(x, y)` pairs. Returns `None` if there are fewer than two distinct x.
     pub fn fit(points: &[(f64, f64)]) -> Option<TheilSen> {
-        let points: Vec<(f64, f64)> =
-            points.iter().copied().step_by(points.len().div_ceil(MAX_POINTS).max(1)).collect();
+        let points: Vec<(f64, f64)> = points
+            .iter()
+            .copied()
+            .step_by(points.len().div_ceil(MAX_POINTS).max(1))
+            .collect();
         let mut slopes = Vec::with_capacity(points.len() * points.len() / 2);
         for (index, a) in points.iter().enumerate() {
             let others = points[..index].iter().filter(|b| a.0 != b.0);
@@ -51,24 +54,41 @@ mod tests {
     #[test]
     fn the_line_matches_r() {
         let robust = TheilSen::fit(&SWEEP).unwrap();
-        assert!((robust.slope - 0.9986666666666667).abs() < 1e-12, "{robust:?}");
+        assert!(
+            (robust.slope - 0.9986666666666667).abs() < 1e-12,
+            "{robust:?}"
+        );
         assert!((robust.intercept - 202.1).abs() < 1e-9, "{robust:?}");
         assert!(!robust.disagrees_with(&Line::fit(&SWEEP).unwrap()));
     }
 
     #[test]
     fn an_outlier_moves_least_squares_only() {
-        let mut points: Vec<(f64, f64)> = (1..=10).map(|x| (f64::from(x), 2.0 * f64::from(x))).collect();
+        let mut points: Vec<(f64, f64)> = (1..=10)
+            .map(|x| (f64::from(x), 2.0 * f64::from(x)))
+            .collect();
         points[9].1 = 200.0;
         let robust = TheilSen::fit(&points).unwrap();
-        assert_eq!(robust, TheilSen { slope: 2.0, intercept: 0.0 });
+        assert_eq!(
+            robust,
+            TheilSen {
+                slope: 2.0,
+                intercept: 0.0
+            }
+        );
         points[9].1 = 20.001;
         points[8].1 = 17.5;
         points[7].1 = 16.001;
         let line = Line::fit(&points).unwrap();
         assert!(!TheilSen::fit(&points).unwrap().disagrees_with(&line));
-        let bend: Vec<(f64, f64)> = (0..40).map(|x| (f64::from(x), f64::from(x).powi(6))).collect();
-        assert!(TheilSen::fit(&bend).unwrap().disagrees_with(&Line::fit(&bend).unwrap()));
+        let bend: Vec<(f64, f64)> = (0..40)
+            .map(|x| (f64::from(x), f64::from(x).powi(6)))
+            .collect();
+        assert!(
+            TheilSen::fit(&bend)
+                .unwrap()
+                .disagrees_with(&Line::fit(&bend).unwrap())
+        );
     }
 
     #[test]

@@ -89,14 +89,19 @@ pub(crate) async fn supervise_until(
 
 /// Gives the group of `leader` a tenth of the usual share of a busy core. With less, it would starve.
 pub(crate) fn deprioritise(leader: u32) {
-    if let Some(group) = i32::try_from(leader).ok().and_then(rustix::process::Pid::from_raw) {
+    if let Some(group) = i32::try_from(leader)
+        .ok()
+        .and_then(rustix::process::Pid::from_raw)
+    {
         let _ = rustix::process::setpriority_pgrp(Some(group), 10);
     }
 }
 
 /// Returns the CPU time (user and system) of all reaped descendants of this process.
 pub fn children_cpu() -> Duration {
-    let Ok(usage) = getrusage(UsageWho::RUSAGE_CHILDREN) else { return Duration::ZERO };
+    let Ok(usage) = getrusage(UsageWho::RUSAGE_CHILDREN) else {
+        return Duration::ZERO;
+    };
     let part = |time: TimeVal| Duration::from_micros(time.num_microseconds().unsigned_abs());
     part(usage.user_time()) + part(usage.system_time())
 }

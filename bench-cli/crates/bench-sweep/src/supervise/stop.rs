@@ -52,8 +52,18 @@ impl StopSignal {
 /// in turn, so a node may die before the sweep is asked to stop.
 ///
 /// Only a node that `was_terminated` is worth the wait, but in a Slurm job any node may have caught its signal.
-pub(crate) async fn is_job_being_cancelled(mut stop: StopSignal, nodes: usize, was_terminated: bool) -> bool {
+pub(crate) async fn is_job_being_cancelled(
+    mut stop: StopSignal,
+    nodes: usize,
+    was_terminated: bool,
+) -> bool {
     let is_suspect = was_terminated || std::env::var_os("SLURM_JOB_ID").is_some();
-    let gap = if is_suspect { SIGNAL_GAP + SIGNAL_GAP_PER_NODE * nodes as u32 } else { Duration::ZERO };
-    tokio::time::timeout(gap, stop.at_least(Stop::Soon)).await.is_ok()
+    let gap = if is_suspect {
+        SIGNAL_GAP + SIGNAL_GAP_PER_NODE * nodes as u32
+    } else {
+        Duration::ZERO
+    };
+    tokio::time::timeout(gap, stop.at_least(Stop::Soon))
+        .await
+        .is_ok()
 }

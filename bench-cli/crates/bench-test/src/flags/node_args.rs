@@ -41,20 +41,36 @@ impl NodeArgs {
     ///
     /// Braces are plain text unless a parameter is given, so that a node's arguments can be JSON.
     pub fn command(&self, bin: &Path, trailing: &[String]) -> anyhow::Result<NodeCommand> {
-        let LaunchArgs { node_args, node_env } = &self.launch;
+        let LaunchArgs {
+            node_args,
+            node_env,
+        } = &self.launch;
         let BatcherArgs { batcher } = self.batcher;
-        let words = node_args.as_deref().and_then(shlex::split).unwrap_or_default();
+        let words = node_args
+            .as_deref()
+            .and_then(shlex::split)
+            .unwrap_or_default();
         let args = words.into_iter().chain(trailing.iter().cloned()).collect();
-        let mut node = NodeCommand { bin: bin.to_owned(), args, env: node_env.clone() };
+        let mut node = NodeCommand {
+            bin: bin.to_owned(),
+            args,
+            env: node_env.clone(),
+        };
         let bindings = self.bindings()?;
         let timeout = bindings.iter().find(|(name, ..)| *name == BATCH_TIMEOUT);
         let timeout = timeout.and_then(|(_, value, _)| value.as_duration());
-        ensure!(!batcher || timeout.is_some(), "--batcher needs a timeout, such as --batch-timeout 200");
+        ensure!(
+            !batcher || timeout.is_some(),
+            "--batcher needs a timeout, such as --batch-timeout 200"
+        );
         if bindings.is_empty() {
             return Ok(node);
         }
-        let mut words: Vec<_> =
-            node.args.iter_mut().chain(node.env.iter_mut().map(|(_, value)| value)).collect();
+        let mut words: Vec<_> = node
+            .args
+            .iter_mut()
+            .chain(node.env.iter_mut().map(|(_, value)| value))
+            .collect();
         for (name, ..) in bindings.iter().filter(|(name, ..)| *name != BATCH_TIMEOUT) {
             ensure!(
                 words.iter().any(|word| template::uses(word, name)) || self.source.source.is_some(),
@@ -65,8 +81,13 @@ impl NodeArgs {
             **word = template::fill(word, &bindings)?;
         }
         if let Some(timeout) = timeout {
-            let variable = if batcher { BATCHER_VARIABLE } else { BATCH_TIMEOUT_VARIABLE };
-            node.env.insert(0, (variable.to_owned(), timeout.as_millis().to_string()));
+            let variable = if batcher {
+                BATCHER_VARIABLE
+            } else {
+                BATCH_TIMEOUT_VARIABLE
+            };
+            node.env
+                .insert(0, (variable.to_owned(), timeout.as_millis().to_string()));
         }
         Ok(node)
     }
@@ -80,38 +101,68 @@ impl NodeArgs {
         trailing: &[String],
         is_quiet: bool,
     ) -> anyhow::Result<()> {
-        let Some(path) = &self.source.source else { return Ok(()) };
+        let Some(path) = &self.source.source else {
+            return Ok(());
+        };
         let bin = Some(node.bin.clone()).filter(|bin| !bin.as_os_str().is_empty());
-        let recipe = Recipe { path, command: build.command.as_deref(), bin: bin.as_deref() };
+        let recipe = Recipe {
+            path,
+            command: build.command.as_deref(),
+            bin: bin.as_deref(),
+        };
         let bindings = self.bindings()?;
-        let values: Vec<_> =
-            bindings.iter().map(|(name, value, _)| ((*name).to_owned(), value.clone())).collect();
+        let values: Vec<_> = bindings
+            .iter()
+            .map(|(name, value, _)| ((*name).to_owned(), value.clone()))
+            .collect();
         let is_given = |parameter: &str| values.iter().any(|(name, _)| name == parameter);
-        if let Some(vary) = self.source.vary.iter().find(|vary| !is_given(&vary.parameter)) {
+        if let Some(vary) = self
+            .source
+            .vary
+            .iter()
+            .find(|vary| !is_given(&vary.parameter))
+        {
             bail!(UsageError::new(vary.without_values()));
         }
         let mut source = Source::open(recipe, purpose, Profile::Debug, is_quiet)?;
         source.select(&self.source.vary, &[])?;
-        let LaunchArgs { node_args, node_env } = &self.launch;
+        let LaunchArgs {
+            node_args,
+            node_env,
+        } = &self.launch;
         let BatcherArgs { batcher } = self.batcher;
-        let texts = || node_args.iter().chain(trailing).chain(node_env.iter().map(|(_, value)| value));
+        let texts = || {
+            node_args
+                .iter()
+                .chain(trailing)
+                .chain(node_env.iter().map(|(_, value)| value))
+        };
         let mut unused: Vec<&str> = bindings.iter().map(|(name, ..)| *name).collect();
-        unused.retain(|name| !source.varies(name) && !texts().any(|text| template::uses(text, name)));
+        unused
+            .retain(|name| !source.varies(name) && !texts().any(|text| template::uses(text, name)));
         unused
             .iter()
             .filter(|name| **name != BATCH_TIMEOUT)
             .try_for_each(|name| source.vary_namesake(name))?;
         let mut found = Found::default();
         if unused.contains(&BATCH_TIMEOUT) && !batcher {
-            let conditions = Conditions { settings, node, values: &values };
+            let conditions = Conditions {
+                settings,
+                node,
+                values: &values,
+            };
             found = source.find_timeout(&conditions, Effort::Experiment)?;
             ensure!(found.timer != Timer::None, found.refusal());
         }
         source.announce(&found);
         source.build(std::slice::from_ref(&values))?;
         node.bin = source.program(&values)?;
-        let recipe = Recipe { path: source.chosen().unwrap_or(path), ..recipe };
-        node.env.push(recipe.variable(&source.varied()).fill(&bindings)?);
+        let recipe = Recipe {
+            path: source.chosen().unwrap_or(path),
+            ..recipe
+        };
+        node.env
+            .push(recipe.variable(&source.varied()).fill(&bindings)?);
         Ok(())
     }
 
@@ -124,7 +175,8 @@ impl NodeArgs {
     fn bindings(&self) -> anyhow::Result<Vec<template::Binding<'_>>> {
         let mut bindings: Vec<template::Binding<'_>> = Vec::new();
         let given = self.param.iter().map(|(name, list)| (name.trim(), list));
-        for (name, list) in given.chain(self.batch_timeout.iter().map(|list| (BATCH_TIMEOUT, list))) {
+        for (name, list) in given.chain(self.batch_timeout.iter().map(|list| (BATCH_TIMEOUT, list)))
+        {
             bindings.retain(|(other, ..)| *other != name);
             if let Some(Choice { value, text }) = single_value(name, list)? {
                 bindings.push((name, value, text));
@@ -137,15 +189,21 @@ impl NodeArgs {
 /// Parses the value of the parameter `name`. Returns `None` for `--batch-timeout none`.
 fn single_value(name: &str, list: &str) -> anyhow::Result<Option<Choice>> {
     if let Some(setting) = SettingDef::named(name) {
-        bail!("{name} is a setting of the run; write --{} {list}", setting.flag());
+        bail!(
+            "{name} is a setting of the run; write --{} {list}",
+            setting.flag()
+        );
     }
     let (flag, unit) = match name {
         BATCH_TIMEOUT if list.eq_ignore_ascii_case("none") => return Ok(None),
-        BATCH_TIMEOUT => ("--batch-timeout ".to_owned(), Some(DefaultUnit::Milliseconds)),
+        BATCH_TIMEOUT => (
+            "--batch-timeout ".to_owned(),
+            Some(DefaultUnit::Milliseconds),
+        ),
         _ => (format!("--param {name}="), None),
     };
-    let choices =
-        list::choices(list, unit).map_err(|error| error.context(format!("invalid {flag}{list}")))?;
+    let choices = list::choices(list, unit)
+        .map_err(|error| error.context(format!("invalid {flag}{list}")))?;
     let [choice] = &choices[..] else {
         bail!(
             "only a sweep takes lists such as {flag}{list}; give one value, such as {flag}{}",
@@ -153,7 +211,11 @@ fn single_value(name: &str, list: &str) -> anyhow::Result<Option<Choice>> {
         )
     };
     ensure!(
-        unit.is_none() || choice.value.as_duration().is_some_and(|time| time.subsec_nanos() % 1_000_000 == 0),
+        unit.is_none()
+            || choice
+                .value
+                .as_duration()
+                .is_some_and(|time| time.subsec_nanos() % 1_000_000 == 0),
         "invalid {flag}{list}; a batch timeout is a whole number of milliseconds"
     );
     Ok(Some(choice.clone()))

@@ -80,14 +80,20 @@ pub struct SearchArgs {
 fn without_default(arg: Arg) -> Arg {
     match SettingDef::named(arg.get_id().as_str()) {
         Some(setting) if setting.name == "nemesis" => {
-            let parser =
-                |text: &str| Faults::parse_among(text, FaultKind::ALL).map(|_| ValueList(text.to_owned()));
+            let parser = |text: &str| {
+                Faults::parse_among(text, FaultKind::ALL).map(|_| ValueList(text.to_owned()))
+            };
             let help = "Faults that the node must tolerate: partition, kill, power, pause, clock; separate several by commas";
-            arg.value_parser(parser).help(help).long_help(None).requires("program")
+            arg.value_parser(parser)
+                .help(help)
+                .long_help(None)
+                .requires("program")
         }
         Some(setting) => arg.help(setting.help).long_help(None).requires("program"),
         // soak has one clock and prints all details anyway, so these flags only let a line of `test` through.
-        None if ["engine", "real_time", "verbose"].contains(&arg.get_id().as_str()) => arg.hide(true),
+        None if ["engine", "real_time", "verbose"].contains(&arg.get_id().as_str()) => {
+            arg.hide(true)
+        }
         None => arg,
     }
 }
@@ -95,12 +101,21 @@ fn without_default(arg: Arg) -> Arg {
 impl SearchArgs {
     /// Refuses a clock that a search cannot use, and runs `--build`.
     pub fn prepare(&self) -> anyhow::Result<()> {
-        if self.clock.engine().flatten().is_some_and(|engine| engine != EngineKind::Simulated) {
+        if self
+            .clock
+            .engine()
+            .flatten()
+            .is_some_and(|engine| engine != EngineKind::Simulated)
+        {
             let problem = "soak needs simulated time to repeat and shrink a failure, and takes real time only for a node \
                            that cannot run in it; leave out --real-time and --engine, or use test --real-time --runs 10";
             return Err(UsageError::new(problem).into());
         }
-        if self.has_source() { Ok(()) } else { self.build.run(self.verbosity.quiet) }
+        if self.has_source() {
+            Ok(())
+        } else {
+            self.build.run(self.verbosity.quiet)
+        }
     }
 
     #[doc(hidden)]
@@ -113,21 +128,33 @@ impl SearchArgs {
         if let Some(ValueList(text)) = args.settings.given.get_mut("nemesis") {
             // The settings hold the faults of the random nemesis, which has no clock jumps.
             let faults = Faults::parse_among(text, FaultKind::ALL)?;
-            (*text, has_clock_faults) =
-                (faults.except(FaultKind::Clock).to_string(), faults.has(FaultKind::Clock));
+            (*text, has_clock_faults) = (
+                faults.except(FaultKind::Clock).to_string(),
+                faults.has(FaultKind::Clock),
+            );
         }
-        let mut search = args.search(bin).map_err(|error| UsageError::caused_by(&error))?;
+        let mut search = args
+            .search(bin)
+            .map_err(|error| UsageError::caused_by(&error))?;
         self.node_flags.build_source(
             &mut search.node,
             &self.build,
             (
                 &search.settings,
-                Purpose { challenge: self.challenge.as_deref(), workload: Some(search.settings.workload) },
+                Purpose {
+                    challenge: self.challenge.as_deref(),
+                    workload: Some(search.settings.workload),
+                },
             ),
             &self.trailing_args,
             self.verbosity.quiet,
         )?;
-        let challenge = self.challenge.as_deref().map(Challenge::from_names).transpose()?.map(|all| all[0]);
+        let challenge = self
+            .challenge
+            .as_deref()
+            .map(Challenge::from_names)
+            .transpose()?
+            .map(|all| all[0]);
         Ok(Explorer {
             challenge,
             has_clock_faults,
@@ -145,10 +172,12 @@ impl SearchArgs {
     /// Builds the search that these flags describe.
     fn search(&self, bin: &Path) -> anyhow::Result<Search> {
         let node = self.node_flags.command(bin, &self.trailing_args)?;
-        if std::env::var_os(DATA_VARIABLE).is_some() || node.env.iter().any(|(name, _)| name == DATA_VARIABLE)
+        if std::env::var_os(DATA_VARIABLE).is_some()
+            || node.env.iter().any(|(name, _)| name == DATA_VARIABLE)
         {
-            let problem =
-                format!("each run gives its nodes an empty folder in {DATA_VARIABLE}; unset that variable");
+            let problem = format!(
+                "each run gives its nodes an empty folder in {DATA_VARIABLE}; unset that variable"
+            );
             return Err(UsageError::new(problem).into());
         }
         let given = &self.settings.given;
@@ -158,13 +187,23 @@ impl SearchArgs {
             ensure_valid_settings(&settings)?;
         }
         // The given number of clients may suit only the whole cluster.
-        let suits = |node_count| ensure_valid_settings(&Settings { node_count, ..settings.clone() }).is_ok();
+        let suits = |node_count| {
+            ensure_valid_settings(&Settings {
+                node_count,
+                ..settings.clone()
+            })
+            .is_ok()
+        };
         let needs_all_nodes = has_clients && !(1..settings.node_count).all(suits);
         let is_fixed = |name: &&str| {
             given.contains_key(*name) && !FAULT_SETTINGS.contains(name)
                 || *name == "node_count" && needs_all_nodes
         };
-        let fixed = SettingDef::ALL.iter().map(|setting| setting.name).filter(is_fixed).collect();
+        let fixed = SettingDef::ALL
+            .iter()
+            .map(|setting| setting.name)
+            .filter(is_fixed)
+            .collect();
         Ok(Search {
             node,
             settings,
@@ -172,7 +211,9 @@ impl SearchArgs {
             has_all_nodes: self.challenge.is_some(),
             seed: self.seed,
             runs: self.runs,
-            time: self.time.or(Some(DEFAULT_TIME).filter(|_| self.runs.is_none())),
+            time: self
+                .time
+                .or(Some(DEFAULT_TIME).filter(|_| self.runs.is_none())),
             jobs: self.jobs(),
         })
     }
@@ -188,8 +229,9 @@ impl SearchArgs {
     fn base_settings(&self) -> anyhow::Result<Settings> {
         if let Some(name) = &self.challenge {
             let [challenge] = Challenge::from_names(name)?[..] else {
-                let problem =
-                    format!("soak searches one challenge at a time; run it once for each of {name}");
+                let problem = format!(
+                    "soak searches one challenge at a time; run it once for each of {name}"
+                );
                 return Err(UsageError::new(problem).into());
             };
             let mut settings = challenge.last_stage().settings();
@@ -198,7 +240,11 @@ impl SearchArgs {
             }
             return Ok(settings);
         }
-        let workload = self.settings.given.get("workload").ok_or_else(challenge::nothing_to_test)?;
+        let workload = self
+            .settings
+            .given
+            .get("workload")
+            .ok_or_else(challenge::nothing_to_test)?;
         Ok(workload_settings(workload.0.parse()?))
     }
 }
@@ -215,9 +261,14 @@ mod tests {
 
     fn searched(flags: &str) -> Search {
         let command = SearchArgs::augment_args(clap::Command::new("soak"));
-        let words = ["soak", "--bin", "./my node"].into_iter().chain(flags.split(' '));
-        let args = SearchArgs::from_arg_matches(&command.try_get_matches_from(words).expect("flags"));
-        args.expect("flags").search(Path::new("./my node")).expect("a search")
+        let words = ["soak", "--bin", "./my node"]
+            .into_iter()
+            .chain(flags.split(' '));
+        let args =
+            SearchArgs::from_arg_matches(&command.try_get_matches_from(words).expect("flags"));
+        args.expect("flags")
+            .search(Path::new("./my node"))
+            .expect("a search")
     }
 
     #[test]
@@ -231,14 +282,34 @@ mod tests {
         ] {
             let search = searched(flags);
             for number in 0..200 {
-                let trial = Trial { operations: Some(number), ..search.draw(number) };
-                let command = TestCase::new(search.spec(&trial, Path::new("."))).command("bench-cli");
+                let trial = Trial {
+                    operations: Some(number),
+                    ..search.draw(number)
+                };
+                let command =
+                    TestCase::new(search.spec(&trial, Path::new("."))).command("bench-cli");
                 let words = shlex::split(&command).expect("a command");
                 let words: Vec<_> = words[2..].iter().map(Into::into).collect();
-                let config = Invocation::parse(&words).expect("flags").suite.cases.remove(0).config;
-                let parts =
-                    |one: TestConfig| (one.node, one.settings, one.max_operations, one.output_kill, one.seed);
-                assert_eq!(parts(config), parts(search.spec(&trial, Path::new("."))), "{command}");
+                let config = Invocation::parse(&words)
+                    .expect("flags")
+                    .suite
+                    .cases
+                    .remove(0)
+                    .config;
+                let parts = |one: TestConfig| {
+                    (
+                        one.node,
+                        one.settings,
+                        one.max_operations,
+                        one.output_kill,
+                        one.seed,
+                    )
+                };
+                assert_eq!(
+                    parts(config),
+                    parts(search.spec(&trial, Path::new("."))),
+                    "{command}"
+                );
             }
         }
     }
@@ -248,10 +319,20 @@ mod tests {
         let of = |flags: &str| searched(flags).settings;
         assert_eq!(of("-w kafka").nemesis.faults, Faults::NONE);
         assert_eq!(of("-w pn-counter").nemesis.faults, Faults::partition());
-        assert_eq!(of("-w txn-rw-register").consistency_models.to_string(), "read-committed");
-        assert_eq!((of("--challenge 5b").node_count, of("--challenge 5b --node-count 3").node_count), (2, 3));
         assert_eq!(
-            ["3b", "3d", "3e"].map(|name| of(&format!("--challenge {name}")).nemesis.faults.is_empty()),
+            of("-w txn-rw-register").consistency_models.to_string(),
+            "read-committed"
+        );
+        assert_eq!(
+            (
+                of("--challenge 5b").node_count,
+                of("--challenge 5b --node-count 3").node_count
+            ),
+            (2, 3)
+        );
+        assert_eq!(
+            ["3b", "3d", "3e"]
+                .map(|name| of(&format!("--challenge {name}")).nemesis.faults.is_empty()),
             [true, false, false]
         );
         assert_eq!(of("-w g-set --nemesis none").nemesis.faults, Faults::NONE);

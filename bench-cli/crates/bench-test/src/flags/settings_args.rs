@@ -24,7 +24,9 @@ impl SettingsArgs {
     /// If a flag has several values.
     pub fn applied_to(&self, mut settings: Settings) -> anyhow::Result<Settings> {
         for setting in SettingDef::ALL {
-            let Some(ValueList(text)) = self.given.get(setting.name) else { continue };
+            let Some(ValueList(text)) = self.given.get(setting.name) else {
+                continue;
+            };
             match setting.parse_list(text)?.as_slice() {
                 [value] => setting.apply(&mut settings, value)?,
                 _ => bail!(UsageError::new(format!(
@@ -41,7 +43,14 @@ impl SettingsArgs {
 const HEADING: &str = "Network, workload and faults";
 
 /// The settings that `-h` shows; `--help` shows all.
-const COMMON: [&str; 6] = ["node_count", "rate", "time_limit", "latency", "nemesis", "workload"];
+const COMMON: [&str; 6] = [
+    "node_count",
+    "rate",
+    "time_limit",
+    "latency",
+    "nemesis",
+    "workload",
+];
 
 /// Adds a note about lists to the help heading of a settings flag. Other flags are returned unchanged.
 pub fn with_lists(arg: Arg) -> Arg {
@@ -54,9 +63,13 @@ pub fn with_lists(arg: Arg) -> Arg {
 /// Sets the short and long help of `arg`. Both show the setting's default value, which is read from
 /// `default`.
 pub fn described(arg: Arg, setting: &SettingDef, default: &Settings) -> Arg {
-    let short = setting.help.split_once("; ").map_or(setting.help, |(short, _)| short);
+    let short = setting
+        .help
+        .split_once("; ")
+        .map_or(setting.help, |(short, _)| short);
     let with_default = |help: &str| format!("{help} [default: {}]", setting.text_of(default));
-    arg.help(with_default(short)).long_help(with_default(setting.help))
+    arg.help(with_default(short))
+        .long_help(with_default(setting.help))
 }
 
 impl FromArgMatches for SettingsArgs {
@@ -79,7 +92,8 @@ impl FromArgMatches for SettingsArgs {
 impl Args for SettingsArgs {
     fn augment_args(command: Command) -> Command {
         let flag = |setting: &'static SettingDef| {
-            let parser = move |text: &str| setting.parse_list(text).map(|_| ValueList(text.to_owned()));
+            let parser =
+                move |text: &str| setting.parse_list(text).map(|_| ValueList(text.to_owned()));
             let arg = Arg::new(setting.name)
                 .long(setting.flag())
                 .value_name(setting.value_name)
@@ -94,7 +108,9 @@ impl Args for SettingsArgs {
                 _ => arg,
             }
         };
-        command.next_help_heading(HEADING).args(SettingDef::ALL.iter().map(flag))
+        command
+            .next_help_heading(HEADING)
+            .args(SettingDef::ALL.iter().map(flag))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -105,7 +121,11 @@ impl Args for SettingsArgs {
 /// Parses a flag's duration, which must not be zero. A bare number is in `unit`.
 pub fn positive(text: &str, unit: DefaultUnit) -> Result<std::time::Duration, String> {
     let duration = parse_duration(text, unit).map_err(|error| error.to_string())?;
-    if duration.is_zero() { Err("it must be more than 0".to_owned()) } else { Ok(duration) }
+    if duration.is_zero() {
+        Err("it must be more than 0".to_owned())
+    } else {
+        Ok(duration)
+    }
 }
 
 #[cfg(test)]
@@ -124,17 +144,27 @@ mod tests {
     fn parse(args: &str) -> Result<Settings, String> {
         let words = std::iter::once("probe").chain(args.split_whitespace());
         let probe = Probe::try_parse_from(words).map_err(|error| error.to_string())?;
-        probe.settings.applied_to(Settings::default()).map_err(|error| error.to_string())
+        probe
+            .settings
+            .applied_to(Settings::default())
+            .map_err(|error| error.to_string())
     }
 
     #[test]
     fn a_single_run_rejects_lists() {
-        assert!(parse("--rate 50,100").unwrap_err().contains("only a sweep takes lists"));
+        assert!(
+            parse("--rate 50,100")
+                .unwrap_err()
+                .contains("only a sweep takes lists")
+        );
     }
 
     #[test]
     fn aliases_are_understood() {
-        assert_eq!(parse("--nodes 5 --duration 3"), parse("--node-count 5 --time-limit 3s"));
+        assert_eq!(
+            parse("--nodes 5 --duration 3"),
+            parse("--node-count 5 --time-limit 3s")
+        );
     }
 
     #[test]
@@ -155,7 +185,10 @@ mod tests {
         for (args, hint) in [
             ("--node-count 0", "at least 1"),
             ("--node-count 5-25", "\"5-25\" should be written as 5..=25"),
-            ("--latency 10-50ms", "\"10-50ms\" should be written as 10..=50ms:STEP"),
+            (
+                "--latency 10-50ms",
+                "\"10-50ms\" should be written as 10..=50ms:STEP",
+            ),
             ("--rate -1", "unexpected argument"),
             ("--rate=-1", "at least 0"),
             ("--rate inf", "at least 0"),

@@ -42,12 +42,16 @@ pub struct BatcherArgs {
 }
 
 fn words(text: &str) -> Result<String, &'static str> {
-    shlex::split(text).map(|_| text.to_owned()).ok_or("a quote is not closed")
+    shlex::split(text)
+        .map(|_| text.to_owned())
+        .ok_or("a quote is not closed")
 }
 
 pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) =
-        text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or("write NAME=VALUE")?;
+    let (name, value) = text
+        .split_once('=')
+        .filter(|(name, _)| !name.is_empty())
+        .ok_or("write NAME=VALUE")?;
     Ok((name.to_owned(), value.to_owned()))
 }
 
@@ -86,7 +90,11 @@ const ENGINES: [(&str, EngineChoice); 4] = [
 impl ClockArgs {
     /// Returns the choice of either flag, or `None` if neither is given.
     pub fn engine(self) -> Option<EngineChoice> {
-        if self.real_time { Some(Some(EngineKind::Embedded)) } else { self.engine }
+        if self.real_time {
+            Some(Some(EngineKind::Embedded))
+        } else {
+            self.engine
+        }
     }
 }
 
@@ -108,7 +116,11 @@ pub struct OwnLimitArgs {
 
 impl OwnLimitArgs {
     pub const fn limits(self) -> RunLimits {
-        RunLimits { msgs_per_op: self.max_msgs_per_op, median: self.max_median, max: self.max_latency }
+        RunLimits {
+            msgs_per_op: self.max_msgs_per_op,
+            median: self.max_median,
+            max: self.max_latency,
+        }
     }
 }
 
@@ -117,7 +129,10 @@ fn latency(text: &str) -> Result<Duration, String> {
 }
 
 fn messages(text: &str) -> Result<f64, String> {
-    let number = text.parse().ok().filter(|number: &f64| number.is_finite() && *number > 0.0);
+    let number = text
+        .parse()
+        .ok()
+        .filter(|number: &f64| number.is_finite() && *number > 0.0);
     number.ok_or_else(|| "give msgs/op as a number above 0, such as 20".to_owned())
 }
 
@@ -125,7 +140,12 @@ fn messages(text: &str) -> Result<f64, String> {
 #[derive(Clone, Debug, Args)]
 pub struct BuildArgs {
     /// A shell command to run first, such as 'go build -o my-node .'
-    #[arg(id = "build", long = "build", value_name = "COMMAND", hide_short_help = true)]
+    #[arg(
+        id = "build",
+        long = "build",
+        value_name = "COMMAND",
+        hide_short_help = true
+    )]
     pub command: Option<String>,
 }
 
@@ -135,7 +155,11 @@ impl BuildArgs {
     /// # Errors
     /// If the command fails. The error includes its output.
     pub fn run(&self, is_quiet: bool) -> anyhow::Result<()> {
-        let Some(command) = self.command.as_ref().filter(|command| !command.trim().is_empty()) else {
+        let Some(command) = self
+            .command
+            .as_ref()
+            .filter(|command| !command.trim().is_empty())
+        else {
             return Ok(());
         };
         if !is_quiet {
@@ -144,7 +168,9 @@ impl BuildArgs {
         let started = Instant::now();
         // Redirect stderr to stdout to preserve the order of the lines.
         let mut shell = Command::new("sh");
-        shell.args(["-c", &format!("{{ {command}\n}} 2>&1")]).stdin(Stdio::null());
+        shell
+            .args(["-c", &format!("{{ {command}\n}} 2>&1")])
+            .stdin(Stdio::null());
         let output = shell.output().context("--build: cannot start sh")?;
         if !output.status.success() {
             bail!(

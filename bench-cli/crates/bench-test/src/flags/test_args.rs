@@ -21,7 +21,9 @@ use bench_runner::text;
 use bench_source::Purpose;
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum};
+use clap::{
+    Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum,
+};
 
 use super::node_args::NodeArgs;
 use super::settings_args::{self, SettingsArgs};
@@ -68,7 +70,10 @@ pub struct EarlyExit {
 
 impl<E: Into<anyhow::Error>> From<E> for EarlyExit {
     fn from(error: E) -> EarlyExit {
-        EarlyExit { text: format!("error: {:#}\n", error.into()), status: BAD_ARGUMENTS_STATUS }
+        EarlyExit {
+            text: format!("error: {:#}\n", error.into()),
+            status: BAD_ARGUMENTS_STATUS,
+        }
     }
 }
 
@@ -79,7 +84,10 @@ impl Invocation {
     pub fn prepare(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
-            let failed = |error| EarlyExit { status: CRASHED_STATUS, ..EarlyExit::from(error) };
+            let failed = |error| EarlyExit {
+                status: CRASHED_STATUS,
+                ..EarlyExit::from(error)
+            };
             if args.node_flags.source.source.is_none() {
                 args.build.run(args.verbosity.quiet).map_err(failed)?;
             }
@@ -90,10 +98,15 @@ impl Invocation {
     /// Parses the arguments that follow `test`.
     pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
         let (replay, _) = split_flag(arguments, "--replay");
-        let replay = replay.map(|path| PlanFile::read(path.as_ref())).transpose()?;
+        let replay = replay
+            .map(|path| PlanFile::read(path.as_ref()))
+            .transpose()?;
         let stored = replay.as_ref().map_or(Ok(Vec::new()), PlanFile::flags)?;
-        let builds = |words: &[OsString]| ["--source", "--build"].map(|flag| split_flag(words, flag).0);
-        if let ([Some(_), _], _) | ([_, Some(_)], [Some(_), _]) = (builds(&stored), builds(arguments)) {
+        let builds =
+            |words: &[OsString]| ["--source", "--build"].map(|flag| split_flag(words, flag).0);
+        if let ([Some(_), _], _) | ([_, Some(_)], [Some(_), _]) =
+            (builds(&stored), builds(arguments))
+        {
             return Err(anyhow::anyhow!(
                 "a plan cannot build a node; remove --source and --build from its file"
             )
@@ -103,25 +116,42 @@ impl Invocation {
         let stages = match name.as_deref() {
             None => vec![None],
             Some(name) if name.eq_ignore_ascii_case("list") => {
-                return Err(EarlyExit { text: Challenge::list(), status: 0 });
+                return Err(EarlyExit {
+                    text: Challenge::list(),
+                    status: 0,
+                });
             }
             Some(name) => {
                 let stages = |challenge: &'static Challenge| {
-                    challenge.stages.iter().map(move |stage| Some((challenge, stage)))
+                    challenge
+                        .stages
+                        .iter()
+                        .map(move |stage| Some((challenge, stage)))
                 };
-                Challenge::from_names(name)?.into_iter().flat_map(stages).collect()
+                Challenge::from_names(name)?
+                    .into_iter()
+                    .flat_map(stages)
+                    .collect()
             }
         };
         let matches = matches(&arguments)?;
         let args = TestArgs::from_arg_matches(&matches)?;
         let mut notes = Vec::new();
-        let TestConfig { mut node, settings, .. } = args.config(stages[0].map(|(_, stage)| stage))?;
+        let TestConfig {
+            mut node, settings, ..
+        } = args.config(stages[0].map(|(_, stage)| stage))?;
         // One program must serve all of several challenges.
-        let names: Vec<_> = stages.iter().map(|stage| stage.map(|(challenge, _)| challenge.name)).collect();
+        let names: Vec<_> = stages
+            .iter()
+            .map(|stage| stage.map(|(challenge, _)| challenge.name))
+            .collect();
         let purpose = Purpose {
             challenge: names[0].filter(|_| names.iter().all(|name| *name == names[0])),
             workload: Some(settings.workload).filter(|first| {
-                stages.iter().flatten().all(|(_, stage)| stage.settings().workload == *first)
+                stages
+                    .iter()
+                    .flatten()
+                    .all(|(_, stage)| stage.settings().workload == *first)
             }),
         };
         args.node_flags
@@ -134,27 +164,49 @@ impl Invocation {
             )
             .map_err(|error| {
                 let status = match error.downcast_ref() {
-                    Some(RunError::Interrupted(signal)) => (SIGNAL_EXIT_BASE + signal.as_raw()) as u8,
+                    Some(RunError::Interrupted(signal)) => {
+                        (SIGNAL_EXIT_BASE + signal.as_raw()) as u8
+                    }
                     _ if error.is::<UsageError>() => BAD_ARGUMENTS_STATUS,
                     _ => CRASHED_STATUS,
                 };
-                EarlyExit { status, ..EarlyExit::from(error) }
+                EarlyExit {
+                    status,
+                    ..EarlyExit::from(error)
+                }
             })?;
         if args.node_flags.source.source.is_some() && args.clock()? == ClockKind::Real {
             bench_runner::runner::probe::warm_up([&node], &node_names(settings.node_count));
         }
         let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
-        args.start_date.or(implied_date).unwrap_or_default().apply_to(&mut node);
+        args.start_date
+            .or(implied_date)
+            .unwrap_or_default()
+            .apply_to(&mut node);
         let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
             let stage = challenge.map(|(_, stage)| stage);
-            let config = TestConfig { node: node.clone(), ..args.config(stage)? };
+            let config = TestConfig {
+                node: node.clone(),
+                ..args.config(stage)?
+            };
             // Maelstrom has no plans, and earlier releases wrote such a latency into them.
             if replay.is_none() {
                 ensure_supported_latency(&config.settings)?;
             }
-            let typed = arguments.iter().map(|word| word.to_string_lossy().into_owned());
-            let name = stage.map(Stage::flags).into_iter().chain(typed).collect::<Vec<_>>().join(" ");
-            let plan = replay.as_ref().map(|file| file.plan(&config)).transpose()?.map(Arc::new);
+            let typed = arguments
+                .iter()
+                .map(|word| word.to_string_lossy().into_owned());
+            let name = stage
+                .map(Stage::flags)
+                .into_iter()
+                .chain(typed)
+                .collect::<Vec<_>>()
+                .join(" ");
+            let plan = replay
+                .as_ref()
+                .map(|file| file.plan(&config))
+                .transpose()?
+                .map(Arc::new);
             let mut case = TestCase {
                 name,
                 challenge,
@@ -165,36 +217,64 @@ impl Invocation {
                 ..TestCase::new(config)
             };
             if let Some(file) = &replay {
-                notes = anchor::follow_edits(&mut case, &file.anchors()?).map_err(|why| EarlyExit {
-                    text: format!("The plan is stale: {why}.\n{}\n", case.search_advice()),
-                    status: STALE_STATUS,
-                })?;
+                notes =
+                    anchor::follow_edits(&mut case, &file.anchors()?).map_err(|why| EarlyExit {
+                        text: format!("The plan is stale: {why}.\n{}\n", case.search_advice()),
+                        status: STALE_STATUS,
+                    })?;
             }
             Ok(case)
         };
-        let cases: Vec<_> = stages.into_iter().map(case).collect::<Result<_, EarlyExit>>()?;
+        let cases: Vec<_> = stages
+            .into_iter()
+            .map(case)
+            .collect::<Result<_, EarlyExit>>()?;
         let warnings = [args.warnings(&matches, &cases), notes].concat();
-        let suite = TestSuite { cases, pages_for_passing_runs: true, keep: args.keep };
-        let VerbosityArgs { quiet: is_quiet, verbose: is_verbose } = args.verbosity;
-        Ok(Invocation { suite, format: args.format, is_quiet, is_verbose, warnings })
+        let suite = TestSuite {
+            cases,
+            pages_for_passing_runs: true,
+            keep: args.keep,
+        };
+        let VerbosityArgs {
+            quiet: is_quiet,
+            verbose: is_verbose,
+        } = args.verbosity;
+        Ok(Invocation {
+            suite,
+            format: args.format,
+            is_quiet,
+            is_verbose,
+            warnings,
+        })
     }
 }
 
 fn matches(arguments: &[OsString]) -> Result<ArgMatches, EarlyExit> {
     let words = std::iter::once("test".into()).chain(arguments.iter().cloned());
-    TestArgs::command().try_get_matches_from(words).map_err(|error| EarlyExit {
-        status: if error.use_stderr() { BAD_ARGUMENTS_STATUS } else { 0 },
-        text: refusal::explained("test", error).render().to_string(),
-    })
+    TestArgs::command()
+        .try_get_matches_from(words)
+        .map_err(|error| EarlyExit {
+            status: if error.use_stderr() {
+                BAD_ARGUMENTS_STATUS
+            } else {
+                0
+            },
+            text: refusal::explained("test", error).render().to_string(),
+        })
 }
 
 /// Removes the last occurrence of `flag` from the arguments, and returns its value and the remaining
 /// arguments. This is for flags that determine how the remaining arguments are parsed.
 fn split_flag(arguments: &[OsString], flag: &str) -> (Option<String>, Vec<OsString>) {
     let mut rest = arguments.to_vec();
-    let own = arguments.split(|word| word == "--").next().unwrap_or_default();
+    let own = arguments
+        .split(|word| word == "--")
+        .next()
+        .unwrap_or_default();
     let is_flag = |word: &OsString| word.to_string_lossy().split('=').next() == Some(flag);
-    let Some(index) = own.iter().rposition(is_flag) else { return (None, rest) };
+    let Some(index) = own.iter().rposition(is_flag) else {
+        return (None, rest);
+    };
     let flag = rest.remove(index).to_string_lossy().into_owned();
     let name = match flag.split_once('=') {
         Some((_, name)) => name.to_owned(),
@@ -213,7 +293,10 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
         "The run broke: there is no {} distribution with a mean of 0; give --latency, or --latency-dist constant\n",
         settings.latency.distribution
     );
-    Err(EarlyExit { text, status: CRASHED_STATUS })
+    Err(EarlyExit {
+        text,
+        status: CRASHED_STATUS,
+    })
 }
 
 /// Test a node as `maelstrom test` does, and explain what went wrong
@@ -249,7 +332,12 @@ pub struct TestArgs {
     #[arg(short = 'n', long, value_name = "NAME", hide_short_help = true)]
     node: Vec<String>,
     /// Names of nodes with commas between
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "NAMES",
+        value_delimiter = ',',
+        hide_short_help = true
+    )]
     nodes: Vec<String>,
     /// File with a node's name on each line
     #[arg(long, value_name = "FILE", hide_short_help = true)]
@@ -289,7 +377,12 @@ pub struct TestArgs {
     #[arg(long, value_name = "N", hide_short_help = true)]
     max_operations: Option<u64>,
     /// Kill and restart a node after its Nth output since the first operation, such as n1:57
-    #[arg(long, value_name = "NODE:N", conflicts_with = "real_time", hide_short_help = true)]
+    #[arg(
+        long,
+        value_name = "NODE:N",
+        conflicts_with = "real_time",
+        hide_short_help = true
+    )]
     kill_after_output: Option<CrashPoint>,
     #[command(flatten)]
     clock: ClockArgs,
@@ -329,24 +422,27 @@ pub struct TestArgs {
 fn adapted(arg: Arg) -> Arg {
     let Some(setting) = SettingDef::named(arg.get_id().as_str()) else {
         return match arg.get_id().as_str() {
-            "engine" => {
-                arg.help("simulated, or embedded for real time [default: simulated]").hide_short_help(true)
-            }
-            "real_time" => {
-                arg.help("Run the nodes in real time, not in simulated time").hide_short_help(false)
-            }
-            "verbose" => arg.help("Print all of Maelstrom's output, as in a pipe").hide_short_help(true),
+            "engine" => arg
+                .help("simulated, or embedded for real time [default: simulated]")
+                .hide_short_help(true),
+            "real_time" => arg
+                .help("Run the nodes in real time, not in simulated time")
+                .hide_short_help(false),
+            "verbose" => arg
+                .help("Print all of Maelstrom's output, as in a pipe")
+                .hide_short_help(true),
             "max_msgs_per_op" | "max_latency" => arg.hide_short_help(true),
             _ => arg,
         };
     };
     match setting.name {
-        "workload" => {
-            arg.help("Workload, such as kafka or echo [needed without --challenge]").long_help(None)
-        }
-        "node_count" => {
-            arg.alias(Resettable::Reset).help("Number of nodes, named n0, n1 and so on").long_help(None)
-        }
+        "workload" => arg
+            .help("Workload, such as kafka or echo [needed without --challenge]")
+            .long_help(None),
+        "node_count" => arg
+            .alias(Resettable::Reset)
+            .help("Number of nodes, named n0, n1 and so on")
+            .long_help(None),
         _ => settings_args::described(arg, setting, &maelstrom_defaults()),
     }
 }
@@ -358,10 +454,22 @@ fn limits_of(name: &str) -> Result<RunLimits, &'static str> {
 
 /// Returns the flags of Maelstrom that are accepted and have no effect here.
 fn ignored() -> impl Iterator<Item = Arg> {
-    let flags = ["no-ssh", "strict-host-key-checking", "logging-json", "leave-db-running"];
-    let flags = flags.map(|name| Arg::new(name).long(name).hide(true).action(ArgAction::SetTrue));
+    let flags = [
+        "no-ssh",
+        "strict-host-key-checking",
+        "logging-json",
+        "leave-db-running",
+    ];
+    let flags = flags.map(|name| {
+        Arg::new(name)
+            .long(name)
+            .hide(true)
+            .action(ArgAction::SetTrue)
+    });
     let options = ["username", "password", "ssh-private-key"];
-    flags.into_iter().chain(options.map(|name| Arg::new(name).long(name).hide(true)))
+    flags
+        .into_iter()
+        .chain(options.map(|name| Arg::new(name).long(name).hide(true)))
 }
 
 impl TestArgs {
@@ -372,15 +480,26 @@ impl TestArgs {
             stage.is_some() || self.settings.given.contains_key("workload"),
             challenge::nothing_to_test()
         );
-        let settings = self.settings.applied_to(stage.map_or_else(maelstrom_defaults, Stage::settings))?;
+        let settings = self
+            .settings
+            .applied_to(stage.map_or_else(maelstrom_defaults, Stage::settings))?;
         let is_counted =
             self.settings.given.contains_key("node_count") || stage.is_some() && !self.has_names();
-        let names = if is_counted { node_names(settings.node_count) } else { self.names()? };
-        let settings = Settings { node_count: names.len(), ..settings };
+        let names = if is_counted {
+            node_names(settings.node_count)
+        } else {
+            self.names()?
+        };
+        let settings = Settings {
+            node_count: names.len(),
+            ..settings
+        };
         let config = TestConfig {
             settings,
             names,
-            node: self.node_flags.command(&self.bin.clone().unwrap_or_default(), &self.trailing_args)?,
+            node: self
+                .node_flags
+                .command(&self.bin.clone().unwrap_or_default(), &self.trailing_args)?,
             seed: self.seed.unwrap_or_else(random_seed),
             max_operations: self.max_operations,
             output_kill: self.kill_after_output.clone(),
@@ -392,14 +511,23 @@ impl TestArgs {
                 sends: self.log_net_send,
                 receives: self.log_net_recv,
             },
-            plots: if self.no_plots { Plots::Skipped } else { Plots::Drawn },
+            plots: if self.no_plots {
+                Plots::Skipped
+            } else {
+                Plots::Drawn
+            },
         };
         config.ensure_valid()?;
         Ok(config)
     }
 
     fn clock(&self) -> anyhow::Result<ClockKind> {
-        match self.clock.engine().flatten().unwrap_or(EngineKind::Simulated) {
+        match self
+            .clock
+            .engine()
+            .flatten()
+            .unwrap_or(EngineKind::Simulated)
+        {
             EngineKind::Maelstrom => bail!(
                 "test takes the place of Maelstrom; use --real-time, or sweep --engine maelstrom to run Maelstrom itself"
             ),
@@ -408,7 +536,11 @@ impl TestArgs {
     }
 
     fn limits(&self, Settings { workload, .. }: &Settings) -> anyhow::Result<RunLimits> {
-        let limits = self.limit.iter().copied().fold(self.own_limits.limits(), RunLimits::and);
+        let limits = self
+            .limit
+            .iter()
+            .copied()
+            .fold(self.own_limits.limits(), RunLimits::and);
         ensure!(
             workload.has_stable_latencies() || limits.median.or(limits.max).is_none(),
             "{workload} has no median or max latency to limit; use only --max-msgs-per-op"
@@ -448,14 +580,21 @@ impl TestArgs {
                 "--quiet has no effect with --format json or junit",
             ),
         ];
-        warnings.extend(conflicts.into_iter().filter(|(holds, _)| *holds).map(|(_, text)| text.to_owned()));
-        let is_given =
-            |arg: &Arg| matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
         warnings.extend(
-            ignored().filter(is_given).map(|arg| {
-                format!("--{} has no effect; it is accepted because Maelstrom has it", arg.get_id())
-            }),
+            conflicts
+                .into_iter()
+                .filter(|(holds, _)| *holds)
+                .map(|(_, text)| text.to_owned()),
         );
+        let is_given = |arg: &Arg| {
+            matches.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine)
+        };
+        warnings.extend(ignored().filter(is_given).map(|arg| {
+            format!(
+                "--{} has no effect; it is accepted because Maelstrom has it",
+                arg.get_id()
+            )
+        }));
         warnings
     }
 
@@ -463,16 +602,28 @@ impl TestArgs {
     fn names(&self) -> anyhow::Result<Vec<String>> {
         let mut names: Vec<String> = Vec::new();
         if let Some(path) = &self.nodes_file {
-            let text = text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-            names.extend(text.lines().map(|line| line.trim().to_owned()).filter(|line| !line.is_empty()));
+            let text =
+                text::read(path).with_context(|| format!("cannot read {}", path.display()))?;
+            names.extend(
+                text.lines()
+                    .map(|line| line.trim().to_owned())
+                    .filter(|line| !line.is_empty()),
+            );
         }
-        names.extend(self.nodes.iter().chain(&self.node).map(|name| name.trim().to_owned()));
+        names.extend(
+            self.nodes
+                .iter()
+                .chain(&self.node)
+                .map(|name| name.trim().to_owned()),
+        );
         if names.is_empty() {
             names = (1..=5).map(|i| format!("n{i}")).collect();
         }
         // The other commands take `--nodes 5` for five nodes, and a single node passes tests that a cluster fails.
         if let [name] = &names[..]
-            && name.trim_start_matches('+').starts_with(|first: char| first.is_ascii_digit())
+            && name
+                .trim_start_matches('+')
+                .starts_with(|first: char| first.is_ascii_digit())
             && (name.parse::<f64>().is_ok() || name.contains(".."))
         {
             let count = name
@@ -487,7 +638,8 @@ impl TestArgs {
         }
         let mut known = BTreeSet::new();
         for name in &names {
-            let is_usable = !name.is_empty() && !name.starts_with('c') && !name.contains(['/', '\0']);
+            let is_usable =
+                !name.is_empty() && !name.starts_with('c') && !name.contains(['/', '\0']);
             ensure!(
                 is_usable,
                 "the node name {name:?} cannot be used: a name must not be empty, hold a slash, or start with c, as \

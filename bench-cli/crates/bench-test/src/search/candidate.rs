@@ -32,7 +32,8 @@ pub(super) struct Candidate {
 impl Candidate {
     /// Returns a hash of all that decides the run.
     pub(super) fn fingerprint(&self) -> u64 {
-        BuildHasherDefault::<DefaultHasher>::default().hash_one(format!("{:?} {:?}", self.trial, self.plan))
+        BuildHasherDefault::<DefaultHasher>::default()
+            .hash_one(format!("{:?} {:?}", self.trial, self.plan))
     }
 
     pub(super) fn seeded(trial: Trial) -> Candidate {
@@ -50,8 +51,15 @@ impl Candidate {
 
     /// Resets the settings that a plan replaces, so that its file has no flag without effect.
     pub(super) fn planned(trial: Trial, plan: Plan) -> Candidate {
-        let Settings { rate, time_limit, key_count, max_txn_length, max_writes_per_key, nemesis, .. } =
-            maelstrom_defaults();
+        let Settings {
+            rate,
+            time_limit,
+            key_count,
+            max_txn_length,
+            max_writes_per_key,
+            nemesis,
+            ..
+        } = maelstrom_defaults();
         let settings = Settings {
             rate,
             time_limit,
@@ -61,7 +69,15 @@ impl Candidate {
             nemesis,
             ..trial.settings
         };
-        let trial = Trial { settings, operations: None, output_kill: None, ..trial };
-        Candidate { plan: Some(Arc::new(plan)), ..Candidate::seeded(trial) }
+        let trial = Trial {
+            settings,
+            operations: None,
+            output_kill: None,
+            ..trial
+        };
+        Candidate {
+            plan: Some(Arc::new(plan)),
+            ..Candidate::seeded(trial)
+        }
     }
 }

@@ -38,7 +38,10 @@ struct Source {
 
 impl Source {
     fn read(path: &Path) -> Source {
-        Source::new(&path.to_string_lossy(), &bench_runner::text::read(path).unwrap_or_default())
+        Source::new(
+            &path.to_string_lossy(),
+            &bench_runner::text::read(path).unwrap_or_default(),
+        )
     }
 
     fn new(path: &str, text: &str) -> Source {
@@ -48,13 +51,20 @@ impl Source {
             .lines()
             .take_while(is_comment)
             .any(|line| line.contains("DO NOT EDIT") || line.contains("@generated"));
-        let is_built = path.contains("/build/") && path.contains("/out/") || path.ends_with(".pb.go");
-        Source { lines: text.lines().map(str::to_owned).collect(), is_generated: is_marked || is_built }
+        let is_built =
+            path.contains("/build/") && path.contains("/out/") || path.ends_with(".pb.go");
+        Source {
+            lines: text.lines().map(str::to_owned).collect(),
+            is_generated: is_marked || is_built,
+        }
     }
 
     /// Returns whether a person wrote code in this line. A closing brace has instructions, too, such as for a panic.
     fn is_written(&self, line: u32) -> bool {
-        let is_brace = |text: &String| text.chars().all(|c| c.is_whitespace() || "})];,".contains(c));
+        let is_brace = |text: &String| {
+            text.chars()
+                .all(|c| c.is_whitespace() || "})];,".contains(c))
+        };
         !self.is_generated && !self.lines.get(line as usize - 1).is_some_and(is_brace)
     }
 }
@@ -64,21 +74,32 @@ impl LineCoverage {
     pub(super) fn new(coverage: &Coverage) -> Option<LineCoverage> {
         let mut sources: BTreeMap<&Path, Source> = BTreeMap::new();
         let sites = coverage.sites();
-        let lines = sites.iter().filter(|(site, _)| !site.location.is_map_write()).filter_map(
-            |(site, is_reached)| {
+        let lines = sites
+            .iter()
+            .filter(|(site, _)| !site.location.is_map_write())
+            .filter_map(|(site, is_reached)| {
                 let (path, line) = site.source.as_ref()?;
-                let is_written = sources.entry(path).or_insert_with(|| Source::read(path)).is_written(*line);
-                is_written.then_some(((path.as_path(), *line), (site.function.as_str(), *is_reached)))
-            },
-        );
-        Some(LineCoverage { main_library: coverage.main_library(), ..LineCoverage::from_lines(lines)? })
+                let is_written = sources
+                    .entry(path)
+                    .or_insert_with(|| Source::read(path))
+                    .is_written(*line);
+                is_written.then_some((
+                    (path.as_path(), *line),
+                    (site.function.as_str(), *is_reached),
+                ))
+            });
+        Some(LineCoverage {
+            main_library: coverage.main_library(),
+            ..LineCoverage::from_lines(lines)?
+        })
     }
 
     fn from_lines<'a>(
         lines: impl Iterator<Item = ((&'a Path, u32), (&'a str, bool))>,
     ) -> Option<LineCoverage> {
         let lines: Vec<_> = lines.collect::<BTreeMap<_, _>>().into_iter().collect();
-        let stretches = lines.chunk_by(|((a, _), first), ((b, _), second)| a == b && first == second);
+        let stretches =
+            lines.chunk_by(|((a, _), first), ((b, _), second)| a == b && first == second);
         let unreached = stretches.filter_map(|stretch| {
             let (((path, first), (function, is_reached)), ((_, last), _)) =
                 (stretch[0], stretch[stretch.len() - 1]);
@@ -95,20 +116,41 @@ impl LineCoverage {
         let reached = lines.len() - gaps.iter().map(|gap| gap.lines).sum::<usize>();
         gaps.sort_by_key(|gap| std::cmp::Reverse(gap.lines));
         gaps.truncate(MAX_STRETCHES);
-        (!lines.is_empty()).then_some(LineCoverage { reached, lines: lines.len(), gaps, main_library: None })
+        (!lines.is_empty()).then_some(LineCoverage {
+            reached,
+            lines: lines.len(),
+            gaps,
+            main_library: None,
+        })
     }
 }
 
 impl fmt::Display for LineCoverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of the node's {} lines ran.", self.reached, self.lines)?;
+        write!(
+            f,
+            "{} of the node's {} lines ran.",
+            self.reached, self.lines
+        )?;
         if !self.gaps.is_empty() {
             write!(f, " The longest stretches that never did:")?;
         }
-        self.gaps.iter().try_for_each(|Gap { file, first, last, function, .. }| {
-            let range = if first == last { first.to_string() } else { format!("{first}-{last}") };
-            write!(f, "\n  {file}:{range}, in {function}")
-        })?;
+        self.gaps.iter().try_for_each(
+            |Gap {
+                 file,
+                 first,
+                 last,
+                 function,
+                 ..
+             }| {
+                let range = if first == last {
+                    first.to_string()
+                } else {
+                    format!("{first}-{last}")
+                };
+                write!(f, "\n  {file}:{range}, in {function}")
+            },
+        )?;
         self.main_library.iter().try_for_each(|name| {
             write!(
                 f,
@@ -131,10 +173,13 @@ mod tests {
             (7, "retry", false),
             (8, "retry", true),
         ];
-        let lines =
-            lines.map(|(line, function, is_reached)| ((Path::new("/x/n.go"), line), (function, is_reached)));
+        let lines = lines.map(|(line, function, is_reached)| {
+            ((Path::new("/x/n.go"), line), (function, is_reached))
+        });
         assert_eq!(
-            LineCoverage::from_lines(lines.into_iter()).expect("lines").to_string(),
+            LineCoverage::from_lines(lines.into_iter())
+                .expect("lines")
+                .to_string(),
             "2 of the node's 5 lines ran. The longest stretches that never did:\n  n.go:5-7, in retry\n  n.go:2, in main"
         );
         assert_eq!(LineCoverage::new(&Coverage::default()), None);
@@ -143,8 +188,20 @@ mod tests {
     #[test]
     fn braces_and_generated_files_are_not_written_code() {
         let written = |path, text| [1, 2, 3].map(|line| Source::new(path, text).is_written(line));
-        assert_eq!(written("a.go", "f(func() {\n\tg(\"DO NOT EDIT\")\n})"), [true, true, false]);
-        assert_eq!(written("a.go", "// Code generated by stringer. DO NOT EDIT.\n\npackage a"), [false; 3]);
-        assert_eq!(written("/a/target/debug/build/a-1/out/raft.rs", ""), [false; 3]);
+        assert_eq!(
+            written("a.go", "f(func() {\n\tg(\"DO NOT EDIT\")\n})"),
+            [true, true, false]
+        );
+        assert_eq!(
+            written(
+                "a.go",
+                "// Code generated by stringer. DO NOT EDIT.\n\npackage a"
+            ),
+            [false; 3]
+        );
+        assert_eq!(
+            written("/a/target/debug/build/a-1/out/raft.rs", ""),
+            [false; 3]
+        );
     }
 }

@@ -58,11 +58,15 @@ impl Session<'_> {
                     match outcome {
                         Ok(mut checked) => {
                             watch(&mut checked);
-                            let left = self.budget.load(Ordering::Relaxed).saturating_sub(checked.weight);
+                            let left = self
+                                .budget
+                                .load(Ordering::Relaxed)
+                                .saturating_sub(checked.weight);
                             self.budget.store(left, Ordering::Relaxed);
-                            first = Ok(checked
-                                .failure
-                                .map(|failure| FailedTrial { trial: checked.candidate.trial, failure }));
+                            first = Ok(checked.failure.map(|failure| FailedTrial {
+                                trial: checked.candidate.trial,
+                                failure,
+                            }));
                         }
                         Err(RunError::Interrupted(_)) => return false,
                         Err(error) => first = Err(error),
@@ -80,15 +84,26 @@ impl Session<'_> {
         like: Option<&Failure>,
     ) -> Vec<Result<Checked, RunError>> {
         let mut first = self.check(candidate, like);
-        let follow_up = first.as_mut().ok().and_then(|checked| checked.follow_up.take());
-        std::iter::once(first).chain(follow_up.map(|probed| self.check(&probed, like))).collect()
+        let follow_up = first
+            .as_mut()
+            .ok()
+            .and_then(|checked| checked.follow_up.take());
+        std::iter::once(first)
+            .chain(follow_up.map(|probed| self.check(&probed, like)))
+            .collect()
     }
 
     fn check(&self, candidate: &Candidate, like: Option<&Failure>) -> Result<Checked, RunError> {
         let mut checked = self.execute(candidate, self.clock)?;
-        checked.failure.take_if(|found| like.is_some_and(|like| !found.is_like(like)));
+        checked
+            .failure
+            .take_if(|found| like.is_some_and(|like| !found.is_like(like)));
         // The time steps for a node that polls may have caused a failure, so real time decides that very run.
-        let doubt = checked.judgement.lead().and_then(|lead| lead.doubt).filter(|_| like.is_none());
+        let doubt = checked
+            .judgement
+            .lead()
+            .and_then(|lead| lead.doubt)
+            .filter(|_| like.is_none());
         if doubt == Some(Circumstance::Polling)
             && candidate.plan.is_none()
             && candidate.trial.output_kill.is_none()
@@ -106,18 +121,38 @@ impl Session<'_> {
 
     /// Returns the locations that `candidate` reaches. The run is not judged.
     pub(super) fn sites_of(&mut self, candidate: &Candidate) -> Vec<String> {
-        let own = Coverage::including(self.coverage.as_ref().map(Coverage::included).unwrap_or_default());
+        let own = Coverage::including(
+            self.coverage
+                .as_ref()
+                .map(Coverage::included)
+                .unwrap_or_default(),
+        );
         let shared = self.coverage.replace(own.clone());
         // Like all runs of a search, it must not let its nodes run ahead on other threads.
-        in_parallel(1, std::iter::once(candidate), |run| self.execute(run, ClockKind::Simulated), |_| true);
+        in_parallel(
+            1,
+            std::iter::once(candidate),
+            |run| self.execute(run, ClockKind::Simulated),
+            |_| true,
+        );
         self.coverage = shared;
-        let reached = own.sites().into_iter().filter(|(_, is_reached)| *is_reached);
+        let reached = own
+            .sites()
+            .into_iter()
+            .filter(|(_, is_reached)| *is_reached);
         reached.map(|(site, _)| site.location.to_string()).collect()
     }
 
     fn execute(&self, candidate: &Candidate, clock: ClockKind) -> Result<Checked, RunError> {
-        let folder = if clock == ClockKind::Real { temporary_folder() } else { scratch_folder() }?;
-        let config = TestConfig { clock, ..self.search.spec(&candidate.trial, folder.path()) };
+        let folder = if clock == ClockKind::Real {
+            temporary_folder()
+        } else {
+            scratch_folder()
+        }?;
+        let config = TestConfig {
+            clock,
+            ..self.search.spec(&candidate.trial, folder.path())
+        };
         let control = RunControl {
             plan: candidate.plan.clone(),
             coverage: self.coverage.clone(),
@@ -127,7 +162,10 @@ impl Session<'_> {
             is_disposable: true,
         };
         let run = runner::execute(&config, &control, &mut |_| ());
-        let case = TestCase { challenge: candidate.challenge, ..TestCase::new(config) };
+        let case = TestCase {
+            challenge: candidate.challenge,
+            ..TestCase::new(config)
+        };
         let judgement = failure::judgement(self.search, candidate, &case, &run);
         let failure = Failure::from_candidate(candidate, &run, &judgement);
         let weight = match &run.result {
@@ -136,7 +174,8 @@ impl Session<'_> {
             Err(_) => 1,
         };
         let passed = run.result.as_ref().ok().filter(|_| failure.is_none());
-        let follow_up = passed.and_then(|result| candidate.probes.as_ref()?.added_to(candidate, result));
+        let follow_up =
+            passed.and_then(|result| candidate.probes.as_ref()?.added_to(candidate, result));
         let is_searching = self.coverage.is_some();
         let observation = run
             .result
@@ -144,16 +183,30 @@ impl Session<'_> {
             .ok()
             .filter(|_| is_searching)
             .map(|result| Observation::new(candidate, result));
-        let exercised = run.history().map(Exercised::from_history).unwrap_or_default();
+        let exercised = run
+            .history()
+            .map(Exercised::from_history)
+            .unwrap_or_default();
         // Without results and without a word about the node, it is the runner that has failed.
-        let is_about_node = failure.is_some() || judgement.lead().is_some_and(|lead| lead.doubt.is_some());
+        let is_about_node =
+            failure.is_some() || judgement.lead().is_some_and(|lead| lead.doubt.is_some());
         let run = match run.result {
             Err(error @ RunError::Interrupted(_)) => return Err(error),
             Err(error) if !is_about_node => return Err(error),
-            _ => (is_searching && !(judgement.is_pass() && judgement.findings().is_empty())).then(|| {
-                let strict = failure.as_ref().is_none_or(Failure::needs_strict);
-                ScratchRun { case: TestCase { strict, plan: candidate.plan.clone(), ..case }, run, folder }
-            }),
+            _ => (is_searching && !(judgement.is_pass() && judgement.findings().is_empty())).then(
+                || {
+                    let strict = failure.as_ref().is_none_or(Failure::needs_strict);
+                    ScratchRun {
+                        case: TestCase {
+                            strict,
+                            plan: candidate.plan.clone(),
+                            ..case
+                        },
+                        run,
+                        folder,
+                    }
+                },
+            ),
         };
         Ok(Checked {
             candidate: candidate.clone(),

@@ -13,8 +13,10 @@ pub(super) struct Exercised(BTreeMap<Function, (usize, bool)>);
 impl Exercised {
     pub(super) fn from_history(history: &History) -> Exercised {
         let mut exercised = Exercised::default();
-        for op in
-            history.events().iter().filter(|op| op.kind != OpType::Invoke && op.process != Process::Nemesis)
+        for op in history
+            .events()
+            .iter()
+            .filter(|op| op.kind != OpType::Invoke && op.process != Process::Nemesis)
         {
             // Kafka's clients do these by themselves.
             if op.function != Function::Crash && !(op.function == Function::Assign && op.is_final) {
@@ -25,7 +27,10 @@ impl Exercised {
     }
 
     pub(super) fn add(&mut self, other: &Exercised) {
-        other.0.iter().for_each(|(function, counts)| self.count(*function, *counts));
+        other
+            .0
+            .iter()
+            .for_each(|(function, counts)| self.count(*function, *counts));
     }
 
     fn count(&mut self, function: Function, (attempts, is_answered): (usize, bool)) {
@@ -36,7 +41,14 @@ impl Exercised {
     /// Describes the first type of operation that never got such an answer.
     pub(super) fn gap(&self) -> Option<String> {
         let (function, (attempts, _)) = self.0.iter().find(|(_, (_, is_answered))| !is_answered)?;
-        let request = if *function == Function::Assign { "list_committed_offsets" } else { function.name() };
-        Some(format!("no {request} request got a usable reply in {}", count(*attempts, "attempt")))
+        let request = if *function == Function::Assign {
+            "list_committed_offsets"
+        } else {
+            function.name()
+        };
+        Some(format!(
+            "no {request} request got a usable reply in {}",
+            count(*attempts, "attempt")
+        ))
     }
 }

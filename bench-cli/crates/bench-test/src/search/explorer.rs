@@ -104,7 +104,9 @@ impl Session<'_> {
     pub(super) fn may_continue(&self) -> bool {
         self.signals.arrived().is_none()
             && self.budget.load(Ordering::Relaxed) > 0
-            && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
+            && self
+                .deadline
+                .is_none_or(|deadline| Instant::now() < deadline)
     }
 
     fn is_real_time(&self) -> bool {
@@ -112,7 +114,12 @@ impl Session<'_> {
     }
 
     pub(super) fn jobs(&self) -> usize {
-        self.search.jobs.get() * if self.is_real_time() { REAL_TIME_JOBS_PER_CORE } else { 1 }
+        self.search.jobs.get()
+            * if self.is_real_time() {
+                REAL_TIME_JOBS_PER_CORE
+            } else {
+                1
+            }
     }
 }
 
@@ -172,7 +179,11 @@ impl Explorer {
                 watch(Progress::Stage(SearchStage::Search));
                 if let Some(run) = checked.run.take_if(|_| checked.failure.is_some()) {
                     let report = run.store(directory);
-                    watch(Progress::Failed(ledger.runs(), &report, &checked.candidate.tactics));
+                    watch(Progress::Failed(
+                        ledger.runs(),
+                        &report,
+                        &checked.candidate.tactics,
+                    ));
                     stored = Some((checked.candidate.clone(), report));
                 }
             });
@@ -202,7 +213,13 @@ impl Explorer {
                     Some(true) => self.shrink(&mut session, &failed, &knowledge, &mut watch),
                     _ => failed.clone(),
                 };
-                (Some(first), Some(ShrunkFailure { first: failed, smallest }))
+                (
+                    Some(first),
+                    Some(ShrunkFailure {
+                        first: failed,
+                        smallest,
+                    }),
+                )
             }
             None => {
                 ledger.store_examples(directory);
@@ -220,8 +237,16 @@ impl Explorer {
     }
 
     /// Lists what a search that found nothing says nothing about.
-    fn untried(&self, known: &Knowledge, coverage: &Coverage, is_real_time: bool) -> Vec<&'static str> {
-        let has_lines = coverage.sites().iter().any(|(site, _)| site.source.is_some());
+    fn untried(
+        &self,
+        known: &Knowledge,
+        coverage: &Coverage,
+        is_real_time: bool,
+    ) -> Vec<&'static str> {
+        let has_lines = coverage
+            .sites()
+            .iter()
+            .any(|(site, _)| site.source.is_some());
         let mut untried = vec![match () {
             () if is_real_time => "stalls and aimed faults, which need simulated time",
             () if !known.has_sites() => {
@@ -245,8 +270,15 @@ impl Explorer {
 
     fn next_batch(&self, start: u64, is_real_time: bool) -> Range<u64> {
         // In real time, runs do not depend on the results of earlier runs, so one batch holds them all.
-        let size = if is_real_time { u64::MAX } else { (3 * start + 1).min(MAX_BATCH) };
-        start..start.saturating_add(size).min(self.search.runs.unwrap_or(u64::MAX))
+        let size = if is_real_time {
+            u64::MAX
+        } else {
+            (3 * start + 1).min(MAX_BATCH)
+        };
+        start
+            ..start
+                .saturating_add(size)
+                .min(self.search.runs.unwrap_or(u64::MAX))
     }
 
     fn shrink(
@@ -256,8 +288,14 @@ impl Explorer {
         known: &Knowledge,
         watch: &mut dyn FnMut(SearchStage<'_>),
     ) -> FailedTrial {
-        let (runs, messages_per_run) = if known.is_script { SCRIPT_SHRINK_BUDGET } else { SHRINK_BUDGET };
-        let (runs, reserve) = self.shrink_runs.map_or((runs, SHRINK_RESERVE), split_shrink_runs);
+        let (runs, messages_per_run) = if known.is_script {
+            SCRIPT_SHRINK_BUDGET
+        } else {
+            SHRINK_BUDGET
+        };
+        let (runs, reserve) = self
+            .shrink_runs
+            .map_or((runs, SHRINK_RESERVE), split_shrink_runs);
         session.messages_per_run = messages_per_run;
         session.budget = runs.into();
         if Failure::can_shrink(&first.failure) {
@@ -276,7 +314,9 @@ fn confirm(
     mut report: RunReport,
 ) -> (FirstFailure, FailedTrial) {
     let is_real_time = report.case.config.clock == ClockKind::Real;
-    let has_recurred = (!is_real_time).then(|| session.recurs(candidate, &failed.failure)).flatten();
+    let has_recurred = (!is_real_time)
+        .then(|| session.recurs(candidate, &failed.failure))
+        .flatten();
     report.repetition = Some(match has_recurred {
         _ if is_real_time => Repetition::RealTime,
         Some(false) => Repetition::Differs,
@@ -284,7 +324,13 @@ fn confirm(
     });
     let report = Arc::new(report);
     failed.failure.report = is_real_time.then(|| Arc::clone(&report));
-    (FirstFailure { report, has_recurred }, failed)
+    (
+        FirstFailure {
+            report,
+            has_recurred,
+        },
+        failed,
+    )
 }
 
 /// Divides a limit on all runs of shrinking into the budget, and the size of each of the two reserves.
@@ -299,6 +345,9 @@ mod tests {
 
     #[test]
     fn the_reserves_are_part_of_a_limit_on_shrinking() {
-        assert_eq!([0, 1, 40, 3_600].map(split_shrink_runs), [(0, 0), (1, 0), (20, 10), (3_000, 300)]);
+        assert_eq!(
+            [0, 1, 40, 3_600].map(split_shrink_runs),
+            [(0, 0), (1, 0), (20, 10), (3_000, 300)]
+        );
     }
 }

@@ -12,7 +12,9 @@ use bench_harness::settings::{Settings, WorkloadKind};
 use bench_harness::verdict;
 use bench_runner::challenge::{Challenge, Stage};
 use bench_runner::error::RunError;
-use bench_runner::judge::{Cause, Circumstance, Class, Evidence, Findings, Judgement, Policy, judge};
+use bench_runner::judge::{
+    Cause, Circumstance, Class, Evidence, Findings, Judgement, Policy, judge,
+};
 use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::store::journal::Message;
 
@@ -57,12 +59,17 @@ fn needs_more_time(run: &TestResult) -> bool {
 /// Returns whether a node still called a service in the second half of a final request that timed out, as it does if
 /// its own timeout is shorter than the round trip.
 fn keeps_calling_a_service(history: &History, messages: &[Message]) -> bool {
-    history.events().iter().rfind(|event| event.is_time_out()).is_some_and(|timeout| {
-        let late = history.began(timeout.invocation).midpoint(timeout.time)..=timeout.time;
-        let is_call =
-            |message: &Message| matches!(message.dest, Address::Service(_)) && late.contains(&message.sent);
-        timeout.is_final && messages.iter().any(is_call)
-    })
+    history
+        .events()
+        .iter()
+        .rfind(|event| event.is_time_out())
+        .is_some_and(|timeout| {
+            let late = history.began(timeout.invocation).midpoint(timeout.time)..=timeout.time;
+            let is_call = |message: &Message| {
+                matches!(message.dest, Address::Service(_)) && late.contains(&message.sent)
+            };
+            timeout.is_final && messages.iter().any(is_call)
+        })
 }
 
 /// If a type of operation is invoked this many times and never succeeds, the search reports a failure instead
@@ -85,13 +92,17 @@ pub(super) fn judgement(
     run: &ExecutedRun,
 ) -> Judgement {
     let result = run.result.as_ref().ok();
-    let is_full =
-        candidate.challenge.is_some() || candidate.is_full_test && result.is_some_and(never_succeeds);
+    let is_full = candidate.challenge.is_some()
+        || candidate.is_full_test && result.is_some_and(never_succeeds);
     let is_slow = candidate.trial.settings.latency.mean > search.settings.latency.mean;
-    let is_retrying = |run: &TestResult| keeps_calling_a_service(&run.history, run.journal.messages());
+    let is_retrying =
+        |run: &TestResult| keeps_calling_a_service(&run.history, run.journal.messages());
     let evidence = (case.evidence(run))
         .under(Circumstance::SmallRun, !is_full)
-        .under(Circumstance::SlowNetwork, is_slow && result.is_some_and(needs_more_time))
+        .under(
+            Circumstance::SlowNetwork,
+            is_slow && result.is_some_and(needs_more_time),
+        )
         .with_retrying_nodes(is_slow && result.is_some_and(is_retrying));
     judge(&evidence, Policy::SEARCH)
 }
@@ -115,13 +126,24 @@ impl Failure {
 
     /// Returns the failure of a run that has failed, without its size and plans.
     fn from_judgement(judgement: &Judgement) -> Option<Failure> {
-        let lead = judgement.lead().filter(|_| !judgement.failures().is_empty())?;
-        let causes = judgement.failures().iter().map(|finding| finding.cause.clone());
+        let lead = judgement
+            .lead()
+            .filter(|_| !judgement.failures().is_empty())?;
+        let causes = judgement
+            .failures()
+            .iter()
+            .map(|finding| finding.cause.clone());
         // The evidence of an anomaly or a crash begins with its headline.
         let is_whole = !lead.title.is_empty() || matches!(lead.cause, Cause::Crash | Cause::SetUp);
-        let explanation =
-            if is_whole { lead.evidence.clone() } else { format!("{}\n{}", lead.sentence, lead.evidence) };
-        Some(Failure { explanation, ..Failure::new(causes.collect()) })
+        let explanation = if is_whole {
+            lead.evidence.clone()
+        } else {
+            format!("{}\n{}", lead.sentence, lead.evidence)
+        };
+        Some(Failure {
+            explanation,
+            ..Failure::new(causes.collect())
+        })
     }
 
     /// Returns how a run of a search failed, if it did.
@@ -135,26 +157,43 @@ impl Failure {
         let history = run.history().filter(|_| !failure.is_crash());
         if let Some(history) = history {
             let time_limit = run.spec.settings.time_limit.as_nanos() as u64;
-            let is_operation =
-                |event: &&Op| event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit;
+            let is_operation = |event: &&Op| {
+                event.kind == OpType::Invoke && !event.is_final && event.time <= time_limit
+            };
             failure.operations = history.events().iter().filter(is_operation).count();
             failure.faults = timeline::periods(history).len();
         }
         if !failure.can_shrink() {
-            return Some(Failure { challenge: candidate.challenge, ..failure });
+            return Some(Failure {
+                challenge: candidate.challenge,
+                ..failure
+            });
         }
         if let Some(plan) = &candidate.plan {
-            (failure.operations, failure.faults) = (plan.operations.len(), run.injections.faults.len());
+            (failure.operations, failure.faults) =
+                (plan.operations.len(), run.injections.faults.len());
             let focus = run
                 .history()
                 .map(|history| Focus::new(plan, run, history, &failure.causes[0]))
                 .unwrap_or_default();
-            return Some(Failure { plan: Some(Arc::clone(plan)), focus: Arc::new(focus), ..failure });
+            return Some(Failure {
+                plan: Some(Arc::clone(plan)),
+                focus: Arc::new(focus),
+                ..failure
+            });
         }
-        let recorded = run.history().map(|history| recorded::from_history(history, &run.spec));
+        let recorded = run
+            .history()
+            .map(|history| recorded::from_history(history, &run.spec));
         let seeded = recorded.as_ref().zip(run.journal());
-        let exact = seeded.and_then(|(plan, journal)| recorded::with_latencies(plan, journal)).map(Arc::new);
-        Some(Failure { recorded: recorded.map(Arc::new), exact, ..failure })
+        let exact = seeded
+            .and_then(|(plan, journal)| recorded::with_latencies(plan, journal))
+            .map(Arc::new);
+        Some(Failure {
+            recorded: recorded.map(Arc::new),
+            exact,
+            ..failure
+        })
     }
 
     /// Returns the number of stalls in the run's plan.
@@ -169,16 +208,24 @@ impl Failure {
 
     /// Returns whether only `test --strict` fails the run for its first cause.
     pub(super) fn needs_strict(&self) -> bool {
-        self.causes.first().is_some_and(|cause| !cause.fails_maelstrom() && cause.class() != Class::Challenge)
+        self.causes
+            .first()
+            .is_some_and(|cause| !cause.fails_maelstrom() && cause.class() != Class::Challenge)
     }
 
     /// Returns whether a smaller run could fail in the same way. Some findings mean nothing in a small run.
     pub fn can_shrink(&self) -> bool {
-        !matches!(self.causes.first(), Some(Cause::NeverSucceeded | Cause::NoFinalRead | Cause::Limits))
+        !matches!(
+            self.causes.first(),
+            Some(Cause::NeverSucceeded | Cause::NoFinalRead | Cause::Limits)
+        )
     }
 
     /// Judges a run by its result alone.
-    pub(super) fn from_run(run: &Result<TestResult, RunError>, settings: &Settings) -> Option<Failure> {
+    pub(super) fn from_run(
+        run: &Result<TestResult, RunError>,
+        settings: &Settings,
+    ) -> Option<Failure> {
         let findings = match run {
             Ok(result) => Findings::read(&result.directory).unwrap_or_else(|| {
                 let report = verdict::check(&result.history, settings);
@@ -199,9 +246,15 @@ impl Failure {
         // A lost write shows as a missing key or as an old value, depending on what came before it.
         let is_lost_write = |failure: &Failure| {
             failure.is_of_register
-                && matches!(failure.causes.first(), Some(Cause::WrongValue(_) | Cause::Overlooked))
+                && matches!(
+                    failure.causes.first(),
+                    Some(Cause::WrongValue(_) | Cause::Overlooked)
+                )
         };
-        other.causes.first().is_some_and(|first| self.causes.contains(first))
+        other
+            .causes
+            .first()
+            .is_some_and(|first| self.causes.contains(first))
             || is_lost_write(self) && is_lost_write(other)
     }
 }
@@ -220,8 +273,15 @@ mod tests {
         let history = read_edn_of(events, WorkloadKind::GCounter).unwrap();
         let sent_to = |dest, sent| {
             let body = "{}".into();
-            let message =
-                Message { src: NodeId(0), dest, sent, delivered: None, lost: None, body, reply: None };
+            let message = Message {
+                src: NodeId(0),
+                dest,
+                sent,
+                delivered: None,
+                lost: None,
+                body,
+                reply: None,
+            };
             keeps_calling_a_service(&history, &[message])
         };
         let service = Address::Service("lin-kv".parse().unwrap());

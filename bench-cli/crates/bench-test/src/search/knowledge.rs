@@ -34,20 +34,32 @@ pub(super) struct Observation {
 
 impl Observation {
     pub(super) fn new(candidate: &Candidate, result: &TestResult) -> Observation {
-        let TestResult { history, journal, .. } = result;
+        let TestResult {
+            history, journal, ..
+        } = result;
         let faults = timeline::periods(history);
         // Most early operations of `lin-kv` find no key.
         let is_success = |event: &&Op| {
             event.kind == OpType::Ok && event.process != Process::Nemesis
-                || event.failure.as_ref().is_some_and(|it| it.is_error("key-does-not-exist"))
+                || event
+                    .failure
+                    .as_ref()
+                    .is_some_and(|it| it.is_error("key-does-not-exist"))
         };
         let first_request = history.events().first().map_or(0, |event| event.time);
         let success = history.events().iter().find(is_success);
         let has_succeeded = |node: &String| {
-            history.events().iter().filter(is_success).any(|event| history.node_of(event.process) == *node)
+            history
+                .events()
+                .iter()
+                .filter(is_success)
+                .any(|event| history.node_of(event.process) == *node)
         };
-        let starts =
-            history.nodes().len() + faults.iter().filter(|period| period.fault == Fault::Kill).count();
+        let starts = history.nodes().len()
+            + faults
+                .iter()
+                .filter(|period| period.fault == Fault::Kill)
+                .count();
         let stalls = candidate.plan.as_ref().map_or(0, |plan| plan.stalls.len());
         let is_quick = candidate.trial.settings.latency.mean <= MIN_ELECTION_TIME / 10;
         let is_calm = candidate.plan.is_none() && faults.is_empty() && is_quick;
@@ -56,7 +68,9 @@ impl Observation {
             first_success: success
                 .filter(|_| is_calm)
                 .map(|event| Duration::from_nanos(event.time - first_request)),
-            has_refuser: candidate.is_full_test && is_calm && !history.nodes().iter().all(has_succeeded),
+            has_refuser: candidate.is_full_test
+                && is_calm
+                && !history.nodes().iter().all(has_succeeded),
             cost: (journal.messages().len() + journal.others().len()) as u64
                 + START_COST * starts as u64
                 + STALL_COST * stalls as u64,
@@ -91,7 +105,10 @@ pub(super) struct Knowledge {
 impl Knowledge {
     pub(super) fn new(node: &Path) -> Knowledge {
         let is_script = program::head(node).is_some_and(|head| head.starts_with(b"#!"));
-        Knowledge { is_script, ..Knowledge::default() }
+        Knowledge {
+            is_script,
+            ..Knowledge::default()
+        }
     }
 
     pub(super) fn has_sites(&self) -> bool {
@@ -99,13 +116,23 @@ impl Knowledge {
     }
 
     pub(super) fn update_sites(&mut self, coverage: &Coverage) {
-        let reached = coverage.sites().into_iter().filter(|(_, is_reached)| *is_reached);
+        let reached = coverage
+            .sites()
+            .into_iter()
+            .filter(|(_, is_reached)| *is_reached);
         let is_main = |site: &Site| site.function.rsplit(['.', ':']).next() == Some("main");
-        self.entry =
-            reached.clone().find(|(site, _)| is_main(site)).map(|(site, _)| site.location.to_string());
-        let (map_writes, lines): (Vec<_>, Vec<_>) =
-            reached.map(|(site, _)| site.location).partition(Location::is_map_write);
-        let map_users = lines.iter().filter(|line| coverage.uses_map(line)).cloned().collect();
+        self.entry = reached
+            .clone()
+            .find(|(site, _)| is_main(site))
+            .map(|(site, _)| site.location.to_string());
+        let (map_writes, lines): (Vec<_>, Vec<_>) = reached
+            .map(|(site, _)| site.location)
+            .partition(Location::is_map_write);
+        let map_users = lines
+            .iter()
+            .filter(|line| coverage.uses_map(line))
+            .cloned()
+            .collect();
         [self.sites, self.map_writes, self.map_users] = [lines, map_writes, map_users]
             .map(|locations| locations.iter().map(ToString::to_string).collect());
         self.min_stall = coverage.min_stall();
@@ -113,13 +140,21 @@ impl Knowledge {
 
     /// Learns from a run. One that has ended early shows nothing.
     pub(super) fn add(&mut self, candidate: &Candidate, observation: Option<&Observation>) {
-        let cost = observation.map_or(self.spending.expected_cost(candidate.strategy), |it| it.cost);
-        self.spending.add(candidate.strategy, u64::from(!candidate.is_follow_up), cost);
-        let Some(observation) = observation else { return };
+        let cost = observation.map_or(self.spending.expected_cost(candidate.strategy), |it| {
+            it.cost
+        });
+        self.spending
+            .add(candidate.strategy, u64::from(!candidate.is_follow_up), cost);
+        let Some(observation) = observation else {
+            return;
+        };
         self.has_refuser |= observation.has_refuser;
         self.messages.add(&observation.messages);
         if let Some(time) = observation.first_success {
-            self.first_successes.insert(self.first_successes.partition_point(|other| *other < time), time);
+            self.first_successes.insert(
+                self.first_successes.partition_point(|other| *other < time),
+                time,
+            );
         }
     }
 

@@ -26,7 +26,9 @@ impl ScratchRun {
         let mut report = RunReport::new(&self.case, &self.run);
         match kept {
             Ok(()) => report.write_files(&self.run, true),
-            Err(error) => report.page = Some(Err(format!("The files of this run are missing: {error}"))),
+            Err(error) => {
+                report.page = Some(Err(format!("The files of this run are missing: {error}")))
+            }
         }
         report
     }
@@ -44,7 +46,8 @@ pub struct Tally {
 impl Tally {
     fn add(&mut self, finding: &Finding, run: &mut Option<ScratchRun>) {
         self.runs += 1;
-        self.first.get_or_insert_with(|| (finding.clone(), run.take()));
+        self.first
+            .get_or_insert_with(|| (finding.clone(), run.take()));
     }
 
     pub fn finding(&self) -> Option<&Finding> {
@@ -83,7 +86,12 @@ pub enum SearchAnswer {
 impl Ledger {
     /// Counts a run, and takes it if it is the first of its tally.
     pub(super) fn add(&mut self, judgement: &Judgement, run: &mut Option<ScratchRun>) {
-        let of_class = |class| judgement.findings().iter().find(|finding| finding.class == class);
+        let of_class = |class| {
+            judgement
+                .findings()
+                .iter()
+                .find(|finding| finding.class == class)
+        };
         match judgement.answer() {
             Answer::Fail(_) => self.has_failure = true,
             Answer::Undecided(finding) => match finding.weight() {
@@ -97,7 +105,9 @@ impl Ledger {
                     Some(finding) => self.partial.add(finding, run),
                     None => self.passed += 1,
                 }
-                of_class(Class::Warning).into_iter().for_each(|finding| self.warned.add(finding, run));
+                of_class(Class::Warning)
+                    .into_iter()
+                    .for_each(|finding| self.warned.add(finding, run));
             }
         }
     }
@@ -113,14 +123,24 @@ impl Ledger {
 
     /// Stores the first run of each tally in `directory`, so that a command can repeat it.
     pub(super) fn store_examples(&mut self, directory: &Path) {
-        for tally in [&mut self.partial, &mut self.warned, &mut self.doubted, &mut self.unresolved] {
-            tally.report =
-                tally.first.as_mut().and_then(|(_, run)| run.take()).map(|run| run.store(directory));
+        for tally in [
+            &mut self.partial,
+            &mut self.warned,
+            &mut self.doubted,
+            &mut self.unresolved,
+        ] {
+            tally.report = tally
+                .first
+                .as_mut()
+                .and_then(|(_, run)| run.take())
+                .map(|run| run.store(directory));
         }
     }
 
     pub fn answer(&self) -> SearchAnswer {
-        let first = [&self.unresolved, &self.doubted, &self.partial].into_iter().find_map(Tally::finding);
+        let first = [&self.unresolved, &self.doubted, &self.partial]
+            .into_iter()
+            .find_map(Tally::finding);
         let why = first.map_or_else(|| "no run has ended".to_owned(), Finding::with_doubt);
         let decided = self.passed + self.partial.runs;
         match () {
@@ -132,7 +152,10 @@ impl Ledger {
                 self.doubted.runs,
                 count(self.runs() as usize, "run")
             )),
-            () => self.exercised.gap().map_or(SearchAnswer::Pass, SearchAnswer::Undecided),
+            () => self
+                .exercised
+                .gap()
+                .map_or(SearchAnswer::Pass, SearchAnswer::Undecided),
         }
     }
 }
@@ -156,9 +179,18 @@ mod tests {
                 _ => (vec![Cause::Crash], Circumstance::SmallRun),
             };
             let checked = u64::from(kind != 's');
-            let mut evidence = Evidence { validity: Some(Validity::Valid), checked, ..Evidence::default() };
-            evidence.findings.extend(causes.into_iter().map(|cause| Finding::new(cause, "")));
-            ledger.add(&judge(&evidence.under(circumstance, true), Policy::SEARCH), &mut None);
+            let mut evidence = Evidence {
+                validity: Some(Validity::Valid),
+                checked,
+                ..Evidence::default()
+            };
+            evidence
+                .findings
+                .extend(causes.into_iter().map(|cause| Finding::new(cause, "")));
+            ledger.add(
+                &judge(&evidence.under(circumstance, true), Policy::SEARCH),
+                &mut None,
+            );
         }
         assert_eq!(ledger.runs(), runs.len() as u64);
         ledger.answer()
@@ -166,9 +198,21 @@ mod tests {
 
     #[test]
     fn passed_runs_outweigh_only_doubts_that_the_search_has_caused() {
-        assert!(["p", "pssss", "ppdd"].iter().all(|runs| answer(runs) == SearchAnswer::Pass));
-        assert!(["pdd", "ppppu"].iter().all(|runs| matches!(answer(runs), SearchAnswer::Undecided(_))));
-        assert!(["", "sss", "d"].iter().all(|runs| matches!(answer(runs), SearchAnswer::NothingJudged(_))));
+        assert!(
+            ["p", "pssss", "ppdd"]
+                .iter()
+                .all(|runs| answer(runs) == SearchAnswer::Pass)
+        );
+        assert!(
+            ["pdd", "ppppu"]
+                .iter()
+                .all(|runs| matches!(answer(runs), SearchAnswer::Undecided(_)))
+        );
+        assert!(
+            ["", "sss", "d"]
+                .iter()
+                .all(|runs| matches!(answer(runs), SearchAnswer::NothingJudged(_)))
+        );
         assert_eq!(answer("ppuf"), SearchAnswer::Fail);
     }
 }

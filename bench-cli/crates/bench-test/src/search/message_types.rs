@@ -41,17 +41,29 @@ struct MessageType {
 impl MessageType {
     fn new(party: Party, body: &str) -> Option<MessageType> {
         let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(body).ok()?;
-        let flag =
-            fields.iter().find_map(|(name, value)| Some(((*name).to_owned(), value.get().parse().ok()?)));
+        let flag = fields
+            .iter()
+            .find_map(|(name, value)| Some(((*name).to_owned(), value.get().parse().ok()?)));
         let kind = serde_json::from_str(fields.get("type")?.get()).ok()?;
-        Some(MessageType { party, kind, is_reply: fields.contains_key("in_reply_to"), flag })
+        Some(MessageType {
+            party,
+            kind,
+            is_reply: fields.contains_key("in_reply_to"),
+            flag,
+        })
     }
 
     /// Returns whether the message may be a promise, such as a vote or an acknowledgement. Some protocols
     /// answer with a plain message that has a flag.
     fn is_promise(&self) -> bool {
-        let is_refusal = |name: &str| REFUSALS.iter().any(|word| name.to_lowercase().contains(word));
-        self.flag.as_ref().map_or(self.is_reply, |(name, value)| *value != is_refusal(name))
+        let is_refusal = |name: &str| {
+            REFUSALS
+                .iter()
+                .any(|word| name.to_lowercase().contains(word))
+        };
+        self.flag
+            .as_ref()
+            .map_or(self.is_reply, |(name, value)| *value != is_refusal(name))
     }
 }
 
@@ -114,7 +126,9 @@ impl MessageTypes {
                 (Address::Service(_), _) | (_, Address::Service(_)) => Party::Service,
                 (Address::Node(_), Address::Node(_)) => Party::Node,
             };
-            let Some(message) = MessageType::new(party, body) else { continue };
+            let Some(message) = MessageType::new(party, body) else {
+                continue;
+            };
             // Faults begin after the set-up.
             if !["init", "topology"].contains(&message.kind.trim_end_matches("_ok")) {
                 *types.0.entry(message).or_default() += 1;
@@ -126,9 +140,15 @@ impl MessageTypes {
     /// Returns one request between nodes, and its reply.
     #[cfg(test)]
     pub(super) fn example() -> MessageTypes {
-        let bodies = [r#"{"type":"vote"}"#, r#"{"type":"vote_ok","in_reply_to":1,"is_granted":true}"#];
+        let bodies = [
+            r#"{"type":"vote"}"#,
+            r#"{"type":"vote_ok","in_reply_to":1,"is_granted":true}"#,
+        ];
         MessageTypes(
-            bodies.into_iter().filter_map(|body| Some((MessageType::new(Party::Node, body)?, 1))).collect(),
+            bodies
+                .into_iter()
+                .filter_map(|body| Some((MessageType::new(Party::Node, body)?, 1)))
+                .collect(),
         )
     }
 
@@ -149,7 +169,10 @@ impl MessageTypes {
     /// Returns whether nodes pass a type of message on to each other for their clients.
     fn is_forwarded(&self, message: &MessageType) -> bool {
         message.party == Party::Node
-            && self.0.contains_key(&MessageType { party: Party::Client, ..message.clone() })
+            && self.0.contains_key(&MessageType {
+                party: Party::Client,
+                ..message.clone()
+            })
     }
 
     /// Returns the receipts of the rarest promises between nodes, such as votes, which mark changes of role.
@@ -175,10 +198,9 @@ impl MessageTypes {
     /// over frequent ones, because those mark its important steps, such as an election.
     pub(super) fn draw_event(&self, wanted: Wanted, rng: &mut RngStream) -> Option<Event> {
         let group = |party: Party, forwarded: bool| -> Vec<(&MessageType, u64)> {
-            let members = self
-                .0
-                .iter()
-                .filter(|(message, _)| (message.party, self.is_forwarded(message)) == (party, forwarded));
+            let members = self.0.iter().filter(|(message, _)| {
+                (message.party, self.is_forwarded(message)) == (party, forwarded)
+            });
             members.map(|(message, count)| (message, *count)).collect()
         };
         let [protocol, forwarded, services, clients] = match wanted {
@@ -195,7 +217,12 @@ impl MessageTypes {
             (group(Party::Service, false), services),
             (group(Party::Client, false), clients),
         ];
-        let members = choose_weighted(rng, groups.into_iter().filter(|(members, _)| !members.is_empty()))?;
+        let members = choose_weighted(
+            rng,
+            groups
+                .into_iter()
+                .filter(|(members, _)| !members.is_empty()),
+        )?;
         let total: u64 = members.iter().map(|(_, count)| count).sum();
         let weighted = members.into_iter().map(|(message, count)| {
             let rarity = (100 * (total / count).min(MAX_RARITY)).isqrt();
@@ -205,7 +232,9 @@ impl MessageTypes {
                     PREFERENCE * (1 + 100 * count / total)
                 }
                 Wanted::Request => 1,
-                Wanted::Acknowledgement if message.kind.ends_with("_ok") && message.kind != "read_ok" => {
+                Wanted::Acknowledgement
+                    if message.kind.ends_with("_ok") && message.kind != "read_ok" =>
+                {
                     count
                 }
                 Wanted::Acknowledgement => 0,
@@ -238,10 +267,20 @@ mod tests {
 
     fn share(types: &[(Party, &str, u64)], wanted: Wanted, kind: &str) -> usize {
         let entry = |&(party, kind, count): &(Party, &str, u64)| {
-            (MessageType { party, kind: kind.to_owned(), is_reply: kind.ends_with("_ok"), flag: None }, count)
+            (
+                MessageType {
+                    party,
+                    kind: kind.to_owned(),
+                    is_reply: kind.ends_with("_ok"),
+                    flag: None,
+                },
+                count,
+            )
         };
-        let (types, mut rng) =
-            (MessageTypes(types.iter().map(entry).collect()), RngStream::new(1, Purpose::Soak));
+        let (types, mut rng) = (
+            MessageTypes(types.iter().map(entry).collect()),
+            RngStream::new(1, Purpose::Soak),
+        );
         let events = (0..2_000).filter_map(|_| types.draw_event(wanted, &mut rng));
         events.filter(|event| event.kind == kind).count() / 20
     }
@@ -261,8 +300,11 @@ mod tests {
     #[test]
     fn messages_of_clients_and_services_are_never_dropped() {
         let types = [(Party::Client, "add", 5), (Party::Service, "cas", 5)];
-        let shares =
-            [Wanted::BetweenNodes, Wanted::BetweenServers].map(|wanted| share(&types, wanted, "cas"));
-        assert_eq!((shares, share(&types, Wanted::BetweenServers, "add")), ([0, 100], 0));
+        let shares = [Wanted::BetweenNodes, Wanted::BetweenServers]
+            .map(|wanted| share(&types, wanted, "cas"));
+        assert_eq!(
+            (shares, share(&types, Wanted::BetweenServers, "add")),
+            ([0, 100], 0)
+        );
     }
 }

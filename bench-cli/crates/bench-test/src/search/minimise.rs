@@ -5,7 +5,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bench_harness::schedule::{Plan, PlanOption};
-use bench_harness::settings::{Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology};
+use bench_harness::settings::{
+    Latency, LatencyDistribution, MessageFaults, Noise, Settings, Topology,
+};
 
 use super::candidate::Candidate;
 use super::explorer::Session;
@@ -35,7 +37,12 @@ fn plan_of(failed: &FailedTrial) -> Plan {
 
 impl Session<'_> {
     /// Shrinks within the budget. Two steps must not be skipped, and get `reserve` runs each once it is spent.
-    pub(super) fn shrink(&self, first: &FailedTrial, reserve: u64, watch: Watch<'_>) -> FailedTrial {
+    pub(super) fn shrink(
+        &self,
+        first: &FailedTrial,
+        reserve: u64,
+        watch: Watch<'_>,
+    ) -> FailedTrial {
         let mut smallest = first.clone();
         self.convert_if_large(&mut smallest, watch);
         for seeds in SEEDS_PER_PASS {
@@ -57,7 +64,8 @@ impl Session<'_> {
     }
 
     fn convert_if_large(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
-        if smallest.failure.operations > MAX_SEEDED_OPERATIONS || smallest.failure.faults > MAX_SEEDED_FAULTS
+        if smallest.failure.operations > MAX_SEEDED_OPERATIONS
+            || smallest.failure.faults > MAX_SEEDED_FAULTS
         {
             self.convert_to_plan(smallest, SEEDS_PER_RECORDING, watch);
         }
@@ -67,17 +75,24 @@ impl Session<'_> {
     /// one by one. Leaves `smallest` unchanged if the plan does not reproduce the failure.
     fn convert_to_plan(&self, smallest: &mut FailedTrial, seeds: u64, watch: Watch<'_>) {
         let failure = &smallest.failure;
-        if let Some(recorded) =
-            failure.recorded.clone().filter(|plan| failure.plan.is_none() && !plan.operations.is_empty())
+        if let Some(recorded) = failure
+            .recorded
+            .clone()
+            .filter(|plan| failure.plan.is_none() && !plan.operations.is_empty())
         {
             let trials = smallest.trial.clone().variants(seeds);
             let mut plain = trials.map(|trial| Candidate::planned(trial, Plan::clone(&recorded)));
             // Some failures need the very latencies that the seed has drawn.
             let mut instant = smallest.trial.clone();
-            instant.settings.latency =
-                Latency { mean: Duration::ZERO, distribution: LatencyDistribution::Constant };
+            instant.settings.latency = Latency {
+                mean: Duration::ZERO,
+                distribution: LatencyDistribution::Constant,
+            };
             instant.settings.message_faults.loss = 0.0;
-            let exact = failure.exact.as_deref().map(|plan| Candidate::planned(instant, plan.clone()));
+            let exact = failure
+                .exact
+                .as_deref()
+                .map(|plan| Candidate::planned(instant, plan.clone()));
             let first: Vec<_> = plain.by_ref().take(SEEDS_PER_RECORDING as usize).collect();
             self.improve(smallest, first.into_iter().chain(exact).chain(plain), watch);
         }
@@ -89,8 +104,12 @@ impl Session<'_> {
             |failed| self.search.shrink_candidates(failed),
             |simpler: Trial, smallest| {
                 let mut smallest = smallest.clone();
-                self.improve(&mut smallest, simpler.variants(seeds).map(Candidate::seeded), watch)
-                    .then_some(smallest)
+                self.improve(
+                    &mut smallest,
+                    simpler.variants(seeds).map(Candidate::seeded),
+                    watch,
+                )
+                .then_some(smallest)
             },
         )
     }
@@ -119,14 +138,22 @@ impl Session<'_> {
         let is_new = |(_, fingerprint, candidate): &(usize, u64, Candidate)| {
             // A plan without operations is stale once the node is fixed.
             !tried.contains(fingerprint)
-                && candidate.plan.as_ref().is_none_or(|plan| !plan.operations.is_empty())
+                && candidate
+                    .plan
+                    .as_ref()
+                    .is_none_or(|plan| !plan.operations.is_empty())
         };
         let (sender, drawn) = std::sync::mpsc::channel();
-        let numbered = candidates.into_iter().enumerate().map(|(index, it)| (index, it.fingerprint(), it));
-        let candidates = numbered.filter(is_new).map(move |(index, fingerprint, candidate)| {
-            let _ = sender.send((index, fingerprint));
-            candidate
-        });
+        let numbered = candidates
+            .into_iter()
+            .enumerate()
+            .map(|(index, it)| (index, it.fingerprint(), it));
+        let candidates = numbered
+            .filter(is_new)
+            .map(move |(index, fingerprint, candidate)| {
+                let _ = sender.send((index, fingerprint));
+                candidate
+            });
         let mut checked = Vec::new();
         let found = self.first_failing(candidates, Some(&smallest.failure), &mut |_| {
             checked.extend(drawn.try_recv());
@@ -141,14 +168,26 @@ impl Session<'_> {
     /// Like [`Session::improve`], for variants of the plan alone.
     fn try_plans(&self, smallest: &mut FailedTrial, plans: Vec<Plan>, watch: Watch<'_>) -> bool {
         let trial = smallest.trial.clone();
-        self.improve(smallest, plans.into_iter().map(|plan| Candidate::planned(trial.clone(), plan)), watch)
+        self.improve(
+            smallest,
+            plans
+                .into_iter()
+                .map(|plan| Candidate::planned(trial.clone(), plan)),
+            watch,
+        )
     }
 
     /// Cuts what the finding does not point to, for as long as the run still fails.
     fn cut(&self, smallest: &mut FailedTrial, watch: Watch<'_>) {
         let cuts = |failed: &FailedTrial| {
             let plan = plan_of(failed);
-            failed.failure.focus.cuts().into_iter().take_while(|cut| *cut != plan).collect()
+            failed
+                .failure
+                .focus
+                .cuts()
+                .into_iter()
+                .take_while(|cut| *cut != plan)
+                .collect()
         };
         while self.try_plans(smallest, cuts(smallest), watch) {}
     }
@@ -156,7 +195,9 @@ impl Session<'_> {
     /// Tries once to delete or simplify each entry of the failing run's plan. Returns whether the plan
     /// changed.
     fn shrink_plan(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
-        let Some(before) = smallest.failure.plan.clone() else { return false };
+        let Some(before) = smallest.failure.plan.clone() else {
+            return false;
+        };
         self.cut(smallest, watch);
         let alone = |failed: &FailedTrial| {
             let plan = plan_of(failed);
@@ -174,7 +215,11 @@ impl Session<'_> {
         }
         // All later runs are cheaper with fewer nodes.
         while self.improve(smallest, self.smaller_clusters(smallest), watch) {}
-        while self.try_plans(smallest, simplify::without_one_kind(&plan_of(smallest)), watch) {}
+        while self.try_plans(
+            smallest,
+            simplify::without_one_kind(&plan_of(smallest)),
+            watch,
+        ) {}
         self.delete_entries(smallest, |plan| &mut plan.stalls, watch);
         self.delete_entries(smallest, |plan| &mut plan.faults, watch);
         self.cut(smallest, watch);
@@ -185,7 +230,11 @@ impl Session<'_> {
 
     /// Tries to replace several stalls by one. That takes many runs, so it comes last.
     fn replace_stalls(&self, smallest: &mut FailedTrial, watch: Watch<'_>) -> bool {
-        self.try_plans(smallest, simplify::single_stalls(&plan_of(smallest)).collect(), watch)
+        self.try_plans(
+            smallest,
+            simplify::single_stalls(&plan_of(smallest)).collect(),
+            watch,
+        )
     }
 
     /// Deletes the entries of one of the plan's lists that are not needed for the failure, in ever smaller
@@ -206,7 +255,9 @@ impl Session<'_> {
                     list(&mut plan).drain(end.saturating_sub(size)..end);
                     Candidate::planned(trial.clone(), plan)
                 });
-                let Some(index) = self.improve_counting(smallest, candidates, watch) else { break };
+                let Some(index) = self.improve_counting(smallest, candidates, watch) else {
+                    break;
+                };
                 end = end.saturating_sub((index + 1) * size);
             }
             size /= 2;
@@ -216,15 +267,18 @@ impl Session<'_> {
     /// Returns variants of the failing run, each with one simplification to its plan or settings.
     fn simplifications(&self, failed: &FailedTrial) -> Vec<Candidate> {
         let plan = plan_of(failed);
-        let without_option =
-            |option: &PlanOption| Plan { options: &plan.options - &[*option].into(), ..plan.clone() };
+        let without_option = |option: &PlanOption| Plan {
+            options: &plan.options - &[*option].into(),
+            ..plan.clone()
+        };
         let plans = (simplify::without_idle_start(&plan).into_iter())
             .chain(plan.options.iter().map(without_option))
             .chain(simplify::milder_kills(&plan))
             .chain(simplify::fewer_restarts(&plan))
             .chain(simplify::merged_stalls(&plan));
-        let mut candidates: Vec<_> =
-            plans.map(|plan| Candidate::planned(failed.trial.clone(), plan)).collect();
+        let mut candidates: Vec<_> = plans
+            .map(|plan| Candidate::planned(failed.trial.clone(), plan))
+            .collect();
         let calmer: [fn(&mut Settings); 5] = [
             |settings| settings.message_faults = MessageFaults::default(),
             |settings| settings.topology = Topology::Grid,
@@ -232,7 +286,11 @@ impl Session<'_> {
             |settings| settings.latency.distribution = LatencyDistribution::Constant,
             |settings| settings.noise = Noise::Idle,
         ];
-        candidates.extend(calmer.iter().filter_map(|change| self.changed(failed, change, plan.clone())));
+        candidates.extend(
+            calmer
+                .iter()
+                .filter_map(|change| self.changed(failed, change, plan.clone())),
+        );
         candidates
     }
 
@@ -243,15 +301,22 @@ impl Session<'_> {
         if nodes == 1 || failed.failure.is_crash() {
             return Vec::new();
         }
-        let mut plans: Vec<_> =
-            (0..nodes).rev().map(|node| simplify::without_node(&plan, node, nodes)).collect();
+        let mut plans: Vec<_> = (0..nodes)
+            .rev()
+            .map(|node| simplify::without_node(&plan, node, nodes))
+            .collect();
         plans.sort_by_key(|plan| std::cmp::Reverse((disturbances(plan), plan.operations.len())));
         let smaller = |plan| self.changed(failed, &|settings| settings.node_count -= 1, plan);
         plans.into_iter().take(2).filter_map(smaller).collect()
     }
 
     /// Returns the run of `plan` with other settings, unless those are fixed or invalid.
-    fn changed(&self, failed: &FailedTrial, change: &dyn Fn(&mut Settings), plan: Plan) -> Option<Candidate> {
+    fn changed(
+        &self,
+        failed: &FailedTrial,
+        change: &dyn Fn(&mut Settings),
+        plan: Plan,
+    ) -> Option<Candidate> {
         let mut trial = failed.trial.clone();
         change(&mut trial.settings);
         let new = Candidate::planned(self.search.normalise(trial), plan);
@@ -263,7 +328,15 @@ impl Session<'_> {
 fn excerpts(failed: &FailedTrial) -> Vec<Candidate> {
     let seeds = (disturbances(&plan_of(failed)) / DISTURBANCES_PER_SEED).min(MAX_EXCERPT_SEEDS);
     let plans = failed.failure.focus.excerpts();
-    let with_seed =
-        |trial: Trial| plans.iter().map(move |plan| Candidate::planned(trial.clone(), plan.clone()));
-    failed.trial.clone().variants(seeds as u64).flat_map(with_seed).collect()
+    let with_seed = |trial: Trial| {
+        plans
+            .iter()
+            .map(move |plan| Candidate::planned(trial.clone(), plan.clone()))
+    };
+    failed
+        .trial
+        .clone()
+        .variants(seeds as u64)
+        .flat_map(with_seed)
+        .collect()
 }

@@ -117,17 +117,32 @@ impl Search {
     /// If the program cannot be run, or the runner fails.
     pub fn run(&self, watch: &mut dyn FnMut(SearchStage<'_>)) -> Result<SearchResult, RunError> {
         let folder = temporary_folder()?;
-        let Exploration { ledger, first, found, signal, .. } =
-            Explorer::new(self.clone()).run(folder.path(), &mut |progress| {
-                if let Progress::Stage(stage) = progress {
-                    watch(stage);
-                }
-            })?;
-        let unsteady = first.is_some_and(|first| first.has_recurred == Some(false)).into();
-        if found.as_ref().is_some_and(|found| found.first.failure.report().is_some()) {
+        let Exploration {
+            ledger,
+            first,
+            found,
+            signal,
+            ..
+        } = Explorer::new(self.clone()).run(folder.path(), &mut |progress| {
+            if let Progress::Stage(stage) = progress {
+                watch(stage);
+            }
+        })?;
+        let unsteady = first
+            .is_some_and(|first| first.has_recurred == Some(false))
+            .into();
+        if found
+            .as_ref()
+            .is_some_and(|found| found.first.failure.report().is_some())
+        {
             let _kept = folder.keep();
         }
-        Ok(SearchResult { passed: ledger.passed, unsteady, found, signal })
+        Ok(SearchResult {
+            passed: ledger.passed,
+            unsteady,
+            found,
+            signal,
+        })
     }
 
     /// Returns a test suite that repeats a failing trial and keeps the run's files in `directory`.
@@ -139,16 +154,22 @@ impl Search {
             plan: failure.plan.clone(),
             ..TestCase::new(self.spec(&failed.trial, directory))
         };
-        TestSuite { cases: vec![case], pages_for_passing_runs: false, keep: Keep::All }
+        TestSuite {
+            cases: vec![case],
+            pages_for_passing_runs: false,
+            keep: Keep::All,
+        }
     }
 
     /// Returns the runner's configuration for a trial whose store is in `directory`.
     pub fn spec(&self, trial: &Trial, directory: &Path) -> TestConfig {
         // A node that must survive kills may count on its folder in all runs.
-        let has_kills = trial.settings.nemesis.faults.contains(Fault::Kill) || trial.output_kill.is_some();
+        let has_kills =
+            trial.settings.nemesis.faults.contains(Fault::Kill) || trial.output_kill.is_some();
         let mut node = self.node.clone();
         node.env.extend(
-            (self.settings.nemesis.faults.contains(Fault::Kill) && !has_kills).then(empty_data_folder),
+            (self.settings.nemesis.faults.contains(Fault::Kill) && !has_kills)
+                .then(empty_data_folder),
         );
         TestConfig {
             settings: trial::without_idle_distribution(&trial.settings),
@@ -159,7 +180,10 @@ impl Search {
             max_operations: trial.operations,
             output_kill: trial.output_kill.clone(),
             directory: directory.to_owned(),
-            verbosity: Verbosity { silent: true, ..Verbosity::default() },
+            verbosity: Verbosity {
+                silent: true,
+                ..Verbosity::default()
+            },
             plots: Plots::Skipped,
         }
     }

@@ -56,7 +56,11 @@ impl Explorer {
             },
             noise: Noise::Idle,
             // Loops over the neighbours then have several passes.
-            topology: if early.is_some() { Topology::Total } else { trial.settings.topology },
+            topology: if early.is_some() {
+                Topology::Total
+            } else {
+                trial.settings.topology
+            },
             nemesis: Nemesis::default(),
             message_faults: MessageFaults::default(),
             // Do not check availability: a stalled node may hit its own timeouts and reply with errors.
@@ -73,12 +77,21 @@ impl Explorer {
         let nodes = trial.settings.node_count;
 
         let operations = Plan::generate_nonzero_operations(&trial.settings, trial.seed);
-        let mut plan = Plan { operations, ..Plan::default() };
-        plan.operations.truncate(if early.is_some() { 10 } else { OPERATIONS });
+        let mut plan = Plan {
+            operations,
+            ..Plan::default()
+        };
+        plan.operations
+            .truncate(if early.is_some() { 10 } else { OPERATIONS });
         // Nodes that elect a leader need their time, though a race may be in that very election.
-        let warm_up = known.election_time().filter(|_| rng.chance(0.9)).unwrap_or_default();
+        let warm_up = known
+            .election_time()
+            .filter(|_| rng.chance(0.9))
+            .unwrap_or_default();
         let start = Duration::from_millis(2 * warm_up.as_millis() as u64);
-        plan.operations.iter_mut().for_each(|operation| operation.at += start);
+        plan.operations
+            .iter_mut()
+            .for_each(|operation| operation.at += start);
         if let Some((turn, mut rng)) = early {
             plan.stalls = early_stalls(turn, nodes, known, &mut rng);
             plan.options.insert(PlanOption::EarlyStalls);
@@ -90,7 +103,11 @@ impl Explorer {
             assign_often(&mut plan.operations, &mut rng);
         }
         let targets = draw_targets(known, tactics);
-        let count = if plan.operations.is_empty() { 0 } else { STALLS_PER_NODE * nodes.min(3) };
+        let count = if plan.operations.is_empty() {
+            0
+        } else {
+            STALLS_PER_NODE * nodes.min(3)
+        };
         let stalls = (0..count).map(|_| {
             let operation = &plan.operations[rng.index(plan.operations.len())];
             let (sites, max_extra) = choose(rng, &targets);
@@ -99,7 +116,9 @@ impl Explorer {
                 // Arm some stalls before the first request, to catch initialisation code that runs only once.
                 from: if rng.chance(0.1) { start } else { operation.at },
                 location: sites[rng.index(sites.len())].clone(),
-                duration: Duration::from_millis(known.min_stall.div_ceil(1_000_000) + rng.below(max_extra)),
+                duration: Duration::from_millis(
+                    known.min_stall.div_ceil(1_000_000) + rng.below(max_extra),
+                ),
             }
         });
         plan.stalls = stalls.collect();
@@ -116,7 +135,10 @@ fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [Strin
     if let Some(mut rng) = has_maps.then(|| tactics.draw("maps", 0.3)).flatten() {
         // A short stall rarely overlaps a timer, or the next request at a low rate.
         let length = MAX_EXTRA_STALL_MS * choose(&mut rng, &[1, 1, 10]);
-        return [(&known.map_writes, length), (&known.map_users, MAX_EXTRA_STALL_MS / 2)];
+        return [
+            (&known.map_writes, length),
+            (&known.map_users, MAX_EXTRA_STALL_MS / 2),
+        ];
     }
     [(&known.sites, MAX_EXTRA_STALL_MS); 2]
 }
@@ -124,15 +146,26 @@ fn draw_targets<'a>(known: &'a Knowledge, tactics: &mut Tactics) -> [(&'a [Strin
 /// Returns how many runs had stalls during the set-up, if the run after `earlier` ones is such a run. They get rarer as
 /// the search goes on.
 fn early_turn(earlier: u64, known: &Knowledge) -> Option<usize> {
-    let runs = earlier.checked_sub(5).filter(|_| !known.idle_sites.is_empty())?;
+    let runs = earlier
+        .checked_sub(5)
+        .filter(|_| !known.idle_sites.is_empty())?;
     let turn = (runs / 4).isqrt();
     (4 * turn * turn == runs).then_some(turn as usize)
 }
 
 /// Holds each node at one line of its set-up, for long enough that its timers fire meanwhile. The writes to maps come
 /// first. The last node starts late, so that the timers of the others are running when `topology` comes.
-fn early_stalls(turn: usize, nodes: usize, known: &Knowledge, rng: &mut RngStream) -> Vec<PlannedStall> {
-    let map_writes: Vec<_> = known.map_writes.iter().filter(|site| known.idle_sites.contains(site)).collect();
+fn early_stalls(
+    turn: usize,
+    nodes: usize,
+    known: &Knowledge,
+    rng: &mut RngStream,
+) -> Vec<PlannedStall> {
+    let map_writes: Vec<_> = known
+        .map_writes
+        .iter()
+        .filter(|site| known.idle_sites.contains(site))
+        .collect();
     let of_node = |node: usize| {
         let stall = |location: &str, millis| PlannedStall {
             node: NodeId(node as u32),
@@ -141,15 +174,23 @@ fn early_stalls(turn: usize, nodes: usize, known: &Knowledge, rng: &mut RngStrea
             duration: Duration::from_millis(millis),
         };
         // A node is stalled for at most half of a second.
-        match (&known.entry, map_writes.get(turn * (nodes - 1).max(1) + node)) {
+        match (
+            &known.entry,
+            map_writes.get(turn * (nodes - 1).max(1) + node),
+        ) {
             (Some(entry), _) if node > 0 && node == nodes - 1 => vec![stall(entry, 240)],
             // Go detects nothing while a map is empty, so further writes are held too. A thread is not held twice in
             // a row at one location, but a loop passes the start of the line in between.
             (_, Some(write)) => {
                 let line = write.trim_end_matches("+map");
-                std::iter::repeat_n([stall(line, 1), stall(write, 160)], 3).flatten().collect()
+                std::iter::repeat_n([stall(line, 1), stall(write, 160)], 3)
+                    .flatten()
+                    .collect()
             }
-            (_, None) => vec![stall(&known.idle_sites[rng.index(known.idle_sites.len())], 480)],
+            (_, None) => vec![stall(
+                &known.idle_sites[rng.index(known.idle_sites.len())],
+                480,
+            )],
         }
     };
     (0..nodes).flat_map(of_node).collect()

@@ -37,8 +37,14 @@ impl Spending {
     /// Returns the mean cost of a strategy's runs. Falls back to the mean of all runs if it has none yet.
     pub(super) fn expected_cost(&self, strategy: Strategy) -> u64 {
         let mean = |(runs, cost): (u64, u64)| cost.checked_div(runs);
-        let all = self.0.iter().fold((0, 0), |sum, spent| (sum.0 + spent.0, sum.1 + spent.1));
-        mean(self.0[strategy as usize]).or(mean(all)).unwrap_or_default().max(1)
+        let all = self
+            .0
+            .iter()
+            .fold((0, 0), |sum, spent| (sum.0 + spent.0, sum.1 + spent.1));
+        mean(self.0[strategy as usize])
+            .or(mean(all))
+            .unwrap_or_default()
+            .max(1)
     }
 
     /// Returns the strategy that is furthest behind its share of the cost.
@@ -47,7 +53,9 @@ impl Spending {
             (self.0[*strategy as usize].1 + self.expected_cost(*strategy) / 2) * 1_000 / share
         };
         let shares = shares.iter().filter(|(_, share)| *share > 0);
-        shares.min_by_key(due).map_or(Strategy::Random, |(strategy, _)| *strategy)
+        shares
+            .min_by_key(due)
+            .map_or(Strategy::Random, |(strategy, _)| *strategy)
     }
 }
 
@@ -57,12 +65,27 @@ mod tests {
 
     #[test]
     fn strategies_share_the_cost_and_not_the_runs() {
-        let shares = [(Strategy::Stalls, 3), (Strategy::AimedFaults, 0), (Strategy::Random, 1)];
+        let shares = [
+            (Strategy::Stalls, 3),
+            (Strategy::AimedFaults, 0),
+            (Strategy::Random, 1),
+        ];
         let mut spending = Spending::default();
         for _ in 0..310 {
             let strategy = spending.neediest(&shares);
-            spending.add(strategy, 1, if strategy == Strategy::Random { 1_000 } else { 100 });
+            spending.add(
+                strategy,
+                1,
+                if strategy == Strategy::Random {
+                    1_000
+                } else {
+                    100
+                },
+            );
         }
-        assert_eq!(shares.map(|(strategy, _)| spending.runs(strategy)), [300, 0, 10]);
+        assert_eq!(
+            shares.map(|(strategy, _)| spending.runs(strategy)),
+            [300, 0, 10]
+        );
     }
 }

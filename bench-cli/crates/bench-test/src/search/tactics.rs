@@ -7,14 +7,31 @@ use bench_runner::options::usage::UsageError;
 use super::aimed;
 
 /// The tactics other than the rules of aimed faults.
-const OTHERS: [&str; 9] =
-    ["random", "stalls", "early", "maps", "assign", "audit", "probes", "quorums", "long-outage"];
+const OTHERS: [&str; 9] = [
+    "random",
+    "stalls",
+    "early",
+    "maps",
+    "assign",
+    "audit",
+    "probes",
+    "quorums",
+    "long-outage",
+];
 
 /// Returns the tactic with this name.
 pub fn tactic_named(name: &str) -> Result<&'static str, UsageError> {
     let all: Vec<_> = OTHERS.into_iter().chain(aimed::rule_names()).collect();
-    let unknown = || UsageError::new(format!("there is no tactic {name:?}; use {}", all.join(", ")));
-    all.iter().copied().find(|known| *known == name).ok_or_else(unknown)
+    let unknown = || {
+        UsageError::new(format!(
+            "there is no tactic {name:?}; use {}",
+            all.join(", ")
+        ))
+    };
+    all.iter()
+        .copied()
+        .find(|known| *known == name)
+        .ok_or_else(unknown)
 }
 
 /// Decides which tactics one run uses.
@@ -26,7 +43,11 @@ pub(super) struct Tactics<'a> {
 
 impl<'a> Tactics<'a> {
     pub(super) fn new(seed: u64, disabled: &'a [&'static str]) -> Tactics<'a> {
-        Tactics { seed, disabled, used: Vec::new() }
+        Tactics {
+            seed,
+            disabled,
+            used: Vec::new(),
+        }
     }
 
     /// Uses a tactic with this probability, and returns its stream.
@@ -34,9 +55,14 @@ impl<'a> Tactics<'a> {
         assert!(tactic_named(name).is_ok(), "{name}");
         let turn = self.used.iter().filter(|used| **used == name).count() as u8;
         let mix = |hash: u64, byte: u8| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x9E37_79B9_7F4A_7C15).rotate_left(29)
+            (hash ^ u64::from(byte))
+                .wrapping_mul(0x9E37_79B9_7F4A_7C15)
+                .rotate_left(29)
         };
-        let mut rng = RngStream::new(name.bytes().chain([turn]).fold(self.seed, mix), Purpose::Soak);
+        let mut rng = RngStream::new(
+            name.bytes().chain([turn]).fold(self.seed, mix),
+            Purpose::Soak,
+        );
         let is_used = rng.chance(probability) && !self.disabled.contains(&name);
         self.used.extend(is_used.then_some(name));
         is_used.then_some(rng)
@@ -56,6 +82,11 @@ mod tests {
         let [maps, first, second] = draws(&[]);
         assert!(maps.is_some() && maps != first && first != second);
         assert_eq!(draws(&["maps"]), [None, first, second]);
-        assert!(tactic_named("luck").unwrap_err().to_string().contains("depose"));
+        assert!(
+            tactic_named("luck")
+                .unwrap_err()
+                .to_string()
+                .contains("depose")
+        );
     }
 }

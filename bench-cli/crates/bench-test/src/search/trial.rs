@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::{
-    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
-    Topology, WorkloadKind, node_names,
+    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
+    Settings, Topology, WorkloadKind, node_names,
 };
 use bench_runner::config::{CrashPoint, ensure_valid_settings};
 use bench_runner::options::setting_table::SettingDef;
@@ -52,20 +52,32 @@ impl Search {
         let level = level as usize;
         let has_faults = level > 0 && self.allows_faults() && rng.chance(0.75);
         let chosen = pick(&mut rng, level, &[2, 3, 1, MAX_NODES]);
-        let node_count = if self.has_all_nodes { MAX_NODES } else { chosen }.min(self.settings.node_count);
+        let node_count = if self.has_all_nodes {
+            MAX_NODES
+        } else {
+            chosen
+        }
+        .min(self.settings.node_count);
         // Choose the run's length. Going below a second would save little time, since starting the nodes
         // costs more than a few hundred requests. Runs with faults must be longer, because clients wait up to
         // 5 s for a reply before they try again.
         let seconds = if has_faults { [10, 20, 5] } else { [1, 5, 2] };
         let seconds = pick(&mut rng, level, &seconds);
         // These workloads have short replies and little other traffic, so they can afford a higher rate.
-        let is_cheap = matches!(self.settings.workload, WorkloadKind::Echo | WorkloadKind::UniqueIds);
+        let is_cheap = matches!(
+            self.settings.workload,
+            WorkloadKind::Echo | WorkloadKind::UniqueIds
+        );
         let factor = if is_cheap { 10.0 } else { 1.0 };
         let rate = pick::<f64>(&mut rng, level, &[20.0, 100.0, 300.0, 1_000.0])
             .min((MAX_OPERATIONS / seconds) as f64);
         let latency = Latency {
             // Include high latencies, to trigger the one-second retransmission timeout that many nodes use.
-            mean: pick(&mut rng, level + 1, &[0, 10, 100, 300].map(Duration::from_millis)),
+            mean: pick(
+                &mut rng,
+                level + 1,
+                &[0, 10, 100, 300].map(Duration::from_millis),
+            ),
             // Include random distributions, since messages are only reordered if their latencies vary.
             distribution: pick(&mut rng, 2 * level, LatencyDistribution::ALL),
         };
@@ -77,7 +89,11 @@ impl Search {
             rate: factor * rate,
             time_limit: Duration::from_secs(seconds),
             latency,
-            topology: pick(&mut rng, level, &[Topology::Grid, Topology::Total, Topology::Line]),
+            topology: pick(
+                &mut rng,
+                level,
+                &[Topology::Grid, Topology::Total, Topology::Line],
+            ),
             noise: pick(&mut rng, level, Noise::ALL),
             nemesis: Nemesis::default(),
             message_faults: MessageFaults::default(),
@@ -87,7 +103,12 @@ impl Search {
             settings.key_count = pick(&mut rng, level + 1, &[10, 2, 1]);
         }
         self.apply_fixed(&mut settings);
-        let mut trial = Trial { settings, operations: None, output_kill: None, seed };
+        let mut trial = Trial {
+            settings,
+            operations: None,
+            output_kill: None,
+            seed,
+        };
         if has_faults {
             self.add_faults(&mut trial, &mut rng, level);
         }
@@ -112,24 +133,37 @@ impl Search {
             loss: if rng.chance(0.5) { loss } else { 0.0 },
             duplication: if rng.chance(0.5) { duplication } else { 0.0 },
         };
-        settings.nemesis.interval = pick(rng, level, &[10_000, 3_000, 1_000, 300].map(Duration::from_millis));
+        settings.nemesis.interval = pick(
+            rng,
+            level,
+            &[10_000, 3_000, 1_000, 300].map(Duration::from_millis),
+        );
         let faults = settings.nemesis.faults;
         if faults.contains(Fault::Kill) && !faults.has_power_loss() && rng.chance(0.6) {
             settings.nemesis.faults = settings.nemesis.faults.without(Fault::Kill);
             // Pick a crash point below a bound that is itself random, which makes early crash points more
             // likely.
-            let operations = settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
+            let operations =
+                settings.rate * settings.time_limit.as_secs_f64() / settings.node_count as f64;
             let max = 1 + rng.below(3 * operations as u64);
             let node = node_names(settings.node_count).swap_remove(rng.index(settings.node_count));
-            trial.output_kill = Some(CrashPoint { node, outputs: rng.below(max) });
+            trial.output_kill = Some(CrashPoint {
+                node,
+                outputs: rng.below(max),
+            });
         }
     }
 
     /// Copies the settings named in `self.fixed` into `settings`.
     fn apply_fixed(&self, settings: &mut Settings) {
-        for setting in SettingDef::ALL.iter().filter(|setting| self.fixed.contains(setting.name)) {
+        for setting in SettingDef::ALL
+            .iter()
+            .filter(|setting| self.fixed.contains(setting.name))
+        {
             let value = (setting.get)(&self.settings);
-            setting.apply(settings, &value).expect("a value that was valid before");
+            setting
+                .apply(settings, &value)
+                .expect("a value that was valid before");
         }
     }
 
@@ -139,8 +173,8 @@ impl Search {
         self.apply_fixed(settings);
         *settings = without_idle_distribution(settings);
         // Availability cannot be demanded while nodes are killed or paused, or messages are faulty.
-        let is_away =
-            settings.nemesis.faults.contains(Fault::Kill) || settings.nemesis.faults.contains(Fault::Pause);
+        let is_away = settings.nemesis.faults.contains(Fault::Kill)
+            || settings.nemesis.faults.contains(Fault::Pause);
         if (is_away || trial.output_kill.is_some() || settings.message_faults.any())
             && !self.fixed.contains("availability")
         {
@@ -156,12 +190,18 @@ impl Search {
     }
 
     /// Returns variants of a failed trial that are simpler in one respect, the largest steps first.
-    pub(super) fn shrink_candidates(&self, FailedTrial { trial, failure }: &FailedTrial) -> Vec<Trial> {
+    pub(super) fn shrink_candidates(
+        &self,
+        FailedTrial { trial, failure }: &FailedTrial,
+    ) -> Vec<Trial> {
         let mut trials: Vec<Trial> = Vec::new();
         // First try stopping the same run earlier, since that is the most likely to reproduce the failure.
         let now = trial.operations.unwrap_or(failure.operations as u64);
         for operations in [now / 4, now / 2, now * 3 / 4, now.saturating_sub(1)] {
-            let simpler = Trial { operations: Some(operations), ..trial.clone() };
+            let simpler = Trial {
+                operations: Some(operations),
+                ..trial.clone()
+            };
             if operations < now && !trials.contains(&simpler) {
                 trials.push(simpler);
             }
@@ -204,7 +244,13 @@ impl Search {
             with(&|settings| settings.max_txn_length = settings.max_txn_length.div_ceil(2));
         }
         if trial.output_kill.is_some() {
-            trials.insert(0, self.normalise(Trial { output_kill: None, ..trial.clone() }));
+            trials.insert(
+                0,
+                self.normalise(Trial {
+                    output_kill: None,
+                    ..trial.clone()
+                }),
+            );
         }
         trials
     }
@@ -213,7 +259,8 @@ impl Search {
 impl Trial {
     pub(super) fn is_valid(&self) -> bool {
         let exists = |kill: &CrashPoint| node_names(self.settings.node_count).contains(&kill.node);
-        ensure_valid_settings(&self.settings).is_ok() && self.output_kill.as_ref().is_none_or(exists)
+        ensure_valid_settings(&self.settings).is_ok()
+            && self.output_kill.as_ref().is_none_or(exists)
     }
 
     /// Returns `count` copies of the trial with consecutive seeds, starting with the trial itself.
@@ -224,9 +271,16 @@ impl Trial {
             // In a smaller run, the critical moment comes after fewer outputs, so try earlier crash points.
             let output_kill = self.output_kill.clone().map(|kill| match number {
                 0 => kill,
-                _ => CrashPoint { outputs: rng.below(kill.outputs + 1), ..kill },
+                _ => CrashPoint {
+                    outputs: rng.below(kill.outputs + 1),
+                    ..kill
+                },
             });
-            Trial { output_kill, seed, ..self.clone() }
+            Trial {
+                output_kill,
+                seed,
+                ..self.clone()
+            }
         })
     }
 }
@@ -277,11 +331,22 @@ pub(super) mod tests {
     use crate::search::failure::Failure;
 
     pub(in crate::search) fn search(workload: WorkloadKind, faults: &[Fault]) -> Search {
-        let nemesis = Nemesis { faults: Faults::of(faults.iter().copied()), ..Nemesis::default() };
+        let nemesis = Nemesis {
+            faults: Faults::of(faults.iter().copied()),
+            ..Nemesis::default()
+        };
         Search {
             jobs: std::num::NonZeroUsize::MIN,
-            node: NodeCommand { bin: "node".into(), args: Vec::new(), env: Vec::new() },
-            settings: Settings { workload, nemesis, ..Settings::default() },
+            node: NodeCommand {
+                bin: "node".into(),
+                args: Vec::new(),
+                env: Vec::new(),
+            },
+            settings: Settings {
+                workload,
+                nemesis,
+                ..Settings::default()
+            },
             fixed: ["recovery"].into(),
             has_all_nodes: false,
             seed: 0,
@@ -296,42 +361,84 @@ pub(super) mod tests {
         let kills = search(WorkloadKind::LinKv, &[Fault::Kill]);
         for number in 0..500 {
             let trial = faultless.draw(number);
-            assert!(trial.settings.nemesis.faults.is_empty() && trial.output_kill.is_none(), "{trial:?}");
+            assert!(
+                trial.settings.nemesis.faults.is_empty() && trial.output_kill.is_none(),
+                "{trial:?}"
+            );
             let trial = kills.draw(number);
-            assert!(trial.is_valid() && !trial.settings.message_faults.any(), "{trial:?}");
-            let has_faults = !trial.settings.nemesis.faults.is_empty() || trial.output_kill.is_some();
+            assert!(
+                trial.is_valid() && !trial.settings.message_faults.any(),
+                "{trial:?}"
+            );
+            let has_faults =
+                !trial.settings.nemesis.faults.is_empty() || trial.output_kill.is_some();
             assert!(number >= 8 || !has_faults, "{trial:?}");
         }
-        let killed_at_outputs = (0..500).filter(|number| kills.draw(*number).output_kill.is_some()).count();
-        assert!((100..400).contains(&killed_at_outputs), "{killed_at_outputs}");
+        let killed_at_outputs = (0..500)
+            .filter(|number| kills.draw(*number).output_kill.is_some())
+            .count();
+        assert!(
+            (100..400).contains(&killed_at_outputs),
+            "{killed_at_outputs}"
+        );
     }
 
     #[test]
     fn a_cluster_that_is_always_whole_stays_so_for_crashes() {
-        let search = Search { has_all_nodes: true, ..search(WorkloadKind::Broadcast, &[]) };
+        let search = Search {
+            has_all_nodes: true,
+            ..search(WorkloadKind::Broadcast, &[])
+        };
         let nodes = |kind| {
             let trial = search.draw(0);
             assert_eq!(trial.settings.node_count, MAX_NODES);
-            let failing =
-                FailedTrial { trial, failure: Failure { operations: 9, ..Failure::new(vec![kind]) } };
-            search.shrink_candidates(&failing).iter().map(|trial| trial.settings.node_count).min()
+            let failing = FailedTrial {
+                trial,
+                failure: Failure {
+                    operations: 9,
+                    ..Failure::new(vec![kind])
+                },
+            };
+            search
+                .shrink_candidates(&failing)
+                .iter()
+                .map(|trial| trial.settings.node_count)
+                .min()
         };
-        assert_eq!([Cause::Crash, Cause::Availability].map(nodes), [Some(MAX_NODES), Some(1)]);
+        assert_eq!(
+            [Cause::Crash, Cause::Availability].map(nodes),
+            [Some(MAX_NODES), Some(1)]
+        );
     }
 
     #[test]
     fn each_trial_becomes_the_smallest_in_few_steps() {
         let search = search(WorkloadKind::TxnListAppend, Fault::ALL);
         for number in 0..200 {
-            let failure = Failure { operations: 1_000, faults: 1, ..Failure::new(vec![Cause::Availability]) };
-            let mut failing = FailedTrial { trial: search.draw(number), failure };
+            let failure = Failure {
+                operations: 1_000,
+                faults: 1,
+                ..Failure::new(vec![Cause::Availability])
+            };
+            let mut failing = FailedTrial {
+                trial: search.draw(number),
+                failure,
+            };
             let mut steps = 0;
             while let Some(trial) = search.shrink_candidates(&failing).into_iter().next() {
                 failing.trial = trial;
                 steps += 1;
             }
-            let Trial { settings, operations, output_kill, .. } = failing.trial;
-            assert_eq!((settings.node_count, operations, output_kill), (1, Some(0), None));
+            let Trial {
+                settings,
+                operations,
+                output_kill,
+                ..
+            } = failing.trial;
+            assert_eq!(
+                (settings.node_count, operations, output_kill),
+                (1, Some(0), None)
+            );
             assert!(settings.nemesis.faults.is_empty() && steps < 40, "{steps}");
         }
     }

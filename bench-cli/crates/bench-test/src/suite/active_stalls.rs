@@ -32,22 +32,44 @@ impl Failure<'_> {
         match &run.result {
             Ok(result) => {
                 let (history, witnesses) = (&result.history, result.stories.iter().take(1));
-                let operations = witnesses.flat_map(|story| &story.moments).map(|op| op.operation);
-                let times = operations.map(|op| history.began(op)..=history.event(op).time).collect();
-                Failure { times, ..Failure::default() }
+                let operations = witnesses
+                    .flat_map(|story| &story.moments)
+                    .map(|op| op.operation);
+                let times = operations
+                    .map(|op| history.began(op)..=history.event(op).time)
+                    .collect();
+                Failure {
+                    times,
+                    ..Failure::default()
+                }
             }
-            Err(RunError::Node { node: name, tail, .. }) => {
-                let node = (0..).zip(&run.spec.names).find(|(_, own)| *own == name).map(|(id, _)| NodeId(id));
+            Err(RunError::Node {
+                node: name, tail, ..
+            }) => {
+                let node = (0..)
+                    .zip(&run.spec.names)
+                    .find(|(_, own)| *own == name)
+                    .map(|(id, _)| NodeId(id));
                 // The run may outlast the node, so its last sign of life stands for the crash.
                 let answers = run.history().into_iter().flat_map(|history| {
-                    let events = (0..).zip(history.events()).filter(|(_, event)| event.kind == OpType::Ok);
+                    let events = (0..)
+                        .zip(history.events())
+                        .filter(|(_, event)| event.kind == OpType::Ok);
                     events
                         .filter(move |(index, _)| history.node_at(*index) == *name)
                         .map(|(_, event)| event.time)
                 });
-                let stalls = run.injections.stalls.iter().filter(|(own, _)| Some(*own) == node);
+                let stalls = run
+                    .injections
+                    .stalls
+                    .iter()
+                    .filter(|(own, _)| Some(*own) == node);
                 let last = answers.chain(stalls.map(|(_, stall)| stall.at)).max();
-                Failure { node, stderr: &tail.stderr, times: last.into_iter().map(|at| at..=at).collect() }
+                Failure {
+                    node,
+                    stderr: &tail.stderr,
+                    times: last.into_iter().map(|at| at..=at).collect(),
+                }
             }
             Err(_) => Failure::default(),
         }
@@ -69,17 +91,24 @@ impl Failure<'_> {
     /// Returns the nanoseconds between a stall and the failure.
     fn distance(&self, (node, stall): &NodeStall) -> u64 {
         let gap = |time: &RangeInclusive<u64>| {
-            stall.at.saturating_sub(*time.end()).max(time.start().saturating_sub(stall.at + stall.duration))
+            stall
+                .at
+                .saturating_sub(*time.end())
+                .max(time.start().saturating_sub(stall.at + stall.duration))
         };
         let nearest = self.times.iter().map(gap).min();
-        nearest.filter(|_| self.node.is_none_or(|crashed| crashed == *node)).unwrap_or(u64::MAX)
+        nearest
+            .filter(|_| self.node.is_none_or(|crashed| crashed == *node))
+            .unwrap_or(u64::MAX)
     }
 
     /// Returns whether the crash's stack trace has the line of a stall.
     fn is_in_trace(&self, stall: &StallEvent) -> bool {
         stall.location.line().is_some_and(|(file, line)| {
             let place = format!("{file}:{line}");
-            self.stderr.split_whitespace().any(|word| word.ends_with(&place))
+            self.stderr
+                .split_whitespace()
+                .any(|word| word.ends_with(&place))
         })
     }
 }
@@ -94,19 +123,43 @@ mod tests {
             let location = format!("a.go:{}", index + 1).parse().unwrap();
             (
                 NodeId(node),
-                StallEvent { location, source: None, function: String::new(), at, duration, index },
+                StallEvent {
+                    location,
+                    source: None,
+                    function: String::new(),
+                    at,
+                    duration,
+                    index,
+                },
             )
         };
         let stalls = [(0, 0, 5), (0, 10, 90), (1, 40, 20), (0, 45, 10), (0, 70, 5)];
         let stalls: Vec<NodeStall> = stalls.into_iter().enumerate().map(stall).collect();
         let chosen = |failure: &Failure<'_>, most| -> Vec<usize> {
-            failure.select(&stalls, most).iter().map(|(_, stall)| stall.index).collect()
+            failure
+                .select(&stalls, most)
+                .iter()
+                .map(|(_, stall)| stall.index)
+                .collect()
         };
-        let crash = Failure { node: Some(NodeId(0)), stderr: "\t/x/a.go:4 +0x1", times: vec![50..=50] };
+        let crash = Failure {
+            node: Some(NodeId(0)),
+            stderr: "\t/x/a.go:4 +0x1",
+            times: vec![50..=50],
+        };
         assert_eq!(chosen(&crash, 4), [1, 3]);
         assert_eq!(chosen(&crash, 1), [3]);
         assert_eq!(chosen(&crash, 5), [0, 1, 2, 3, 4]);
-        assert_eq!(chosen(&Failure { times: vec![200..=300, 400..=400], ..Failure::default() }, 2), [1, 4]);
+        assert_eq!(
+            chosen(
+                &Failure {
+                    times: vec![200..=300, 400..=400],
+                    ..Failure::default()
+                },
+                2
+            ),
+            [1, 4]
+        );
         assert_eq!(chosen(&Failure::default(), 2), [0, 1]);
     }
 }

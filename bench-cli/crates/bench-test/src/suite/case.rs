@@ -59,7 +59,10 @@ impl TestCase {
     }
 
     pub(crate) fn policy(&self) -> Policy {
-        match (self.is_strict(), self.challenge.is_some() || self.limits != RunLimits::default()) {
+        match (
+            self.is_strict(),
+            self.challenge.is_some() || self.limits != RunLimits::default(),
+        ) {
             (false, false) => Policy::TEST,
             (false, true) => Policy::CHALLENGE,
             (true, false) if self.plan.is_some() => Policy::SEARCH,
@@ -70,25 +73,50 @@ impl TestCase {
 
     /// Returns the evidence of a run, with what follows from this case's challenge and plan.
     pub(crate) fn evidence(&self, run: &ExecutedRun) -> Evidence {
-        let mut evidence =
-            run.evidence.clone().under(Circumstance::SmallRun, self.policy() == Policy::SEARCH);
-        evidence.findings.extend(self.challenge_verdict(run).and_then(|verdict| verdict.finding()));
-        if run.result.as_ref().is_ok_and(|result| result.validity == Validity::Valid) {
-            evidence.findings.extend(self.limits.finding(&run.measurements));
-        }
-        evidence.findings.extend(self.unverified.clone());
-        if self.plan.as_ref().is_some_and(|plan| plan.operations.is_empty()) {
+        let mut evidence = run
+            .evidence
+            .clone()
+            .under(Circumstance::SmallRun, self.policy() == Policy::SEARCH);
+        evidence.findings.extend(
+            self.challenge_verdict(run)
+                .and_then(|verdict| verdict.finding()),
+        );
+        if run
+            .result
+            .as_ref()
+            .is_ok_and(|result| result.validity == Validity::Valid)
+        {
             evidence
                 .findings
-                .extend([Finding::new(Cause::StalePlan, "the plan is stale, since it has no operation")]);
+                .extend(self.limits.finding(&run.measurements));
+        }
+        evidence.findings.extend(self.unverified.clone());
+        if self
+            .plan
+            .as_ref()
+            .is_some_and(|plan| plan.operations.is_empty())
+        {
+            evidence.findings.extend([Finding::new(
+                Cause::StalePlan,
+                "the plan is stale, since it has no operation",
+            )]);
         }
         evidence
     }
 
     /// Measures a valid run against the case's challenge, if it has one.
     pub(super) fn challenge_verdict(&self, run: &ExecutedRun) -> Option<ChallengeVerdict> {
-        let result = run.result.as_ref().ok().filter(|result| result.validity == Validity::Valid)?;
-        Some(ChallengeVerdict::new(self.challenge?, &run.spec, result, &run.measurements))
+        let result = run
+            .result
+            .as_ref()
+            .ok()
+            .filter(|result| result.validity == Validity::Valid)?;
+        Some(ChallengeVerdict::new(
+            self.challenge?,
+            &run.spec,
+            result,
+            &run.measurements,
+        ))
     }
 
     pub fn challenge_name(&self) -> Option<&'static str> {
@@ -97,32 +125,50 @@ impl TestCase {
 
     /// Returns this stage's number and the number of stages, if the challenge has several.
     pub fn stage_number(&self) -> Option<(usize, usize)> {
-        let (challenge, stage) = self.challenge.filter(|(challenge, _)| challenge.stages.len() > 1)?;
-        Some((challenge.stages.iter().position(|other| other == stage)? + 1, challenge.stages.len()))
+        let (challenge, stage) = self
+            .challenge
+            .filter(|(challenge, _)| challenge.stages.len() > 1)?;
+        Some((
+            challenge.stages.iter().position(|other| other == stage)? + 1,
+            challenge.stages.len(),
+        ))
     }
 
     /// Returns the configuration of each run, with consecutive seeds.
     pub(super) fn configs(&self) -> impl Iterator<Item = TestConfig> {
         let first = self.config.seed;
-        (0..self.count)
-            .map(move |index| TestConfig { seed: first.wrapping_add(index), ..self.config.clone() })
+        (0..self.count).map(move |index| TestConfig {
+            seed: first.wrapping_add(index),
+            ..self.config.clone()
+        })
     }
 
     /// Returns the shell command that repeats the runs of this case. `program` is the name used to invoke
     /// bench-cli.
     pub fn command(&self, program: &str) -> String {
-        self.command_with(program, [self.flags(), StartDate::of(&self.config.node).differing_flag()].concat())
+        self.command_with(
+            program,
+            [
+                self.flags(),
+                StartDate::of(&self.config.node).differing_flag(),
+            ]
+            .concat(),
+        )
     }
 
     /// Returns the shell command that replays the plan in `file`.
     pub fn replay_command(&self, program: &str, file: &Path) -> String {
-        self.command_with(program, vec!["--replay".to_owned(), file.display().to_string()])
+        self.command_with(
+            program,
+            vec!["--replay".to_owned(), file.display().to_string()],
+        )
     }
 
     fn command_with(&self, program: &str, flags: Vec<String>) -> String {
         let mut node = self.config.node.clone();
         // The plan file has its own `--node-env DATA_DIR=`.
-        node.env.retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
+        node.env
+            .retain(|variable| self.plan.is_none() || *variable != empty_data_folder());
         command_line(program, "test", flags, node)
     }
 
@@ -133,7 +179,11 @@ impl TestCase {
             flags.extend(["--node-env".to_owned(), format!("{DATA_VARIABLE}=")]);
         }
         flags.extend(StartDate::of(&self.config.node).flag());
-        Some(plan_file::plan_text(&shell::join(&flags), plan, &self.config.names))
+        Some(plan_file::plan_text(
+            &shell::join(&flags),
+            plan,
+            &self.config.names,
+        ))
     }
 
     fn has_data_folder(&self) -> bool {
@@ -143,14 +193,24 @@ impl TestCase {
     /// Returns the `bench-cli test` flags that describe the runs, excluding those that specify the node
     /// program.
     fn flags(&self) -> Vec<String> {
-        let TestConfig { settings, names, seed, clock, max_operations, output_kill, .. } = &self.config;
+        let TestConfig {
+            settings,
+            names,
+            seed,
+            clock,
+            max_operations,
+            output_kill,
+            ..
+        } = &self.config;
         let (node_count, workload) = (settings.node_count, settings.workload);
         let mut words = Vec::new();
         let mut flag = |name: &str, value: String| words.extend([name.to_owned(), value]);
         if let Some((challenge, _)) = self.challenge {
             flag("--challenge", challenge.name.to_owned());
         }
-        let implied = self.challenge.map_or_else(maelstrom_defaults, |(_, stage)| stage.settings());
+        let implied = self
+            .challenge
+            .map_or_else(maelstrom_defaults, |(_, stage)| stage.settings());
         if self.challenge.is_none() || workload != implied.workload {
             flag("-w", workload.to_string());
         }
@@ -159,12 +219,27 @@ impl TestCase {
         } else if self.challenge.is_none() || node_count != implied.node_count {
             flag("--node-count", node_count.to_string());
         }
-        for pair in differing_flags(settings, &Settings { workload, node_count, ..implied }).chunks(2) {
+        for pair in differing_flags(
+            settings,
+            &Settings {
+                workload,
+                node_count,
+                ..implied
+            },
+        )
+        .chunks(2)
+        {
             flag(&pair[0], pair[1].clone());
         }
-        max_operations.iter().for_each(|max| flag("--max-operations", max.to_string()));
-        output_kill.iter().for_each(|kill| flag("--kill-after-output", kill.to_string()));
-        self.limits.flags().for_each(|(name, value)| flag(&format!("--{name}"), value));
+        max_operations
+            .iter()
+            .for_each(|max| flag("--max-operations", max.to_string()));
+        output_kill
+            .iter()
+            .for_each(|kill| flag("--kill-after-output", kill.to_string()));
+        self.limits
+            .flags()
+            .for_each(|(name, value)| flag(&format!("--{name}"), value));
         if self.count > 1 {
             flag("--runs", self.count.to_string());
         }
@@ -179,7 +254,10 @@ impl TestCase {
     }
 
     pub(crate) fn search_advice(&self) -> String {
-        format!("To search again: {}", self.soak_command(bench_runner::options::usage::PROGRAM))
+        format!(
+            "To search again: {}",
+            self.soak_command(bench_runner::options::usage::PROGRAM)
+        )
     }
 
     /// Returns a `soak` command that tests the node with the same faults and required guarantees as this
@@ -197,15 +275,28 @@ impl TestCase {
         let TestConfig { settings, node, .. } = &self.config;
         let mut words = Vec::new();
         let (subject, implied) = match self.challenge {
-            Some((challenge, _)) => (["--challenge", challenge.name], challenge.last_stage().settings()),
+            Some((challenge, _)) => (
+                ["--challenge", challenge.name],
+                challenge.last_stage().settings(),
+            ),
             None => {
                 let workload = settings.workload;
-                (["-w", workload.name()], Settings { workload, ..workload_settings(workload) })
+                (
+                    ["-w", workload.name()],
+                    Settings {
+                        workload,
+                        ..workload_settings(workload)
+                    },
+                )
             }
         };
         words.extend(subject.map(str::to_owned));
         let mut settings = settings.clone();
-        let actions = self.plan.iter().flat_map(|plan| &plan.faults).map(|fault| &fault.action);
+        let actions = self
+            .plan
+            .iter()
+            .flat_map(|plan| &plan.faults)
+            .map(|fault| &fault.action);
         if self.plan.is_some() {
             let faults = settings.nemesis.faults.union(implied.nemesis.faults);
             let faults = actions.filter_map(kind_of).fold(faults, Faults::with);
@@ -217,7 +308,10 @@ impl TestCase {
                 words.extend([format!("--{}", setting.flag()), setting.text_of(&settings)]);
             }
         }
-        let dependencies = self.plan.iter().flat_map(|plan| bench_runner::runner::stalled_dependencies(plan));
+        let dependencies = self
+            .plan
+            .iter()
+            .flat_map(|plan| bench_runner::runner::stalled_dependencies(plan));
         words.extend(dependencies.flat_map(|folder| ["--include".to_owned(), folder]));
         // Omit `DATA_DIR` from the command, since `soak` gives each run its own data directory.
         let mut node = node.clone();
@@ -240,11 +334,15 @@ fn kind_of(action: &FaultAction) -> Option<FaultKind> {
 
 /// Joins a command, the node and `flags`, and quotes them for a shell.
 fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: NodeCommand) -> String {
-    let mut words =
-        [vec![command.to_owned()], bench_runner::options::usage::node_flags(&node.bin, &mut node.env), flags]
-            .concat();
+    let mut words = [
+        vec![command.to_owned()],
+        bench_runner::options::usage::node_flags(&node.bin, &mut node.env),
+        flags,
+    ]
+    .concat();
     words.extend(
-        variables_of(&node).flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
+        variables_of(&node)
+            .flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]),
     );
     if !node.args.is_empty() {
         words.push("--".to_owned());
@@ -253,5 +351,9 @@ fn command_line(program: &str, command: &str, flags: Vec<String>, mut node: Node
     // Nodes inherit this environment variable, so the command must set it to reproduce the run.
     let variable = std::env::var(BATCH_TIMEOUT_VARIABLE)
         .map(|value| format!("{BATCH_TIMEOUT_VARIABLE}={} ", shell::quote(&value)));
-    format!("{}{program} {}", variable.unwrap_or_default(), shell::join(&words))
+    format!(
+        "{}{program} {}",
+        variable.unwrap_or_default(),
+        shell::join(&words)
+    )
 }

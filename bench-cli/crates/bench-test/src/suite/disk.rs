@@ -41,23 +41,40 @@ impl DiskWatch {
     /// Checks whether the remaining runs of `suite` will fit on the disk. `index` is the current case, and
     /// `done` is the number of its finished runs. `last` is the folder of the latest run. If given, its
     /// actual size is used instead of the estimate, which does not include the nodes' logs.
-    pub(super) fn check(&mut self, suite: &TestSuite, index: usize, done: u64, last: Option<&Path>) {
+    pub(super) fn check(
+        &mut self,
+        suite: &TestSuite,
+        index: usize,
+        done: u64,
+        last: Option<&Path>,
+    ) {
         if self.has_warned {
             return;
         }
         let (case, later) = (&suite.cases[index], &suite.cases[index + 1..]);
-        let Ok(disk) =
-            statvfs(case.config.directory.join("store")).or_else(|_| statvfs(&case.config.directory))
+        let Ok(disk) = statvfs(case.config.directory.join("store"))
+            .or_else(|_| statvfs(&case.config.directory))
         else {
             return;
         };
-        let size = last
-            .map_or_else(|| estimated_size(&case.config.settings, case.config.max_operations), folder_size);
-        let later = later
-            .iter()
-            .map(|case| (case.count, estimated_size(&case.config.settings, case.config.max_operations)));
-        let runs: Vec<_> = std::iter::once((case.count - done, size)).chain(later).collect();
-        if let Some(warning) = shortage(&runs, suite.keep, disk.f_bavail.saturating_mul(disk.f_frsize)) {
+        let size = last.map_or_else(
+            || estimated_size(&case.config.settings, case.config.max_operations),
+            folder_size,
+        );
+        let later = later.iter().map(|case| {
+            (
+                case.count,
+                estimated_size(&case.config.settings, case.config.max_operations),
+            )
+        });
+        let runs: Vec<_> = std::iter::once((case.count - done, size))
+            .chain(later)
+            .collect();
+        if let Some(warning) = shortage(
+            &runs,
+            suite.keep,
+            disk.f_bavail.saturating_mul(disk.f_frsize),
+        ) {
             errln!("warning: {warning}");
             self.has_warned = true;
         }
@@ -68,15 +85,25 @@ impl DiskWatch {
 /// runs, and the size of one run in bytes.
 fn shortage(runs: &[(u64, u64)], keep: Keep, free: u64) -> Option<String> {
     let largest = runs.iter().map(|&(_, size)| size).max()?;
-    let total = runs.iter().map(|&(runs, size)| runs.saturating_mul(size)).fold(0, u64::saturating_add);
-    let (one, all, available) = (DecimalBytes(largest), DecimalBytes(total), DecimalBytes(free));
+    let total = runs
+        .iter()
+        .map(|&(runs, size)| runs.saturating_mul(size))
+        .fold(0, u64::saturating_add);
+    let (one, all, available) = (
+        DecimalBytes(largest),
+        DecimalBytes(total),
+        DecimalBytes(free),
+    );
     if largest > free {
         return Some(format!(
             "one run needs about {one} in store/, and {available} are free; lower --time-limit or --rate, since \
              --keep failed deletes a run's files only after it has passed"
         ));
     }
-    let number = runs.iter().map(|&(runs, _)| runs).fold(0, u64::saturating_add);
+    let number = runs
+        .iter()
+        .map(|&(runs, _)| runs)
+        .fold(0, u64::saturating_add);
     (keep == Keep::All && total > free).then(|| {
         format!(
             "{} need about {all} in store/, and {available} are free; add --keep failed to delete the files of \
@@ -96,7 +123,11 @@ fn estimated_size(settings: &Settings, max_operations: Option<u64>) -> u64 {
     let operations = max_operations.map_or(operations, |max| operations.min(max as f64));
     // In a set workload, half of the operations are reads. On average, a read lists half of all values, and
     // it is written to two history files.
-    let values = if settings.workload.is_set() { operations / 2.0 } else { 0.0 };
+    let values = if settings.workload.is_set() {
+        operations / 2.0
+    } else {
+        0.0
+    };
     let reads = values * values * (values.max(1.0).log10() + 1.0);
     (BYTES_PER_RUN + BYTES_PER_OPERATION * operations + reads) as u64
 }
@@ -106,7 +137,12 @@ fn folder_size(folder: &Path) -> u64 {
         Ok(metadata) if metadata.is_dir() => folder_size(&entry.path()),
         metadata => metadata.map_or(0, |metadata| metadata.len()),
     };
-    fs::read_dir(folder).into_iter().flatten().flatten().map(size).sum()
+    fs::read_dir(folder)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(size)
+        .sum()
 }
 
 #[cfg(test)]
@@ -122,16 +158,32 @@ mod tests {
             warning.starts_with("1000 runs need about 2.00 GB") && warning.contains("--keep"),
             "{warning}"
         );
-        assert_eq!(shortage(&[(1_000, 2_000_000)], Keep::Failed, 1_000_000_000), None);
-        assert!(shortage(&[(1, 2_000_000)], Keep::None, 1_000).expect("a warning").contains("--time-limit"));
+        assert_eq!(
+            shortage(&[(1_000, 2_000_000)], Keep::Failed, 1_000_000_000),
+            None
+        );
+        assert!(
+            shortage(&[(1, 2_000_000)], Keep::None, 1_000)
+                .expect("a warning")
+                .contains("--time-limit")
+        );
     }
 
     #[test]
     fn estimates_are_near_measured_sizes() {
         for (workload, measured) in [("echo", 600e3), ("broadcast", 1410e3), ("kafka", 970e3)] {
-            let (workload, time_limit) = (workload.parse().unwrap(), std::time::Duration::from_secs(5));
-            let settings = Settings { workload, rate: 200.0, time_limit, ..maelstrom_defaults() };
-            assert!((0.7..1.4).contains(&(estimated_size(&settings, None) as f64 / measured)), "{workload}");
+            let (workload, time_limit) =
+                (workload.parse().unwrap(), std::time::Duration::from_secs(5));
+            let settings = Settings {
+                workload,
+                rate: 200.0,
+                time_limit,
+                ..maelstrom_defaults()
+            };
+            assert!(
+                (0.7..1.4).contains(&(estimated_size(&settings, None) as f64 / measured)),
+                "{workload}"
+            );
         }
     }
 }

@@ -15,11 +15,17 @@ const MAX_LISTED: usize = 12;
 pub(super) fn finding(plan: &Plan, run: &ExecutedRun) -> Option<Finding> {
     let (names, journal) = (&run.spec.names, &run.result.as_ref().ok()?.journal);
     let (fired, begun) = run.injections.indices();
-    let faults: Vec<_> =
-        (0..).zip(&plan.faults).filter(|(index, _)| !fired.contains(index)).map(|(_, fault)| fault).collect();
-    let stalls = (0..).zip(&plan.stalls).filter(|(index, _)| !begun.contains(index));
-    let texts =
-        stalls.map(|(_, stall)| stall.to_text(names)).chain(faults.iter().map(|fault| fault.to_text(names)));
+    let faults: Vec<_> = (0..)
+        .zip(&plan.faults)
+        .filter(|(index, _)| !fired.contains(index))
+        .map(|(_, fault)| fault)
+        .collect();
+    let stalls = (0..)
+        .zip(&plan.stalls)
+        .filter(|(index, _)| !begun.contains(index));
+    let texts = stalls
+        .map(|(_, stall)| stall.to_text(names))
+        .chain(faults.iter().map(|fault| fault.to_text(names)));
     let entries: Vec<String> = texts.map(|text| text.replace("  ", " ")).collect();
     let more = match entries.len().checked_sub(1)? {
         0 => String::new(),
@@ -28,7 +34,10 @@ pub(super) fn finding(plan: &Plan, run: &ExecutedRun) -> Option<Finding> {
     let mut evidence = String::new();
     if entries.len() > 1 {
         let listed = entries[..entries.len().min(MAX_LISTED)].join("\n  ");
-        evidence = format!("WARN {} of the plan had no effect:\n  {listed}\n", count(entries.len(), "line"));
+        evidence = format!(
+            "WARN {} of the plan had no effect:\n  {listed}\n",
+            count(entries.len(), "line")
+        );
     }
     let sent = types(journal);
     let unsent = faults.iter().find_map(|fault| match &fault.trigger {
@@ -37,12 +46,17 @@ pub(super) fn finding(plan: &Plan, run: &ExecutedRun) -> Option<Finding> {
     });
     if let Some(kind) = unsent {
         let sent: Vec<_> = sent.into_iter().take(2 * MAX_LISTED).collect();
-        evidence +=
-            &format!("WARN No message had the type {kind}. These types were sent: {}.", sent.join(", "));
+        evidence += &format!(
+            "WARN No message had the type {kind}. These types were sent: {}.",
+            sent.join(", ")
+        );
     }
     Some(
-        Finding::new(Cause::IdleEntry, format!("`{}`{more} never took effect", entries[0]))
-            .with_evidence(evidence.trim_end()),
+        Finding::new(
+            Cause::IdleEntry,
+            format!("`{}`{more} never took effect", entries[0]),
+        )
+        .with_evidence(evidence.trim_end()),
     )
 }
 
@@ -52,8 +66,14 @@ fn types(journal: &Journal) -> BTreeSet<String> {
         r#type: String,
     }
 
-    let of_nodes =
-        journal.messages().iter().flat_map(|message| [Some(&message.body), message.reply.as_ref()]).flatten();
+    let of_nodes = journal
+        .messages()
+        .iter()
+        .flat_map(|message| [Some(&message.body), message.reply.as_ref()])
+        .flatten();
     let bodies = of_nodes.chain(journal.others().iter().map(|message| &message.body));
-    bodies.filter_map(|body| serde_json::from_str::<Typed>(body).ok()).map(|body| body.r#type).collect()
+    bodies
+        .filter_map(|body| serde_json::from_str::<Typed>(body).ok())
+        .map(|body| body.r#type)
+        .collect()
 }

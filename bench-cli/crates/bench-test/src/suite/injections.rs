@@ -26,29 +26,49 @@ pub fn describe(plan: &Plan, run: &ExecutedRun) -> String {
     let (injections, config) = (&run.injections, &run.spec);
     let names = &config.names;
     let quoted = active_stalls::select(run, MAX_ENTRIES);
-    let stalls = quoted.iter().map(|(node, stall)| describe_stall(*node, stall, config, run.history()));
+    let stalls = quoted
+        .iter()
+        .map(|(node, stall)| describe_stall(*node, stall, config, run.history()));
     let faults = injections.faults.iter().filter_map(|fired| {
         let planned = &plan.faults[fired.index];
-        let nodes: Vec<&str> = fired.nodes.iter().map(|node| names[node.index()].as_str()).collect();
-        let kind = if let Trigger::Message { kind, .. } = &planned.trigger { kind.as_str() } else { "" };
+        let nodes: Vec<&str> = fired
+            .nodes
+            .iter()
+            .map(|node| names[node.index()].as_str())
+            .collect();
+        let kind = if let Trigger::Message { kind, .. } = &planned.trigger {
+            kind.as_str()
+        } else {
+            ""
+        };
         let message = format!("A {kind} message of {}", nodes.join(" to "));
         let what = match planned.action {
             FaultAction::Drop => format!("{message} was dropped"),
             FaultAction::Duplicate => format!("{message} was delivered twice"),
-            FaultAction::Delay(delay) => format!("{message} was delayed by {} ms", delay.as_millis()),
-            FaultAction::Slow { delay, duration, .. } => {
-                let (link, delay, length) = (nodes.join(" to "), delay.as_millis(), duration.as_millis());
+            FaultAction::Delay(delay) => {
+                format!("{message} was delayed by {} ms", delay.as_millis())
+            }
+            FaultAction::Slow {
+                delay, duration, ..
+            } => {
+                let (link, delay, length) =
+                    (nodes.join(" to "), delay.as_millis(), duration.as_millis());
                 format!("Messages of {link} became {delay} ms slower for {length} ms")
             }
             FaultAction::Clock { offset_ms, .. } => {
-                format!("The wall clock of {} was offset by {offset_ms:+} ms", nodes.concat())
+                format!(
+                    "The wall clock of {} was offset by {offset_ms:+} ms",
+                    nodes.concat()
+                )
             }
             _ => return None,
         };
         Some(format!("{what} at {:.3} s.", fired.at.as_secs_f64()))
     });
     let mut lines = abridged(stalls.collect(), injections.stalls.len(), "stall");
-    let sources = quoted.iter().filter_map(|(_, stall)| Some(stall.source.as_ref()?.0.as_path()));
+    let sources = quoted
+        .iter()
+        .filter_map(|(_, stall)| Some(stall.source.as_ref()?.0.as_path()));
     let edited = sources.filter(|source| anchor::is_newer(source, &config.node.bin));
     lines.extend(edited.filter_map(Path::file_name).collect::<BTreeSet<_>>().into_iter().map(|source| {
         let (source, program) = (source.display(), config.node.bin.display());
@@ -68,7 +88,10 @@ pub(super) fn power_losses(losses: &[String]) -> String {
 fn abridged(mut lines: Vec<String>, total: usize, noun: &str) -> Vec<String> {
     lines.truncate(MAX_ENTRIES);
     if total > lines.len() {
-        lines.push(format!("The run has {}.", count(total - lines.len(), &format!("more {noun}"))));
+        lines.push(format!(
+            "The run has {}.",
+            count(total - lines.len(), &format!("more {noun}"))
+        ));
     }
     lines
 }
@@ -87,11 +110,17 @@ fn describe_stall(
     };
     let kill = history.and_then(|history| timeline::periods(history).into_iter().find(is_kill));
     let stall = &StallEvent {
-        duration: kill.as_ref().map_or(stall.duration, |kill| kill.began - stall.at),
+        duration: kill
+            .as_ref()
+            .map_or(stall.duration, |kill| kill.began - stall.at),
         ..stall.clone()
     };
     let millis = (stall.duration as f64 / 1e6).ceil();
-    let mut text = match stall.location.line().filter(|_| stall.location.is_map_write()) {
+    let mut text = match stall
+        .location
+        .line()
+        .filter(|_| stall.location.is_map_write())
+    {
         Some((path, line)) => {
             format!("{name} was held for {millis} ms at {path}:{line}, inside the write to a map")
         }
@@ -100,8 +129,12 @@ fn describe_stall(
     if !stall.function.is_empty() && stall.function != stall.location.to_string() {
         let _ = write!(text, ", in {}", stall.function);
     }
-    let _ =
-        write!(text, ", from {:.3} s{}.", stall.at as f64 / 1e9, kill.map_or("", |_| " until it was killed"));
+    let _ = write!(
+        text,
+        ", from {:.3} s{}.",
+        stall.at as f64 / 1e9,
+        kill.map_or("", |_| " until it was killed")
+    );
     text.extend(history.and_then(|history| meanwhile(history, name, stall)));
     text.extend(source_line(stall, program));
     text
@@ -112,11 +145,21 @@ fn meanwhile(history: &History, node: &str, stall: &StallEvent) -> Option<String
     let during = stall.at..=stall.at + stall.duration;
     let find = |is_invocation: bool, verb: &str| {
         (0..).zip(history.events()).find_map(|(index, event)| {
-            let Process::Client(process) = event.process else { return None };
+            let Process::Client(process) = event.process else {
+                return None;
+            };
             let is_match = during.contains(&event.time)
-                && if is_invocation { event.kind == OpType::Invoke } else { is_answer(event) };
-            (is_match && history.node_at(index) == node)
-                .then(|| format!(" Meanwhile it {verb} {} from client {process}.", event.function))
+                && if is_invocation {
+                    event.kind == OpType::Invoke
+                } else {
+                    is_answer(event)
+                };
+            (is_match && history.node_at(index) == node).then(|| {
+                format!(
+                    " Meanwhile it {verb} {} from client {process}.",
+                    event.function
+                )
+            })
         })
     };
     find(false, "answered").or_else(|| find(true, "was sent"))
@@ -124,14 +167,25 @@ fn meanwhile(history: &History, node: &str, stall: &StallEvent) -> Option<String
 
 /// Returns whether a node's reply completed the operation, and not a timeout or a kill.
 fn is_answer(event: &Op) -> bool {
-    let is_error_reply = || event.failure.as_ref().is_some_and(|failure| failure.cause().items().is_some());
+    let is_error_reply = || {
+        event
+            .failure
+            .as_ref()
+            .is_some_and(|failure| failure.cause().items().is_some())
+    };
     event.kind == OpType::Ok || event.kind != OpType::Invoke && is_error_reply()
 }
 
 /// Quotes the line of a stall, unless the source is newer than the compiled `program`.
 fn source_line(stall: &StallEvent, program: &Path) -> Option<String> {
-    let (path, number) = stall.source.as_ref().filter(|(path, _)| !anchor::is_newer(path, program))?;
+    let (path, number) = stall
+        .source
+        .as_ref()
+        .filter(|(path, _)| !anchor::is_newer(path, program))?;
     let source = bench_runner::text::read(path).ok()?;
     let line = source.lines().nth(number.checked_sub(1)? as usize)?;
-    Some(format!("\n  {number} | {}", line.trim().chars().take(100).collect::<String>()))
+    Some(format!(
+        "\n  {number} | {}",
+        line.trim().chars().take(100).collect::<String>()
+    ))
 }

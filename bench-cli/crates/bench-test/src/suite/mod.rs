@@ -70,7 +70,10 @@ impl TestSuite {
             }
             observer.case_started(index, case);
             for (done, config) in (0..).zip(case.configs()) {
-                let last = runs.last().filter(|_| done > 0).and_then(|run| run.directory.as_deref());
+                let last = runs
+                    .last()
+                    .filter(|_| done > 0)
+                    .and_then(|run| run.directory.as_deref());
                 disk.check(self, index, done, last);
                 let report = self.run_one(case, &config, observer);
                 let has_failed = report.verdict != Verdict::Passed;
@@ -83,15 +86,30 @@ impl TestSuite {
         TestReport { runs }
     }
 
-    fn run_one(&self, case: &TestCase, config: &TestConfig, observer: &mut dyn Observer) -> RunReport {
+    fn run_one(
+        &self,
+        case: &TestCase,
+        config: &TestConfig,
+        observer: &mut dyn Observer,
+    ) -> RunReport {
         observer.run_started(config);
         let started = Instant::now();
-        let control =
-            RunControl { plan: case.plan.clone(), is_strict: case.is_strict(), ..RunControl::default() };
-        let run = runner::execute(config, &control, &mut |fallback| observer.clock_decided(config, fallback));
+        let control = RunControl {
+            plan: case.plan.clone(),
+            is_strict: case.is_strict(),
+            ..RunControl::default()
+        };
+        let run = runner::execute(config, &control, &mut |fallback| {
+            observer.clock_decided(config, fallback)
+        });
         let mut report = RunReport::new(case, &run);
-        let discarded = report.directory.take_if(|_| !self.keep.keeps(report.verdict));
-        report.write_files(&run, report.verdict != Verdict::Passed || self.pages_for_passing_runs);
+        let discarded = report
+            .directory
+            .take_if(|_| !self.keep.keeps(report.verdict));
+        report.write_files(
+            &run,
+            report.verdict != Verdict::Passed || self.pages_for_passing_runs,
+        );
         report.elapsed = started.elapsed();
         observer.run_judged(&report, &run);
         if report.verdict.blames_node() {

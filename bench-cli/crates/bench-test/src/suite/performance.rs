@@ -27,14 +27,27 @@ pub(super) fn describe(
         Some(verdict) => !verdict.is_passed(),
         None => {
             !settings.latency.mean.is_zero()
-                && [EfficiencyLimits::CHALLENGE_3D, EfficiencyLimits::CHALLENGE_3E].into_iter().any(misses)
+                && [
+                    EfficiencyLimits::CHALLENGE_3D,
+                    EfficiencyLimits::CHALLENGE_3E,
+                ]
+                .into_iter()
+                .any(misses)
         }
     };
-    let figures = format!("{messages:.2} msgs/op, median {} ms, max {} ms", ms.median, ms.max);
-    let is_said =
-        verdict.is_some_and(|verdict| matches!(verdict.outcome, ChallengeOutcome::Efficiency { .. }));
+    let figures = format!(
+        "{messages:.2} msgs/op, median {} ms, max {} ms",
+        ms.median, ms.max
+    );
+    let is_said = verdict
+        .is_some_and(|verdict| matches!(verdict.outcome, ChallengeOutcome::Efficiency { .. }));
     if is_missed {
-        format!("{figures}\n{}", routes.as_ref().map_or_else(|why| routes::unknown(why), Routes::describe))
+        format!(
+            "{figures}\n{}",
+            routes
+                .as_ref()
+                .map_or_else(|why| routes::unknown(why), Routes::describe)
+        )
     } else if is_said || settings.latency.mean.is_zero() {
         String::new()
     } else {

@@ -19,7 +19,11 @@ pub(crate) struct PlanFile {
 
 impl PlanFile {
     pub(crate) fn read(path: &Path) -> anyhow::Result<PlanFile> {
-        let path = &if path.is_dir() { path.join(bench_runner::runner::PLAN_FILE) } else { path.to_owned() };
+        let path = &if path.is_dir() {
+            path.join(bench_runner::runner::PLAN_FILE)
+        } else {
+            path.to_owned()
+        };
         let name = path.display().to_string();
         let text = bench_runner::text::read(path).with_context(|| {
             format!("cannot read --replay {name}; name the plan.txt of a run that soak found")
@@ -35,7 +39,9 @@ impl PlanFile {
                 shlex::split(&rest.replace('\u{a0}', " "))
                     .with_context(|| format!("{}:{number}: a quote is not closed", self.name))
             };
-            first.eq_ignore_ascii_case(keyword).then(|| Ok((number, words()?)))
+            first
+                .eq_ignore_ascii_case(keyword)
+                .then(|| Ok((number, words()?)))
         });
         lines.collect()
     }
@@ -63,7 +69,10 @@ impl PlanFile {
                 )
             })
         };
-        self.lines(anchor::KEYWORD)?.into_iter().map(parse).collect()
+        self.lines(anchor::KEYWORD)?
+            .into_iter()
+            .map(parse)
+            .collect()
     }
 
     pub(crate) fn plan(&self, config: &TestConfig) -> anyhow::Result<Plan> {
@@ -76,7 +85,11 @@ impl PlanFile {
         for stall in &plan.stalls {
             let location = &stall.location;
             let is_valid = location.parse::<simtime::Location>().is_ok();
-            ensure!(is_valid, "{}: cannot stall at {location:?}; write a line such as main.go:30", self.name);
+            ensure!(
+                is_valid,
+                "{}: cannot stall at {location:?}; write a line such as main.go:30",
+                self.name
+            );
         }
         Ok(plan)
     }
@@ -85,5 +98,8 @@ impl PlanFile {
 /// Returns the text of a plan file. `flags` must already be quoted for a shell.
 pub(crate) fn plan_text(flags: &str, plan: &Plan, names: &[String]) -> String {
     let usage = "# Run this plan with: bench-cli test --replay THIS_FILE --bin YOUR_NODE";
-    format!("{usage}\n{FLAGS_KEYWORD} {flags}\n\n{}", plan.to_text(names))
+    format!(
+        "{usage}\n{FLAGS_KEYWORD} {flags}\n\n{}",
+        plan.to_text(names)
+    )
 }

@@ -35,7 +35,11 @@ const ERROR_WORDS: [&str; 12] = [
 
 /// Returns the paragraphs that explain what went wrong in a run, with the likely causes first. Returns no
 /// paragraphs if nothing went wrong.
-pub fn paragraphs(config: &TestConfig, result: &TestResult, measured: &Measurements) -> Vec<String> {
+pub fn paragraphs(
+    config: &TestConfig,
+    result: &TestResult,
+    measured: &Measurements,
+) -> Vec<String> {
     paragraphs_with(excess_traffic_warning(config, result, measured), result)
 }
 
@@ -47,11 +51,19 @@ pub(super) fn paragraphs_with(traffic: Option<String>, result: &TestResult) -> V
     let causes = match result.stories.first() {
         // If nodes stopped answering, `result.cause` holds their stack traces. These are evidence for the
         // anomaly, so they are printed after it.
-        Some(first) if first.claim() == Claim::Stuck => [anomalies, result.cause.clone(), wrapped(&traffic)],
+        Some(first) if first.claim() == Claim::Stuck => {
+            [anomalies, result.cause.clone(), wrapped(&traffic)]
+        }
         _ => [wrapped(&traffic), wrapped(&result.cause), anomalies],
     };
-    let details = [logged_errors(result), result.diagnosis.trim_end().to_owned()];
-    let all = causes.into_iter().chain(details).chain(result.overlooked.clone());
+    let details = [
+        logged_errors(result),
+        result.diagnosis.trim_end().to_owned(),
+    ];
+    let all = causes
+        .into_iter()
+        .chain(details)
+        .chain(result.overlooked.clone());
     all.filter(|paragraph| !paragraph.is_empty()).collect()
 }
 
@@ -61,24 +73,30 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
     // Excess traffic overloads the machine and makes timers fire late. Warn about late timers only if the
     // traffic does not already explain them.
     let has_excess_traffic = || excess_traffic_warning(config, result, measured).is_some();
-    let of_findings = run.evidence.findings.iter().filter_map(|finding| match finding.cause {
-        Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
-        Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
-        Cause::FewOperations if finding.class == Class::Warning => {
-            Some(format!("WARN The run is incomplete: {}.", finding.sentence))
-        }
-        // More clients would not help a run that the machine has starved.
-        Cause::FewOperations
-            if result.validity == Validity::Valid && run.evidence.findings.has(&Cause::BusyMachine) =>
-        {
-            Some(format!("WARN The {}.", finding.sentence))
-        }
-        // After a failure, this would distract from its cause.
-        Cause::FewOperations if result.validity == Validity::Valid => {
-            Some(format!("WARN The {}. {}.", finding.sentence, finding.evidence))
-        }
-        _ => None,
-    });
+    let of_findings = run
+        .evidence
+        .findings
+        .iter()
+        .filter_map(|finding| match finding.cause {
+            Cause::MissingValues | Cause::RepeatedInit => Some(finding.evidence.clone()),
+            Cause::BusyMachine if !has_excess_traffic() => Some(finding.evidence.clone()),
+            Cause::FewOperations if finding.class == Class::Warning => {
+                Some(format!("WARN The run is incomplete: {}.", finding.sentence))
+            }
+            // More clients would not help a run that the machine has starved.
+            Cause::FewOperations
+                if result.validity == Validity::Valid
+                    && run.evidence.findings.has(&Cause::BusyMachine) =>
+            {
+                Some(format!("WARN The {}.", finding.sentence))
+            }
+            // After a failure, this would distract from its cause.
+            Cause::FewOperations if result.validity == Validity::Valid => Some(format!(
+                "WARN The {}. {}.",
+                finding.sentence, finding.evidence
+            )),
+            _ => None,
+        });
     let mut warnings: Vec<String> = of_findings.collect();
     if result.validity == Validity::Valid
         && measured.never_communicated(settings)
@@ -91,7 +109,9 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
         );
     }
     if let Some(kill) = &config.output_kill
-        && timeline::periods(&result.history).iter().all(|period| period.fault != Fault::Kill)
+        && timeline::periods(&result.history)
+            .iter()
+            .all(|period| period.fault != Fault::Kill)
     {
         warnings.push(format!(
             "WARN {} was not killed: it made no more than {} outputs.",
@@ -106,8 +126,12 @@ pub fn warnings(run: &ExecutedRun, result: &TestResult) -> Vec<String> {
 fn logged_errors(result: &TestResult) -> String {
     let first = result.stories.first().filter(|_| result.cause.is_empty());
     let witnesses = first.map_or(&[][..], |anomaly| &anomaly.moments);
-    let asked = witnesses.iter().map(|op| result.history.node_at(op.operation));
-    let deciders = witnesses.iter().filter_map(|op| performer::node(&result.history, &result.journal, op));
+    let asked = witnesses
+        .iter()
+        .map(|op| result.history.node_at(op.operation));
+    let deciders = witnesses
+        .iter()
+        .filter_map(|op| performer::node(&result.history, &result.journal, op));
     let nodes: BTreeSet<_> = asked.chain(deciders.map(Cow::Borrowed)).collect();
     let last_error = |node: &Cow<'_, str>| {
         let log = std::fs::read(result.directory.join(format!("node-logs/{node}.log"))).ok()?;
@@ -116,10 +140,15 @@ fn logged_errors(result: &TestResult) -> String {
             let line = line.to_lowercase();
             !line.contains('{') && ERROR_WORDS.iter().any(|word| line.contains(word))
         };
-        let line = bench_runner::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
+        let line =
+            bench_runner::quote::quote(String::from_utf8_lossy(&log).lines().rfind(is_error)?);
         Some(format!("{node} wrote to STDERR: {line}"))
     };
-    nodes.iter().filter_map(last_error).collect::<Vec<_>>().join("\n")
+    nodes
+        .iter()
+        .filter_map(last_error)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Warns if the nodes send far more messages than needed. Applies only to workloads that replicate a set.
@@ -133,7 +162,9 @@ fn excess_traffic_warning(
     }
     let round_trip = 2 * settings.latency.mean;
     if let Some(timeout) = batcher::timeout_in(&node.env) {
-        let retries = result.journal.premature_retries(round_trip + timeout, timeout)?;
+        let retries = result
+            .journal
+            .premature_retries(round_trip + timeout, timeout)?;
         return Some(format!(
             "WARN The nodes send requests again while the answers wait in the batcher, where a round trip takes up to \
              {} ms. {:.0} % of their messages were such repeats. That is their retry timeout, not the cost of batching.",
@@ -175,8 +206,14 @@ pub fn write_page(
     result: &TestResult,
 ) -> io::Result<PathBuf> {
     let overlooked = result.overlooked.as_deref().unwrap_or_default();
-    let problems =
-        [preface, &result.cause, &logged_errors(result), &result.diagnosis, overlooked].join("\n\n");
+    let problems = [
+        preface,
+        &result.cause,
+        &logged_errors(result),
+        &result.diagnosis,
+        overlooked,
+    ]
+    .join("\n\n");
     let page = RunPage {
         title,
         validity: result.validity,
@@ -198,7 +235,11 @@ mod tests {
     #[test]
     fn only_traffic_far_above_flooding_is_a_storm() {
         assert_eq!(message_storm_warning(600.5, 25), None);
-        assert!(message_storm_warning(8040.0, 25).expect("a warning").contains("8040 messages"));
+        assert!(
+            message_storm_warning(8040.0, 25)
+                .expect("a warning")
+                .contains("8040 messages")
+        );
         assert!(message_storm_warning(83.5, 5).is_some());
         assert_eq!(message_storm_warning(20.5, 5), None);
         assert_eq!(message_storm_warning(30.5, 1), None);

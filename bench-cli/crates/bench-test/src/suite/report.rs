@@ -35,7 +35,9 @@ impl TestReport {
 
     pub fn exit_status(&self) -> u8 {
         let interrupted = self.runs.last().filter(|run| run.signal.is_some());
-        interrupted.or(self.failure()).map_or(0, RunReport::exit_status)
+        interrupted
+            .or(self.failure())
+            .map_or(0, RunReport::exit_status)
     }
 }
 
@@ -105,12 +107,19 @@ impl Witness {
 impl RunReport {
     pub(crate) fn new(case: &TestCase, run: &ExecutedRun) -> RunReport {
         let mut evidence = case.evidence(run);
-        let idle = case.plan.as_ref().and_then(|plan| idle_entries::finding(plan, run));
+        let idle = case
+            .plan
+            .as_ref()
+            .and_then(|plan| idle_entries::finding(plan, run));
         let idle = idle.filter(|_| judge(&evidence, case.policy()).failures().is_empty());
         evidence.findings.extend(idle.clone());
         let judgement = judge(&evidence, case.policy());
         let mut report = RunReport {
-            case: TestCase { config: run.spec.clone(), count: 1, ..case.clone() },
+            case: TestCase {
+                config: run.spec.clone(),
+                count: 1,
+                ..case.clone()
+            },
             verdict: Verdict::new(&judgement, evidence.validity),
             judgement,
             validity: evidence.validity,
@@ -140,7 +149,10 @@ impl RunReport {
             Ok(result) => report.describe(run, result),
             Err(error) => report.abort(run, error),
         }
-        report.warnings.extend(idle.map(|finding| finding.evidence).filter(|text| !text.is_empty()));
+        report.warnings.extend(
+            idle.map(|finding| finding.evidence)
+                .filter(|text| !text.is_empty()),
+        );
         report.explain_verdict();
         report.describe_injections(run);
         report
@@ -148,8 +160,11 @@ impl RunReport {
 
     /// Sets the headline, and makes the explanation fit the verdict.
     fn explain_verdict(&mut self) {
-        let missed_demand =
-            self.judgement.failures().first().filter(|_| self.verdict == Verdict::ChallengeFailed);
+        let missed_demand = self
+            .judgement
+            .failures()
+            .first()
+            .filter(|_| self.verdict == Verdict::ChallengeFailed);
         let Some(lead) = missed_demand.or(self.judgement.lead()) else {
             // What is left explains why Maelstrom's checkers would reject so small a run.
             if self.validity != Some(Validity::Valid) {
@@ -157,8 +172,13 @@ impl RunReport {
             }
             return;
         };
-        self.headline = if self.verdict == Verdict::Unknown { lead.with_doubt() } else { lead.headline() };
-        self.challenge.take_if(|own| lead.cause != Cause::Limits || own.is_passed() || lead.doubt.is_some());
+        self.headline = if self.verdict == Verdict::Unknown {
+            lead.with_doubt()
+        } else {
+            lead.headline()
+        };
+        self.challenge
+            .take_if(|own| lead.cause != Cause::Limits || own.is_passed() || lead.doubt.is_some());
         if self.verdict == Verdict::Stale {
             self.explanation = format!("{}.\n{}", self.headline, self.case.search_advice());
         } else if self.explanation.is_empty() && self.verdict != Verdict::ChallengeFailed {
@@ -169,19 +189,33 @@ impl RunReport {
     fn describe(&mut self, run: &ExecutedRun, result: &TestResult) {
         self.warnings = problems::warnings(run, result);
         if let Some(first) = result.stories.first() {
-            self.witnesses = first.moments.iter().map(|op| Witness::new(&result.history, op)).collect();
+            self.witnesses = first
+                .moments
+                .iter()
+                .map(|op| Witness::new(&result.history, op))
+                .collect();
         }
         let settings = &run.spec.settings;
         if result.validity == Validity::Valid && routes::exist_in(&result.history) {
             let routes = routes::follow(&result.history, &result.journal);
-            self.performance =
-                performance::describe(settings, self.challenge.as_ref(), &run.measurements, &routes);
+            self.performance = performance::describe(
+                settings,
+                self.challenge.as_ref(),
+                &run.measurements,
+                &routes,
+            );
             self.routes = Some(routes);
         }
         let routes = self.routes.iter().flatten().next();
         self.causes = Causes::find(&result.history, &result.journal, routes, &result.stories);
-        let of_challenge = self.case.challenge.and_then(|(challenge, _)| challenge.limits);
-        let limits = self.case.limits.and(of_challenge.map(Into::into).unwrap_or_default());
+        let of_challenge = self
+            .case
+            .challenge
+            .and_then(|(challenge, _)| challenge.limits);
+        let limits = self
+            .case
+            .limits
+            .and(of_challenge.map(Into::into).unwrap_or_default());
         self.miss = performance::miss(limits, &run.measurements, result.validity);
         let paragraphs = if routes::exist_in(&result.history) {
             problems::paragraphs_with(self.traffic_warning(run), result)
@@ -194,36 +228,58 @@ impl RunReport {
     /// Warns of a wasteful habit that is not the verdict's cause. Without such a habit, a storm gets its figure alone.
     fn traffic_warning(&self, run: &ExecutedRun) -> Option<String> {
         match self.causes.waste() {
-            Some(waste) => (self.cause() != Some(&waste.text)).then(|| format!("WARN {}", waste.text)),
-            None => {
-                problems::message_storm_warning(run.measurements.msgs_per_op()?, run.spec.settings.node_count)
+            Some(waste) => {
+                (self.cause() != Some(&waste.text)).then(|| format!("WARN {}", waste.text))
             }
+            None => problems::message_storm_warning(
+                run.measurements.msgs_per_op()?,
+                run.spec.settings.node_count,
+            ),
         }
     }
 
     /// Returns the one cause of a failure or of a missed limit, unless the explanation has it already.
     #[doc(hidden)]
     pub fn cause(&self) -> Option<&str> {
-        let has_failed = self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
-        let lead =
-            self.causes.lead(Miss { has_failed, ..self.miss }).filter(|_| self.verdict.blames_node())?;
+        let has_failed =
+            self.miss.has_failed || self.judgement.findings().has(&Cause::MissingValues);
+        let lead = self
+            .causes
+            .lead(Miss {
+                has_failed,
+                ..self.miss
+            })
+            .filter(|_| self.verdict.blames_node())?;
         (!lead.habit.is_in_timeline()).then_some(&lead.text)
     }
 
     /// Returns the habits that the messages prove, beside that cause and the explanation.
     #[doc(hidden)]
     pub fn other_causes(&self) -> impl Iterator<Item = &str> {
-        let others = self.causes.0.iter().filter(|other| !other.habit.is_in_timeline());
+        let others = self
+            .causes
+            .0
+            .iter()
+            .filter(|other| !other.habit.is_in_timeline());
         let others = others.filter(|other| self.causes.waste() != Some(other));
-        others.map(|other| other.text.as_str()).filter(|text| Some(*text) != self.cause())
+        others
+            .map(|other| other.text.as_str())
+            .filter(|text| Some(*text) != self.cause())
     }
 
     fn describe_injections(&mut self, run: &ExecutedRun) {
-        let planned = self.case.plan.as_ref().map(|plan| injections::describe(plan, run));
-        self.injections =
-            format!("{}\n{}", planned.unwrap_or_default(), injections::power_losses(&run.power_losses))
-                .trim()
-                .to_owned();
+        let planned = self
+            .case
+            .plan
+            .as_ref()
+            .map(|plan| injections::describe(plan, run));
+        self.injections = format!(
+            "{}\n{}",
+            planned.unwrap_or_default(),
+            injections::power_losses(&run.power_losses)
+        )
+        .trim()
+        .to_owned();
         if self.verdict != Verdict::Passed && !self.injections.is_empty() {
             self.explanation = format!("{}\n\n{}", self.explanation, self.injections);
         }
@@ -236,26 +292,40 @@ impl RunReport {
         Some(
             self.anchors
                 .iter()
-                .fold(self.case.plan_text()? + gap, |text, anchor| format!("{text}{anchor}\n")),
+                .fold(self.case.plan_text()? + gap, |text, anchor| {
+                    format!("{text}{anchor}\n")
+                }),
         )
     }
 
     /// Adds to the runner's files, if the run has a folder: the plan for `--replay`, the routes for a sweep, the
     /// findings as they were judged, the verdict, and on request the page.
     pub(crate) fn write_files(&mut self, run: &ExecutedRun, has_page: bool) {
-        let Some(directory) = self.directory.clone() else { return };
-        self.plan_file = self.plan_text().and_then(|text| self.write_file(PLAN_FILE, &text));
+        let Some(directory) = self.directory.clone() else {
+            return;
+        };
+        self.plan_file = self
+            .plan_text()
+            .and_then(|text| self.write_file(PLAN_FILE, &text));
         if let Some(routes) = &self.routes {
             self.write_file(ROUTES_FILE, &format!("{}\n", serde_json::json!(routes)));
         }
         if !self.causes.0.is_empty() {
-            self.write_file(CAUSES_FILE, &format!("{}\n", serde_json::json!(self.causes)));
+            self.write_file(
+                CAUSES_FILE,
+                &format!("{}\n", serde_json::json!(self.causes)),
+            );
         }
         let findings = self.judgement.findings();
-        if let Some(Err(error)) = (*findings != run.evidence.weighed()).then(|| findings.write(&directory)) {
+        if let Some(Err(error)) =
+            (*findings != run.evidence.weighed()).then(|| findings.write(&directory))
+        {
             self.warnings.push(format!("WARN {error}"));
         }
-        let verdict = StoredVerdict { outcome: self.judgement.answer().into(), sentence: self.sentence() };
+        let verdict = StoredVerdict {
+            outcome: self.judgement.answer().into(),
+            sentence: self.sentence(),
+        };
         self.write_file(verdict::FILE, &format!("{}\n", serde_json::json!(verdict)));
         if has_page {
             self.write_page(run);
@@ -266,7 +336,10 @@ impl RunReport {
     fn write_file(&mut self, name: &str, text: &str) -> Option<PathBuf> {
         let file = self.directory.as_ref()?.join(name);
         if let Err(error) = std::fs::write(&file, text) {
-            self.warnings.push(format!("WARN {} cannot be written: {error}", file.display()));
+            self.warnings.push(format!(
+                "WARN {} cannot be written: {error}",
+                file.display()
+            ));
             return None;
         }
         Some(file)
@@ -280,7 +353,11 @@ impl RunReport {
 
     /// Points `store/latest` back at this run. If that fails, the link stays at a later run.
     pub fn make_latest(&self) {
-        if let Some(Err(error)) = self.directory.as_deref().map(bench_runner::store::link_latest) {
+        if let Some(Err(error)) = self
+            .directory
+            .as_deref()
+            .map(bench_runner::store::link_latest)
+        {
             log::warn!("{error}");
         }
     }
@@ -319,11 +396,17 @@ impl RunReport {
             &preface.join("\n\n"),
             Highlights {
                 stalls: &run.injections.stalls,
-                slowest: self.routes.iter().flatten().map(|routes| routes.slowest.value).next(),
+                slowest: self
+                    .routes
+                    .iter()
+                    .flatten()
+                    .map(|routes| routes.slowest.value)
+                    .next(),
             },
             result,
         );
-        self.page = Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
+        self.page =
+            Some(written.map_err(|error| format!("{} cannot be written: {error}", page::FILE)));
     }
 
     /// Returns the verdict in one sentence. The terminal, `run.html`, JSON and JUnit all begin with it.
@@ -346,8 +429,12 @@ impl RunReport {
 
     /// Says, as the end of the verdict on a missed limit, that the run did not have the challenge's flags.
     fn deviation(&self) -> String {
-        let TestCase { challenge, config, .. } = &self.case;
-        let Some((challenge, stage)) = challenge else { return String::new() };
+        let TestCase {
+            challenge, config, ..
+        } = &self.case;
+        let Some((challenge, stage)) = challenge else {
+            return String::new();
+        };
         let name = challenge.name;
         match stage.deviations(&config.settings, config.max_operations) {
             flags if flags.is_empty() => String::new(),
@@ -362,7 +449,9 @@ impl RunReport {
 
     /// Returns whether faults can explain a missed limit of the challenge.
     fn has_faults_beyond_challenge(&self) -> bool {
-        self.challenge.as_ref().is_some_and(|challenge| !challenge.is_passed())
+        self.challenge
+            .as_ref()
+            .is_some_and(|challenge| !challenge.is_passed())
             && !self.case.config.settings.nemesis.faults.is_empty()
     }
 
@@ -374,7 +463,9 @@ impl RunReport {
             (Verdict::Passed, _, Some((stage, stages))) if stage < stages => {
                 format!("{subject}: stage {stage} of {stages} is valid.")
             }
-            (_, Some(challenge), _) if !challenge.is_passed() => format!("{challenge}{}", self.deviation()),
+            (_, Some(challenge), _) if !challenge.is_passed() => {
+                format!("{challenge}{}", self.deviation())
+            }
             (_, Some(challenge), _) => challenge.to_string(),
             (Verdict::Passed, ..) if self.warnings.is_empty() || self.reservation().is_some() => {
                 "Test passed.".to_owned()
@@ -382,7 +473,10 @@ impl RunReport {
             (Verdict::Passed, ..) => "Test passed, with warnings.".to_owned(),
             // The run missed a limit of the user's, not one of the challenge.
             (Verdict::ChallengeFailed, ..)
-                if self.judgement.lead().is_some_and(|lead| lead.cause == Cause::Limits) =>
+                if self
+                    .judgement
+                    .lead()
+                    .is_some_and(|lead| lead.cause == Cause::Limits) =>
             {
                 format!("Test failed: {headline}.")
             }
@@ -401,7 +495,9 @@ impl RunReport {
     /// Returns the exit status that Maelstrom uses for this verdict. After a signal, returns 128 plus the
     /// signal's number, as shells do.
     pub fn exit_status(&self) -> u8 {
-        self.signal.map_or(self.verdict.exit_status(), |signal| 128 + signal.as_raw() as u8)
+        self.signal.map_or(self.verdict.exit_status(), |signal| {
+            128 + signal.as_raw() as u8
+        })
     }
 
     /// Returns the command that repeats this run. If its challenge has several stages, the command lists this
@@ -410,8 +506,15 @@ impl RunReport {
         if let Some(plan) = &self.plan_file {
             return self.case.replay_command(program, plan);
         }
-        let challenge = self.case.challenge.filter(|_| self.case.stage_number().is_none());
-        TestCase { challenge, ..self.case.clone() }.command(program)
+        let challenge = self
+            .case
+            .challenge
+            .filter(|_| self.case.stage_number().is_none());
+        TestCase {
+            challenge,
+            ..self.case.clone()
+        }
+        .command(program)
     }
 
     /// Returns advice on how to repeat a failed run, including the command. The text promises an exact
@@ -424,7 +527,9 @@ impl RunReport {
                 "WARN This run does not repeat: a second run with the same seed had another history. Likely \
                  causes are rdrand, files or caches on disk, and address randomisation."
             }
-            Repetition::RealTime => "A run in real time does not repeat exactly, even with the same seed.",
+            Repetition::RealTime => {
+                "A run in real time does not repeat exactly, even with the same seed."
+            }
             Repetition::Unchecked | Repetition::Interrupted(_) => {
                 return format!("To run this test again: {command}");
             }

@@ -27,7 +27,13 @@ type Placement = BTreeMap<Location, Location>;
 pub(super) fn try_all(case: &mut TestCase, guesses: &Guesses) -> Option<Finding> {
     let plan = case.plan.clone()?;
     let placed = |placement: &Placement| {
-        Arc::new(moved(&plan, &placement.iter().map(|(from, to)| (from.clone(), vec![to.clone()])).collect()))
+        Arc::new(moved(
+            &plan,
+            &placement
+                .iter()
+                .map(|(from, to)| (from.clone(), vec![to.clone()]))
+                .collect(),
+        ))
     };
     let (placements, is_whole) = placements(guesses);
     let mut failing = None;
@@ -44,7 +50,10 @@ pub(super) fn try_all(case: &mut TestCase, guesses: &Guesses) -> Option<Finding>
         case.plan = failing;
         return None;
     }
-    let unplaced = guesses.iter().find(|(_, places)| places.is_empty() || !is_whole)?.0;
+    let unplaced = guesses
+        .iter()
+        .find(|(_, places)| places.is_empty() || !is_whole)?
+        .0;
     let finding = Finding::new(
         Cause::UnverifiedStall,
         format!("the line of the stall at {unplaced} cannot be verified"),
@@ -59,31 +68,53 @@ pub(super) fn try_all(case: &mut TestCase, guesses: &Guesses) -> Option<Finding>
 fn placements(guesses: &Guesses) -> (Vec<Placement>, bool) {
     let guesses = || guesses.iter().filter(|(_, places)| !places.is_empty());
     let line = |location: &Location| location.line().map_or(0, |(_, line)| i64::from(line));
-    let is_whole =
-        guesses().fold(1, |count: usize, (_, places)| count.saturating_mul(places.len())) <= MAX_RUNS;
+    let is_whole = guesses().fold(1, |count: usize, (_, places)| {
+        count.saturating_mul(places.len())
+    }) <= MAX_RUNS;
     let mut all = vec![Placement::new()];
     for (from, places) in guesses() {
         let extended = |placement: &Placement| {
-            let shift =
-                placement.first_key_value().map(|(from, to)| line(to) - line(from)).filter(|_| !is_whole);
-            let fitting = places.iter().filter(|to| shift.is_none_or(|shift| line(to) - line(from) == shift));
-            let with =
-                |to: &Location| placement.clone().into_iter().chain([(from.clone(), to.clone())]).collect();
+            let shift = placement
+                .first_key_value()
+                .map(|(from, to)| line(to) - line(from))
+                .filter(|_| !is_whole);
+            let fitting = places
+                .iter()
+                .filter(|to| shift.is_none_or(|shift| line(to) - line(from) == shift));
+            let with = |to: &Location| {
+                placement
+                    .clone()
+                    .into_iter()
+                    .chain([(from.clone(), to.clone())])
+                    .collect()
+            };
             fitting.map(with).collect::<Vec<Placement>>()
         };
         all = all.iter().flat_map(extended).take(MAX_RUNS).collect();
     }
     all.retain(|placement| !placement.is_empty());
     all.sort_by_key(|placement| {
-        placement.iter().map(|(from, to)| line(to).abs_diff(line(from))).sum::<u64>()
+        placement
+            .iter()
+            .map(|(from, to)| line(to).abs_diff(line(from)))
+            .sum::<u64>()
     });
     (all, is_whole)
 }
 
 fn fails(case: &TestCase, plan: &Arc<Plan>) -> bool {
-    let Ok(folder) = temporary_folder() else { return false };
-    let verbosity = Verbosity { silent: true, ..Verbosity::default() };
-    let config = TestConfig { directory: folder.path().to_owned(), verbosity, ..case.config.clone() };
+    let Ok(folder) = temporary_folder() else {
+        return false;
+    };
+    let verbosity = Verbosity {
+        silent: true,
+        ..Verbosity::default()
+    };
+    let config = TestConfig {
+        directory: folder.path().to_owned(),
+        verbosity,
+        ..case.config.clone()
+    };
     let control = RunControl {
         plan: Some(Arc::clone(plan)),
         is_strict: true,
@@ -91,19 +122,32 @@ fn fails(case: &TestCase, plan: &Arc<Plan>) -> bool {
         ..RunControl::default()
     };
     let run = runner::execute(&config, &control, &mut |_| ());
-    !judge(&case.evidence(&run), case.policy()).failures().is_empty()
+    !judge(&case.evidence(&run), case.policy())
+        .failures()
+        .is_empty()
 }
 
 /// Returns `plan` with each stall at the locations that `targets` has for it.
 pub(super) fn moved(plan: &Plan, targets: &BTreeMap<Location, Vec<Location>>) -> Plan {
-    let follow = |stall: &PlannedStall| match stall.location.parse().ok().and_then(|from| targets.get(&from))
+    let follow = |stall: &PlannedStall| match stall
+        .location
+        .parse()
+        .ok()
+        .and_then(|from| targets.get(&from))
     {
-        Some(all) => {
-            all.iter().map(|to| PlannedStall { location: to.to_string(), ..stall.clone() }).collect()
-        }
+        Some(all) => all
+            .iter()
+            .map(|to| PlannedStall {
+                location: to.to_string(),
+                ..stall.clone()
+            })
+            .collect(),
         None => vec![stall.clone()],
     };
-    Plan { stalls: plan.stalls.iter().flat_map(follow).collect(), ..plan.clone() }
+    Plan {
+        stalls: plan.stalls.iter().flat_map(follow).collect(),
+        ..plan.clone()
+    }
 }
 
 #[cfg(test)]
@@ -114,8 +158,11 @@ mod tests {
     fn too_many_combinations_leave_only_equal_moves() {
         let at = |line: u32| format!("a.go:{line}").parse::<Location>().unwrap();
         let lines = |last: u32| {
-            let guesses =
-                [(at(2), (1..=last).map(at).collect()), (at(3), (1..=last).map(at).collect())].into();
+            let guesses = [
+                (at(2), (1..=last).map(at).collect()),
+                (at(3), (1..=last).map(at).collect()),
+            ]
+            .into();
             let (all, is_whole) = placements(&guesses);
             assert_eq!(all[0], [(at(2), at(2)), (at(3), at(3))].into());
             (all.len(), is_whole)

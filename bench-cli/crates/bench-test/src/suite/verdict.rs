@@ -38,7 +38,9 @@ impl Verdict {
             _ if has(Cause::Interrupted) => Verdict::Interrupted,
             Answer::Fail(_) if has(Cause::Crash) || has(Cause::SetUp) => Verdict::Crashed,
             Answer::Fail(failures) => {
-                let is_challenge = failures.iter().all(|finding| finding.class == Class::Challenge);
+                let is_challenge = failures
+                    .iter()
+                    .all(|finding| finding.class == Class::Challenge);
                 if is_challenge && validity == Some(Validity::Valid) {
                     Verdict::ChallengeFailed
                 } else {
@@ -46,7 +48,9 @@ impl Verdict {
                 }
             }
             Answer::Undecided(_) if has(Cause::NotStarted) => Verdict::NotStarted,
-            Answer::Undecided(doubt) if validity.is_none() && doubt.doubt.is_none() => Verdict::RunnerFailed,
+            Answer::Undecided(doubt) if validity.is_none() && doubt.doubt.is_none() => {
+                Verdict::RunnerFailed
+            }
             Answer::Undecided(_) if has(Cause::StalePlan) => Verdict::Stale,
             Answer::Undecided(_) => Verdict::Unknown,
         }
@@ -54,7 +58,10 @@ impl Verdict {
 
     /// Returns whether the verdict points to a bug in the node, so that the run is worth reproducing.
     pub fn blames_node(self) -> bool {
-        matches!(self, Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed)
+        matches!(
+            self,
+            Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Unknown | Verdict::Crashed
+        )
     }
 
     pub(super) fn exit_status(self) -> u8 {

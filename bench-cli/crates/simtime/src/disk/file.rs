@@ -29,7 +29,10 @@ pub(super) struct TrackedFile {
 
 /// Copies a file, as if all of it were durable.
 pub(super) fn load(path: &Path) -> Option<Content> {
-    image::open(path, false).and_then(|file| Image::from_file(&file)).ok().map(Content::new)
+    image::open(path, false)
+        .and_then(|file| Image::from_file(&file))
+        .ok()
+        .map(Content::new)
 }
 
 impl TrackedFile {
@@ -49,7 +52,9 @@ impl TrackedFile {
 
     pub(super) fn is_synced(&self) -> bool {
         let is_unchanged = !self.has_unknown_changes && self.exposed.is_none();
-        self.content.as_ref().map_or(is_unchanged, Content::is_synced)
+        self.content
+            .as_ref()
+            .map_or(is_unchanged, Content::is_synced)
     }
 
     /// Returns whether a program may be using the file's pages while another loses power.
@@ -79,9 +84,19 @@ impl TrackedFile {
 
     /// Records the differences between an exposed file and the model as unsynced changes.
     pub(super) fn catch_up(&mut self, order: u64) {
-        let (Some(file), Some(content)) = (&self.exposed, &mut self.content) else { return };
-        let Ok(edits) = content.cached().edits_to(file) else { return self.forget() };
-        edits.into_iter().for_each(|edit| content.push(Change { order, at: None, edit }));
+        let (Some(file), Some(content)) = (&self.exposed, &mut self.content) else {
+            return;
+        };
+        let Ok(edits) = content.cached().edits_to(file) else {
+            return self.forget();
+        };
+        edits.into_iter().for_each(|edit| {
+            content.push(Change {
+                order,
+                at: None,
+                edit,
+            })
+        });
         if self.is_synchronous {
             content.sync();
         }

@@ -41,7 +41,10 @@ pub(super) fn open(path: &Path, is_written: bool) -> io::Result<File> {
 impl Image {
     pub(super) fn from_file(file: &File) -> io::Result<Image> {
         let mut image = Image::default();
-        image.edits_to(file)?.iter().for_each(|edit| image.apply(edit));
+        image
+            .edits_to(file)?
+            .iter()
+            .for_each(|edit| image.apply(edit));
         Ok(image)
     }
 
@@ -69,7 +72,10 @@ impl Image {
     pub(super) fn write(&mut self, mut offset: usize, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             let (head, rest) = bytes.split_at(bytes.len().min(PAGE - offset % PAGE));
-            let page = self.pages.entry(offset / PAGE).or_insert_with(|| vec![0; PAGE]);
+            let page = self
+                .pages
+                .entry(offset / PAGE)
+                .or_insert_with(|| vec![0; PAGE]);
             page[offset % PAGE..][..head.len()].copy_from_slice(head);
             (offset, bytes) = (offset + head.len(), rest);
             self.len = self.len.max(offset);
@@ -80,7 +86,11 @@ impl Image {
     pub(super) fn edits_to(&self, file: &File) -> io::Result<Vec<Edit>> {
         let len = file.metadata()?.len() as usize;
         let mut indices = data_pages(file, self.pages.len() + MAX_NEW_PAGES)?;
-        indices.extend(self.pages.range(..len.div_ceil(PAGE)).map(|(index, _)| *index));
+        indices.extend(
+            self.pages
+                .range(..len.div_ceil(PAGE))
+                .map(|(index, _)| *index),
+        );
         let mut edits = Vec::from_iter((len < self.len).then_some(Edit::Resize(len)));
         let (mut buffer, mut end) = ([0; PAGE], self.len);
         for index in indices {
@@ -89,7 +99,11 @@ impl Image {
             if self.page(index).starts_with(page) {
                 continue;
             }
-            for (sector, (new, old)) in page.chunks(SECTOR).zip(self.page(index).chunks(SECTOR)).enumerate() {
+            for (sector, (new, old)) in page
+                .chunks(SECTOR)
+                .zip(self.page(index).chunks(SECTOR))
+                .enumerate()
+            {
                 if old.starts_with(new) {
                     continue;
                 }
@@ -97,7 +111,10 @@ impl Image {
                 let first = (0..new.len()).find(differs).unwrap_or_default();
                 let last = (0..new.len()).rfind(differs).unwrap_or_default();
                 let start = index * PAGE + sector * SECTOR;
-                edits.push(Edit::Write { offset: start + first, bytes: new[first..=last].to_vec() });
+                edits.push(Edit::Write {
+                    offset: start + first,
+                    bytes: new[first..=last].to_vec(),
+                });
                 end = end.max(start + last + 1);
             }
         }
@@ -119,7 +136,9 @@ impl Image {
 
     #[cfg(test)]
     pub(super) fn to_vec(&self) -> Vec<u8> {
-        let pages: Vec<&[u8]> = (0..self.len.div_ceil(PAGE)).map(|index| self.page(index)).collect();
+        let pages: Vec<&[u8]> = (0..self.len.div_ceil(PAGE))
+            .map(|index| self.page(index))
+            .collect();
         pages.concat()[..self.len].to_vec()
     }
 }

@@ -59,7 +59,10 @@ impl Disk {
             Metadata::Resize => return Ok(None),
             Metadata::Create(path) => {
                 fs::remove_file(&path)?;
-                format!("the creation of {}, with all that was written to it", self.name(&path))
+                format!(
+                    "the creation of {}, with all that was written to it",
+                    self.name(&path)
+                )
             }
             Metadata::Link(path) => {
                 fs::remove_file(&path).or_else(|_| fs::remove_dir(&path))?;
@@ -76,7 +79,11 @@ impl Disk {
             }
             Metadata::Exchange(first, second) => {
                 renameat_with(CWD, &first, CWD, &second, RenameFlags::EXCHANGE)?;
-                format!("the exchange of {} and {}", self.name(&first), self.name(&second))
+                format!(
+                    "the exchange of {} and {}",
+                    self.name(&first),
+                    self.name(&second)
+                )
             }
         }))
     }
@@ -84,7 +91,9 @@ impl Disk {
     fn restore(&mut self, program: usize, path: &Path, removed: Removed) -> io::Result<()> {
         match removed {
             Removed::Symlink(target) => std::os::unix::fs::symlink(target, path),
-            Removed::Directory(mode) => fs::create_dir(path).and_then(|()| fs::set_permissions(path, mode)),
+            Removed::Directory(mode) => {
+                fs::create_dir(path).and_then(|()| fs::set_permissions(path, mode))
+            }
             Removed::File(content, mode) => {
                 let file = File::create_new(path)?;
                 content.cached().store(&file, &Image::default())?;

@@ -98,15 +98,24 @@ impl Disk {
     }
 
     fn side(&self, canonical: &Path) -> Side {
-        if canonical.starts_with(&self.root) { Side::Inside } else { Side::Outside }
+        if canonical.starts_with(&self.root) {
+            Side::Inside
+        } else {
+            Side::Outside
+        }
     }
 
     fn side_of(&self, file: FileId) -> Side {
-        self.files.get(&file).map_or(Side::Outside, |file| self.side(&file.path))
+        self.files
+            .get(&file)
+            .map_or(Side::Outside, |file| self.side(&file.path))
     }
 
     fn name(&self, path: &Path) -> String {
-        path.strip_prefix(&self.root).unwrap_or(path).display().to_string()
+        path.strip_prefix(&self.root)
+            .unwrap_or(path)
+            .display()
+            .to_string()
     }
 
     pub(crate) fn await_tear(&mut self, program: usize, is_awaited: bool) {
@@ -124,7 +133,11 @@ impl Disk {
     /// Returns the content of a file that a power loss can change.
     fn reachable(&mut self, file: FileId) -> Option<&mut Content> {
         let is_inside = self.side_of(file) == Side::Inside;
-        self.files.get_mut(&file).filter(|_| is_inside)?.content.as_mut()
+        self.files
+            .get_mut(&file)
+            .filter(|_| is_inside)?
+            .content
+            .as_mut()
     }
 
     /// Has the next power loss tear the latest write to a file, if that spans sectors. Returns whether it does.
@@ -134,7 +147,8 @@ impl Disk {
 
     /// Returns whether a power loss can interrupt a sync of `range` half way.
     pub(crate) fn can_tear(&mut self, file: FileId, range: Range<usize>) -> bool {
-        self.reachable(file).is_some_and(|content| content.can_tear(range))
+        self.reachable(file)
+            .is_some_and(|content| content.can_tear(range))
     }
 
     /// Prepares for a change of the file that `path` leads to. Returns `None` unless it is a file that can hold state.
@@ -142,7 +156,8 @@ impl Disk {
         let metadata = path.metadata().ok().filter(fs::Metadata::is_file)?;
         let file = id(&metadata);
         if let Vacant(vacant) = self.files.entry(file) {
-            let is_stored = |real: &PathBuf| !real.starts_with("/proc") && !real.starts_with("/sys");
+            let is_stored =
+                |real: &PathBuf| !real.starts_with("/proc") && !real.starts_with("/sys");
             let real = real_path(path).filter(|real| metadata.nlink() > 0 && is_stored(real))?;
             vacant.insert(TrackedFile::new(real, program, None));
         }
@@ -167,18 +182,27 @@ impl Disk {
 
     /// Records a change that the model cannot follow.
     pub(crate) fn forget(&mut self, file: FileId) {
-        self.files.get_mut(&file).into_iter().for_each(TrackedFile::forget);
+        self.files
+            .get_mut(&file)
+            .into_iter()
+            .for_each(TrackedFile::forget);
     }
 
     /// Records a shared mapping of a file that is open for writing. `msync` does nothing for any other.
     pub(crate) fn map(&mut self, file: FileId) {
-        self.files.get_mut(&file).into_iter().for_each(|file| file.is_mapped = true);
+        self.files
+            .get_mut(&file)
+            .into_iter()
+            .for_each(|file| file.is_mapped = true);
     }
 
     /// Finds a mapped file by its inode number, and takes in its changes. On btrfs and overlayfs, a mapping shows
     /// another device than `stat` does.
     pub(crate) fn watch_mapped(&mut self, (device, inode): FileId) -> Option<FileId> {
-        let mapped = self.files.iter_mut().filter(|(id, file)| id.1 == inode && file.is_mapped);
+        let mapped = self
+            .files
+            .iter_mut()
+            .filter(|(id, file)| id.1 == inode && file.is_mapped);
         let (id, file) = mapped.max_by_key(|(id, _)| id.0 == device)?;
         file.catch_up(self.order);
         Some(*id)
@@ -196,7 +220,10 @@ impl Disk {
             let reader = image::open(path, false).ok()?;
             let end = end.or_else(|| Some(reader.metadata().ok()?.len()))?;
             let (offset, mut bytes) = (end.checked_sub(count as u64)?, vec![0; count]);
-            reader.read_exact_at(&mut bytes, offset).ok().map(|()| (offset as usize, bytes))
+            reader
+                .read_exact_at(&mut bytes, offset)
+                .ok()
+                .map(|()| (offset as usize, bytes))
         };
         let Some((offset, bytes)) = read() else {
             self.forget(file);
@@ -218,13 +245,26 @@ impl Disk {
             self.unreached.remove(&file);
         }
         if let Some(file) = self.files.get_mut(&file) {
-            file.push(Change { order, at: Some(at), edit });
+            file.push(Change {
+                order,
+                at: Some(at),
+                edit,
+            });
         }
     }
 
     fn record(&mut self, program: usize, at: u64, file: FileId, change: Metadata) {
-        let entry = Entry { order: self.order, at, file, change };
-        self.journals.entry((program, Side::Inside)).or_default().entries.push(entry);
+        let entry = Entry {
+            order: self.order,
+            at,
+            file,
+            change,
+        };
+        self.journals
+            .entry((program, Side::Inside))
+            .or_default()
+            .entries
+            .push(entry);
         self.order += 1;
     }
 
@@ -235,12 +275,22 @@ impl Disk {
 
     /// Records a successful sync of the file or directory that `path` leads to.
     pub(crate) fn sync(&mut self, program: usize, path: &Path) {
-        let Ok(metadata) = path.metadata() else { return };
-        let side = if let Some(file) = self.files.get_mut(&id(&metadata)).filter(|_| metadata.is_file()) {
+        let Ok(metadata) = path.metadata() else {
+            return;
+        };
+        let side = if let Some(file) = self
+            .files
+            .get_mut(&id(&metadata))
+            .filter(|_| metadata.is_file())
+        {
             file.sync(self.order);
             file.is_shared |= file.owner != program;
             // All of the file is durable now, so an untraced change does no harm.
-            if file.content.as_ref().is_some_and(|content| content.cached().len() as u64 != metadata.len()) {
+            if file
+                .content
+                .as_ref()
+                .is_some_and(|content| content.cached().len() as u64 != metadata.len())
+            {
                 file.content = file::load(path);
             }
             self.side_of(id(&metadata))
@@ -253,7 +303,11 @@ impl Disk {
     /// Records a sync of the pages of `range`.
     pub(crate) fn sync_range(&mut self, program: usize, file: FileId, range: Range<usize>) {
         self.commit(program, self.side_of(file));
-        if let Some(content) = self.files.get_mut(&file).and_then(|file| file.content.as_mut()) {
+        if let Some(content) = self
+            .files
+            .get_mut(&file)
+            .and_then(|file| file.content.as_mut())
+        {
             content.sync_range(range);
         }
     }
@@ -291,6 +345,9 @@ impl Disk {
     /// Returns the unsynced files that a power loss left as they were, and that were read afterwards.
     pub(crate) fn unreached_state(&self) -> Vec<(Unreachable, PathBuf)> {
         let relative = |path: &PathBuf| path.strip_prefix(&self.root).unwrap_or(path).to_owned();
-        self.read_back.iter().map(|(reason, path)| (*reason, relative(path))).collect()
+        self.read_back
+            .iter()
+            .map(|(reason, path)| (*reason, relative(path)))
+            .collect()
     }
 }

@@ -20,10 +20,15 @@ pub(crate) struct Doomed {
 impl Disk {
     /// Records that the file that `path` leads to is new.
     pub(crate) fn create(&mut self, program: usize, path: &Path, at: u64) {
-        let (Ok(metadata), Some(path)) = (path.metadata(), real_path(path)) else { return };
+        let (Ok(metadata), Some(path)) = (path.metadata(), real_path(path)) else {
+            return;
+        };
         let file = id(&metadata);
         self.unreached.remove(&file);
-        self.files.insert(file, TrackedFile::new(path.clone(), program, Some(Content::default())));
+        self.files.insert(
+            file,
+            TrackedFile::new(path.clone(), program, Some(Content::default())),
+        );
         match self.side(&path) {
             // `O_TMPFILE` gives no name.
             _ if metadata.nlink() == 0 => {}
@@ -34,7 +39,9 @@ impl Disk {
 
     /// Records a new hard link, symbolic link or directory. If it `is_durable`, so are all earlier changes.
     pub(crate) fn link(&mut self, program: usize, path: PathBuf, is_durable: bool, at: u64) {
-        let Ok(file) = path.symlink_metadata().map(|metadata| id(&metadata)) else { return };
+        let Ok(file) = path.symlink_metadata().map(|metadata| id(&metadata)) else {
+            return;
+        };
         // A file stays on the disk if it gets a second name elsewhere.
         if self.side(&path) == Side::Inside {
             self.name_file(&path);
@@ -56,7 +63,11 @@ impl Disk {
         let has_earlier = self.journals.contains_key(&(program, Side::Inside));
         let file = self.files.get(&id(&path.symlink_metadata().ok()?));
         let is_shared = file.is_some_and(|file| file.is_shared || file.owner != program);
-        self.doom(program, path, has_earlier && !is_shared && self.side(path) == Side::Inside)
+        self.doom(
+            program,
+            path,
+            has_earlier && !is_shared && self.side(path) == Side::Inside,
+        )
     }
 
     fn doom(&mut self, program: usize, path: &Path, is_copied: bool) -> Option<Doomed> {
@@ -72,7 +83,11 @@ impl Disk {
             }
         };
         let removed = if is_copied { copy() } else { None };
-        Some(Doomed { file: id(&metadata), is_last_link: metadata.nlink() == 1, removed })
+        Some(Doomed {
+            file: id(&metadata),
+            is_last_link: metadata.nlink() == 1,
+            removed,
+        })
     }
 
     fn remove(&mut self, doomed: Doomed) -> Option<Removed> {
@@ -92,10 +107,18 @@ impl Disk {
         }
     }
 
-    pub(crate) fn rename(&mut self, program: usize, [from, to]: [PathBuf; 2], old: Option<Doomed>, at: u64) {
+    pub(crate) fn rename(
+        &mut self,
+        program: usize,
+        [from, to]: [PathBuf; 2],
+        old: Option<Doomed>,
+        at: u64,
+    ) {
         // A rename between two names of one file does nothing.
         let is_effective = |file: &FileId| old.as_ref().is_none_or(|old| old.file != *file);
-        let Some(file) = self.name_file(&to).filter(is_effective) else { return };
+        let Some(file) = self.name_file(&to).filter(is_effective) else {
+            return;
+        };
         if to.is_dir() {
             for moved in self.files.values_mut() {
                 if let Ok(rest) = moved.path.strip_prefix(&from) {
@@ -105,12 +128,25 @@ impl Disk {
         }
         match (self.side(&to), old.map(|old| self.remove(old))) {
             (Side::Inside, replaced @ (None | Some(Some(_)))) => {
-                self.record(program, at, file, Metadata::Rename { from, to, replaced: replaced.flatten() });
+                self.record(
+                    program,
+                    at,
+                    file,
+                    Metadata::Rename {
+                        from,
+                        to,
+                        replaced: replaced.flatten(),
+                    },
+                );
             }
             (side, _) => {
                 // The earlier entries name paths that are gone.
                 if side == Side::Inside || self.side(&from) == Side::Inside {
-                    self.journals.entry((program, Side::Inside)).or_default().entries.clear();
+                    self.journals
+                        .entry((program, Side::Inside))
+                        .or_default()
+                        .entries
+                        .clear();
                 }
                 self.add_irreversible(program, side, file);
             }
@@ -118,11 +154,15 @@ impl Disk {
     }
 
     pub(crate) fn exchange(&mut self, program: usize, [first, second]: [PathBuf; 2], at: u64) {
-        let (Some(other), Some(file)) = (self.name_file(&first), self.name_file(&second)) else { return };
+        let (Some(other), Some(file)) = (self.name_file(&first), self.name_file(&second)) else {
+            return;
+        };
         if self.side(&first) == Side::Inside || self.side(&second) == Side::Inside {
             self.record(program, at, file, Metadata::Exchange(first, second));
         } else {
-            [file, other].into_iter().for_each(|file| self.add_irreversible(program, Side::Outside, file));
+            [file, other]
+                .into_iter()
+                .for_each(|file| self.add_irreversible(program, Side::Outside, file));
         }
     }
 
@@ -136,6 +176,10 @@ impl Disk {
     }
 
     fn add_irreversible(&mut self, program: usize, side: Side, file: FileId) {
-        self.journals.entry((program, side)).or_default().irreversible.insert(file);
+        self.journals
+            .entry((program, side))
+            .or_default()
+            .irreversible
+            .insert(file);
     }
 }

@@ -19,7 +19,11 @@ impl Drop for Folder {
 impl Folder {
     fn new() -> Folder {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
-        let name = format!("simtime-disk-{}-{}", process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
+        let name = format!(
+            "simtime-disk-{}-{}",
+            process::id(),
+            COUNT.fetch_add(1, Ordering::Relaxed)
+        );
         // The folder for temporary files may be in memory, and this one is on a real disk.
         let root = PathBuf::from("/var/tmp").join(name);
         fs::create_dir(&root).expect("a folder");
@@ -33,10 +37,20 @@ impl Folder {
     /// Overwrites the start of a file, whose creation is durable.
     fn write(&mut self, program: usize, name: &str, text: &str) -> PathBuf {
         let path = self.path(name);
-        let real = fs::File::options().create(true).truncate(false).write(true).open(&path).expect("a file");
+        let real = fs::File::options()
+            .create(true)
+            .truncate(false)
+            .write(true)
+            .open(&path)
+            .expect("a file");
         let file = self.0.watch(program, &path).expect("a regular file");
         real.write_all_at(text.as_bytes(), 0).expect("a write");
-        self.0.write(program, (file, &path), (Some(text.len() as u64), text.len()), 0);
+        self.0.write(
+            program,
+            (file, &path),
+            (Some(text.len() as u64), text.len()),
+            0,
+        );
         path
     }
 
@@ -58,10 +72,21 @@ fn outcomes(name: &str, prepare: impl Fn(&mut Folder)) -> Vec<(String, u32, Opti
         folder.0.read(|| path.clone(), false);
         let text = match path.read_link() {
             Ok(target) => format!("-> {}", target.display()),
-            Err(_) => image::open(&path, false).and_then(std::io::read_to_string).expect("a file"),
+            Err(_) => image::open(&path, false)
+                .and_then(std::io::read_to_string)
+                .expect("a file"),
         };
-        let mode = path.symlink_metadata().expect("an entry").permissions().mode() & 0o600;
-        (text, mode, folder.0.unreached_state().pop().map(|(reason, _)| reason))
+        let mode = path
+            .symlink_metadata()
+            .expect("an entry")
+            .permissions()
+            .mode()
+            & 0o600;
+        (
+            text,
+            mode,
+            folder.0.unreached_state().pop().map(|(reason, _)| reason),
+        )
     };
     Vec::from_iter((0..24).map(outcome).collect::<BTreeSet<_>>())
 }
@@ -84,14 +109,20 @@ fn a_replaced_symbolic_link_comes_back_as_a_link() {
 #[test]
 fn read_only_files_lose_their_writes_and_keep_their_modes() {
     let seen = outcomes("state", |folder| {
-        let paths = [folder.write(0, "state", "old"), folder.write(0, "new", "new")];
+        let paths = [
+            folder.write(0, "state", "old"),
+            folder.write(0, "new", "new"),
+        ];
         folder.0.sync(0, &paths[0]);
         for path in paths {
             fs::set_permissions(path, fs::Permissions::from_mode(0o444)).expect("a mode");
         }
         folder.rename("new", "state");
     });
-    assert_eq!(seen, ["", "new", "old"].map(|text| (text.to_owned(), 0o400, None)));
+    assert_eq!(
+        seen,
+        ["", "new", "old"].map(|text| (text.to_owned(), 0o400, None))
+    );
 }
 
 #[test]
@@ -108,7 +139,9 @@ fn a_sync_of_all_files_covers_only_its_program() {
 
 #[test]
 fn a_file_that_the_model_does_not_know_stays_and_is_named() {
-    let seen = outcomes("log", |folder| fs::write(folder.write(0, "log", "a"), "b").expect("a write"));
+    let seen = outcomes("log", |folder| {
+        fs::write(folder.write(0, "log", "a"), "b").expect("a write")
+    });
     assert_eq!(seen, [("b".to_owned(), 0o600, Some(Unreachable::Unknown))]);
 }
 

@@ -7,8 +7,8 @@ use std::fs::File;
 use std::path::PathBuf;
 
 use gimli::{
-    BaseAddresses, CfaRule, EhFrame, LittleEndian, Register, RegisterRule, UnwindContext, UnwindSection as _,
-    UnwindTableRow, Vendor,
+    BaseAddresses, CfaRule, EhFrame, LittleEndian, Register, RegisterRule, UnwindContext,
+    UnwindSection as _, UnwindTableRow, Vendor,
 };
 use nix::unistd::Pid;
 use object::{Object as _, ObjectSection as _, ObjectSegment as _, ReadCache};
@@ -53,11 +53,22 @@ impl Module {
 
     fn rule(&mut self, address: u64) -> Option<&UnwindTableRow<usize>> {
         let find = || {
-            let (mut frames, mut context) =
-                (EhFrame::new(&self.eh_frame, LittleEndian), UnwindContext::new());
-            frames.set_vendor(if cfg!(target_arch = "aarch64") { Vendor::AArch64 } else { Vendor::Default });
+            let (mut frames, mut context) = (
+                EhFrame::new(&self.eh_frame, LittleEndian),
+                UnwindContext::new(),
+            );
+            frames.set_vendor(if cfg!(target_arch = "aarch64") {
+                Vendor::AArch64
+            } else {
+                Vendor::Default
+            });
             frames
-                .unwind_info_for_address(&self.bases, &mut context, address, EhFrame::cie_from_offset)
+                .unwind_info_for_address(
+                    &self.bases,
+                    &mut context,
+                    address,
+                    EhFrame::cie_from_offset,
+                )
                 .ok()
                 .cloned()
         };
@@ -74,7 +85,9 @@ fn unwind(modules: &mut [Module], memory: Memory, registers: Registers) -> Vec<(
         let address = (next.take()? & ADDRESS_MASK).checked_sub(1)?;
         let index = modules.iter().rposition(|module| module.start <= address)?;
         let address = address.wrapping_sub(modules[index].bias);
-        next = modules[index].rule(address).and_then(|rule| return_address(rule, memory, &mut values));
+        next = modules[index]
+            .rule(address)
+            .and_then(|rule| return_address(rule, memory, &mut values));
         Some((index, address))
     };
     std::iter::from_fn(call).take(MAX_FRAMES).collect()
@@ -86,14 +99,19 @@ fn return_address(
     memory: Memory,
     values: &mut HashMap<Register, u64>,
 ) -> Option<u64> {
-    let CfaRule::RegisterAndOffset { register, offset } = rule.cfa() else { return None };
+    let CfaRule::RegisterAndOffset { register, offset } = rule.cfa() else {
+        return None;
+    };
     let frame = values.get(register)?.wrapping_add_signed(*offset);
     for (register, rule) in rule.registers() {
         match rule {
             RegisterRule::SameValue => None,
-            RegisterRule::Offset(offset) => {
-                values.insert(*register, memory.read(Ptr::new(frame.wrapping_add_signed(*offset))).ok()?)
-            }
+            RegisterRule::Offset(offset) => values.insert(
+                *register,
+                memory
+                    .read(Ptr::new(frame.wrapping_add_signed(*offset)))
+                    .ok()?,
+            ),
             _ => values.remove(register),
         };
     }
@@ -103,23 +121,46 @@ fn return_address(
 
 impl Kernel {
     pub fn stacks(&self) -> Vec<Stack> {
-        self.processes.iter().filter_map(|process| self.stacks_of(process.pid)).flatten().collect()
+        self.processes
+            .iter()
+            .filter_map(|process| self.stacks_of(process.pid))
+            .flatten()
+            .collect()
     }
 
     fn stacks_of(&self, pid: Pid) -> Option<Vec<Stack>> {
         let link = PathBuf::from(format!("/proc/{pid}/exe"));
         // An interpreter may have debug information too, but none of its lines is the user's.
-        SiteTable::from_file(&link, self.options.machine.dependencies())?.sites.first()?.source.as_ref()?;
-        let (executable, cache) = (link.read_link().ok()?, ReadCache::new(File::open(&link).ok()?));
+        SiteTable::from_file(&link, self.options.machine.dependencies())?
+            .sites
+            .first()?
+            .source
+            .as_ref()?;
+        let (executable, cache) = (
+            link.read_link().ok()?,
+            ReadCache::new(File::open(&link).ok()?),
+        );
         let symbolizer = Symbolizer::new(&object::File::parse(&cache).ok()?)?;
-        let mut modules: Vec<Module> = procfs::modules(pid).into_iter().filter_map(Module::read).collect();
-        let stacks = self.threads.iter().filter(|thread| thread.pid == pid).filter_map(|thread| {
-            let registers = thread.call.as_ref()?.registers;
-            let calls = unwind(&mut modules, Memory(thread.tid), registers).into_iter();
-            let own = calls.filter(|(module, _)| modules[*module].path == executable);
-            let lines = own.flat_map(|(_, address)| symbolizer.own_lines(address)).collect();
-            Some(Stack { call: tracee::call_name(registers.number()), lines })
-        });
+        let mut modules: Vec<Module> = procfs::modules(pid)
+            .into_iter()
+            .filter_map(Module::read)
+            .collect();
+        let stacks = self
+            .threads
+            .iter()
+            .filter(|thread| thread.pid == pid)
+            .filter_map(|thread| {
+                let registers = thread.call.as_ref()?.registers;
+                let calls = unwind(&mut modules, Memory(thread.tid), registers).into_iter();
+                let own = calls.filter(|(module, _)| modules[*module].path == executable);
+                let lines = own
+                    .flat_map(|(_, address)| symbolizer.own_lines(address))
+                    .collect();
+                Some(Stack {
+                    call: tracee::call_name(registers.number()),
+                    lines,
+                })
+            });
         Some(stacks.collect())
     }
 }

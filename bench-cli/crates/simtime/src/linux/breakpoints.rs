@@ -50,9 +50,22 @@ impl Breakpoints {
         let count = table.sites.len();
         let is_uncovered = coverage.map_or_else(
             || vec![false; count],
-            |all| all.add_module(&table.sites, table.main_library.as_deref(), &table.hosts, &table.map_users),
+            |all| {
+                all.add_module(
+                    &table.sites,
+                    table.main_library.as_deref(),
+                    &table.hosts,
+                    &table.map_users,
+                )
+            },
         );
-        let new = Breakpoints { table, armed_for: None, bias, is_uncovered, armed: BTreeSet::new() };
+        let new = Breakpoints {
+            table,
+            armed_for: None,
+            bias,
+            is_uncovered,
+            armed: BTreeSet::new(),
+        };
         new.update(tid, (0..count).filter(|site| new.is_uncovered[*site]))?;
         Ok(new)
     }
@@ -63,9 +76,12 @@ impl Breakpoints {
             return Ok(());
         }
         let is_python = |path: &Path| {
-            path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"libpython"))
+            path.file_name()
+                .is_some_and(|name| name.as_encoded_bytes().starts_with(b"libpython"))
         };
-        let mut libraries = procfs::modules(tid).into_iter().filter(|(path, _)| is_python(path));
+        let mut libraries = procfs::modules(tid)
+            .into_iter()
+            .filter(|(path, _)| is_python(path));
         if let Some((table, base)) =
             libraries.find_map(|(path, base)| Some((SiteTable::from_file(&path, &[])?, base)))
         {
@@ -89,15 +105,29 @@ impl Breakpoints {
     }
 
     /// Notes that a thread has reached a site, and removes its breakpoints unless it is armed.
-    pub fn on_hit(&mut self, tid: Pid, site: usize, coverage: Option<&Coverage>) -> nix::Result<()> {
+    pub fn on_hit(
+        &mut self,
+        tid: Pid,
+        site: usize,
+        coverage: Option<&Coverage>,
+    ) -> nix::Result<()> {
         if std::mem::take(&mut self.is_uncovered[site]) {
             coverage.inspect(|coverage| coverage.reach(&self.table.sites[site].location));
         }
-        if self.is_armed(site) { Ok(()) } else { self.update(tid, std::iter::once(site)) }
+        if self.is_armed(site) {
+            Ok(())
+        } else {
+            self.update(tid, std::iter::once(site))
+        }
     }
 
     /// Restores a site's instructions while `action` runs.
-    pub fn without<T>(&mut self, tid: Pid, site: usize, action: impl FnOnce() -> T) -> nix::Result<T> {
+    pub fn without<T>(
+        &mut self,
+        tid: Pid,
+        site: usize,
+        action: impl FnOnce() -> T,
+    ) -> nix::Result<T> {
         let armed = self.armed.clone();
         self.arm(tid, &armed - &BTreeSet::from([site]))?;
         let result = action();
@@ -114,9 +144,18 @@ impl Breakpoints {
     fn update(&self, tid: Pid, sites: impl Iterator<Item = usize>) -> nix::Result<()> {
         let patches = sites.flat_map(|site| {
             let is_set = self.is_uncovered[site] || self.is_armed(site);
-            self.table.instructions[site].iter().map(move |(address, original)| {
-                (address.wrapping_add(self.bias), if is_set { &BREAKPOINT[..] } else { &original[..] })
-            })
+            self.table.instructions[site]
+                .iter()
+                .map(move |(address, original)| {
+                    (
+                        address.wrapping_add(self.bias),
+                        if is_set {
+                            &BREAKPOINT[..]
+                        } else {
+                            &original[..]
+                        },
+                    )
+                })
         });
         Memory(tid).patch_code(patches.collect())
     }

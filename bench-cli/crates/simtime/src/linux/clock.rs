@@ -49,7 +49,11 @@ impl Clock {
         let file = memfd_create("simtime", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING)?;
         ftruncate(&file, SHARED_SIZE)?;
         fcntl_add_seals(&file, SealFlags::SHRINK)?;
-        let clock = Clock { shared: SharedWords::map(&file, 0)?, file, start_date };
+        let clock = Clock {
+            shared: SharedWords::map(&file, 0)?,
+            file,
+            start_date,
+        };
         clock.set_wall_clock_offset(0);
         clock.advance_to(now);
         Ok(clock)
@@ -69,22 +73,28 @@ impl Clock {
     }
 
     pub fn now(&self) -> u64 {
-        self.word(MONOTONIC).load(Relaxed).saturating_sub(MONOTONIC_OFFSET)
+        self.word(MONOTONIC)
+            .load(Relaxed)
+            .saturating_sub(MONOTONIC_OFFSET)
     }
 
     /// Returns `CLOCK_REALTIME` minus the simulated time.
     pub fn realtime_offset(&self) -> u64 {
-        self.word(EPOCH).load(Relaxed).wrapping_add(MONOTONIC_OFFSET)
+        self.word(EPOCH)
+            .load(Relaxed)
+            .wrapping_add(MONOTONIC_OFFSET)
     }
 
     /// Moves `CLOCK_REALTIME` this far from its usual value, but not before 1970 or as far the other way.
     pub fn set_wall_clock_offset(&self, nanos: i64) {
         let usual = self.start_date.saturating_sub(MONOTONIC_OFFSET) as i64;
-        self.word(EPOCH).store((usual + nanos.clamp(-usual, usual)) as u64, Relaxed);
+        self.word(EPOCH)
+            .store((usual + nanos.clamp(-usual, usual)) as u64, Relaxed);
     }
 
     pub fn advance_to(&self, time: u64) {
-        self.word(MONOTONIC).fetch_max(time.saturating_add(MONOTONIC_OFFSET), Relaxed);
+        self.word(MONOTONIC)
+            .fetch_max(time.saturating_add(MONOTONIC_OFFSET), Relaxed);
     }
 
     /// Advances the clock by the cost of a slow read, and returns the new time. Used when the running thread
@@ -98,7 +108,10 @@ impl Clock {
     /// time.
     pub fn switch_to(&self, cpu: u32, cpu_times: [u64; 2]) {
         for (index, time) in (CPU_TIME_OFFSETS..).zip(cpu_times) {
-            self.word(index).store(time.wrapping_sub(self.word(MONOTONIC).load(Relaxed)), Relaxed);
+            self.word(index).store(
+                time.wrapping_sub(self.word(MONOTONIC).load(Relaxed)),
+                Relaxed,
+            );
         }
         self.word(READS).store(0, Relaxed);
         self.word(CPU).store(cpu.into(), Relaxed);

@@ -26,7 +26,10 @@ pub struct DescriptorTable(Vec<(i32, Rc<OwnedFd>)>);
 
 impl DescriptorTable {
     pub fn get(&self, fd: i32) -> Option<Rc<OwnedFd>> {
-        self.0.iter().find(|(original, _)| *original == fd).map(|(_, copy)| Rc::clone(copy))
+        self.0
+            .iter()
+            .find(|(original, _)| *original == fd)
+            .map(|(_, copy)| Rc::clone(copy))
     }
 
     pub fn insert(&mut self, fd: i32, copy: OwnedFd) -> Rc<OwnedFd> {
@@ -91,9 +94,17 @@ pub fn poll_into<'a>(
     results: &mut Vec<bool>,
 ) {
     let mut fds = Vec::with_capacity(8);
-    fds.extend(requests.clone().map(|(fd, events)| PollFd::from_borrowed_fd(fd, events)));
+    fds.extend(
+        requests
+            .clone()
+            .map(|(fd, events)| PollFd::from_borrowed_fd(fd, events)),
+    );
     // EINTR means that nothing was ready.
     let _ = poll(&mut fds, Some(&Timespec::default()));
     results.clear();
-    results.extend(fds.iter().zip(requests).map(|(fd, (_, events))| fd.revents().intersects(events)));
+    results.extend(
+        fds.iter()
+            .zip(requests)
+            .map(|(fd, (_, events))| fd.revents().intersects(events)),
+    );
 }

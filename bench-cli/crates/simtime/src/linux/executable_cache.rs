@@ -20,7 +20,12 @@ impl<T: Clone> ExecutableCache<T> {
     pub fn get_or_parse(&self, path: &Path, parse: impl FnOnce(File) -> T) -> io::Result<T> {
         let file = File::open(path)?;
         let metadata = file.metadata()?;
-        let version = (metadata.dev(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec());
+        let version = (
+            metadata.dev(),
+            metadata.ino(),
+            metadata.ctime(),
+            metadata.ctime_nsec(),
+        );
         let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(cache.entry(version).or_insert_with(|| parse(file)).clone())
     }

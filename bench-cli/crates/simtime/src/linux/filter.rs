@@ -3,7 +3,9 @@
 use std::sync::OnceLock;
 
 use bytemuck::{Pod, Zeroable};
-use nix::libc::{self, BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W};
+use nix::libc::{
+    self, BPF_ABS, BPF_JEQ, BPF_JGE, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W,
+};
 
 use super::arch::AUDIT_ARCH;
 use super::memory::{Memory, Ptr};
@@ -28,7 +30,12 @@ const ALLOW: Instruction = instruction(BPF_RET | BPF_K, libc::SECCOMP_RET_ALLOW,
 const TRACE: Instruction = instruction(BPF_RET | BPF_K, libc::SECCOMP_RET_TRACE, 0, 0);
 
 const fn instruction(code: u32, operand: u32, jump_if_true: u8, jump_if_false: u8) -> Instruction {
-    Instruction { code: code as u16, jump_if_true, jump_if_false, operand }
+    Instruction {
+        code: code as u16,
+        jump_if_true,
+        jump_if_false,
+        operand,
+    }
 }
 
 fn load(offset: u32) -> Instruction {
@@ -52,14 +59,25 @@ pub fn write(profile: Profile, memory: Memory, address: u64) -> nix::Result<[u64
     memory.write_slice(fprog.field(16), program)?;
     // Without SPEC_ALLOW, kernels before 5.16 would slow the program down with Spectre mitigations.
     let flags = libc::SECCOMP_FILTER_FLAG_TSYNC | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    Ok([libc::SECCOMP_SET_MODE_FILTER.into(), flags, address, 0, 0, 0])
+    Ok([
+        libc::SECCOMP_SET_MODE_FILTER.into(),
+        flags,
+        address,
+        0,
+        0,
+        0,
+    ])
 }
 
 /// Returns the seccomp filter for a profile. The filter stops the thread at every system call that the table
 /// does not pass through, including unknown ones.
 fn program(profile: Profile) -> &'static [Instruction] {
     static PROGRAMS: [OnceLock<Vec<Instruction>>; 8] = [const { OnceLock::new() }; 8];
-    let Profile { is_go, counts_outputs, tracks_disk } = profile;
+    let Profile {
+        is_go,
+        counts_outputs,
+        tracks_disk,
+    } = profile;
     PROGRAMS[4 * usize::from(tracks_disk) + 2 * usize::from(is_go) + usize::from(counts_outputs)]
         .get_or_init(|| compile(profile))
 }
@@ -67,8 +85,12 @@ fn program(profile: Profile) -> &'static [Instruction] {
 /// Generates the BPF program: one block for each range of system call numbers with the same [`Pass`] rule, in
 /// ascending order.
 fn compile(profile: Profile) -> Vec<Instruction> {
-    let mut program =
-        vec![load(ARCH), instruction(BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH, 1, 0), TRACE, load(NUMBER)];
+    let mut program = vec![
+        load(ARCH),
+        instruction(BPF_JMP | BPF_JEQ | BPF_K, AUDIT_ARCH, 1, 0),
+        TRACE,
+        load(NUMBER),
+    ];
     let rules: Vec<Pass> = table::pass_rules(profile).collect();
     let mut end = 0;
     for range in rules.chunk_by(|a, b| a == b) {
@@ -79,10 +101,22 @@ fn compile(profile: Profile) -> Vec<Instruction> {
             Pass::Never => vec![TRACE],
             Pass::IfEqual(index, value) => vec![argument(index), if_equal(value), ALLOW, TRACE],
             Pass::UnlessEither(index, [first, second]) => {
-                vec![argument(index), if_equal(first), TRACE, if_equal(second), TRACE, ALLOW]
+                vec![
+                    argument(index),
+                    if_equal(first),
+                    TRACE,
+                    if_equal(second),
+                    TRACE,
+                    ALLOW,
+                ]
             }
             Pass::UnlessSet(index, bits) => {
-                vec![argument(index), instruction(BPF_JMP | BPF_JSET | BPF_K, bits, 0, 1), TRACE, ALLOW]
+                vec![
+                    argument(index),
+                    instruction(BPF_JMP | BPF_JSET | BPF_K, bits, 0, 1),
+                    TRACE,
+                    ALLOW,
+                ]
             }
             Pass::IfBelow(index, limit) => vec![argument(index), if_below(limit, 1), ALLOW, TRACE],
         };

@@ -48,17 +48,23 @@ pub struct Memory(pub Pid);
 impl Memory {
     pub fn read<T: Pod>(self, from: Ptr<T>) -> nix::Result<T> {
         let mut value = T::zeroed();
-        self.read_bytes(from.0, bytemuck::bytes_of_mut(&mut value)).map(|()| value)
+        self.read_bytes(from.0, bytemuck::bytes_of_mut(&mut value))
+            .map(|()| value)
     }
 
     /// Reads a value unless the pointer is null.
     pub fn read_optional<T: Pod>(self, from: Ptr<T>) -> nix::Result<Option<T>> {
-        if from.is_null() { Ok(None) } else { self.read(from).map(Some) }
+        if from.is_null() {
+            Ok(None)
+        } else {
+            self.read(from).map(Some)
+        }
     }
 
     pub fn read_slice<T: Pod>(self, from: Ptr<T>, count: usize) -> nix::Result<Vec<T>> {
         let mut values = vec![T::zeroed(); count];
-        self.read_bytes(from.0, bytemuck::cast_slice_mut(&mut values)).map(|()| values)
+        self.read_bytes(from.0, bytemuck::cast_slice_mut(&mut values))
+            .map(|()| values)
     }
 
     /// Reads a path without its terminating null byte.
@@ -79,9 +85,16 @@ impl Memory {
 
     fn read_bytes(self, address: u64, bytes: &mut [u8]) -> nix::Result<()> {
         let len = bytes.len();
-        let remote = [RemoteIoVec { base: address as usize, len }];
+        let remote = [RemoteIoVec {
+            base: address as usize,
+            len,
+        }];
         let read = process_vm_readv(self.0, &mut [IoSliceMut::new(bytes)], &remote)?;
-        if read == len { Ok(()) } else { Err(Errno::EFAULT) }
+        if read == len {
+            Ok(())
+        } else {
+            Err(Errno::EFAULT)
+        }
     }
 
     pub fn write<T: Pod>(self, to: Ptr<T>, value: &T) -> nix::Result<()> {
@@ -90,12 +103,20 @@ impl Memory {
 
     /// Writes a value unless the pointer is null.
     pub fn write_optional<T: Pod>(self, to: Ptr<T>, value: &T) -> nix::Result<()> {
-        if to.is_null() { Ok(()) } else { self.write(to, value) }
+        if to.is_null() {
+            Ok(())
+        } else {
+            self.write(to, value)
+        }
     }
 
     pub fn write_slice<T: Pod>(self, to: Ptr<T>, values: &[T]) -> nix::Result<()> {
         let bytes: &[u8] = bytemuck::cast_slice(values);
-        if self.write_prefix(to.field(0), bytes)? == bytes.len() { Ok(()) } else { Err(Errno::EFAULT) }
+        if self.write_prefix(to.field(0), bytes)? == bytes.len() {
+            Ok(())
+        } else {
+            Err(Errno::EFAULT)
+        }
     }
 
     /// Writes bytes up to the first bad page. Returns their number.
@@ -103,7 +124,10 @@ impl Memory {
         process_vm_writev(
             self.0,
             &[IoSlice::new(bytes)],
-            &[RemoteIoVec { base: to.0 as usize, len: bytes.len() }],
+            &[RemoteIoVec {
+                base: to.0 as usize,
+                len: bytes.len(),
+            }],
         )
     }
 
@@ -112,11 +136,18 @@ impl Memory {
         /// Up to this many patches, ptrace is cheaper than opening the file.
         const MAX_SINGLE_PATCHES: usize = 4;
         let is_bulk = patches.len() > MAX_SINGLE_PATCHES;
-        let file =
-            is_bulk.then(|| File::options().write(true).open(format!("/proc/{}/mem", self.0)).ok()).flatten();
+        let file = is_bulk
+            .then(|| {
+                File::options()
+                    .write(true)
+                    .open(format!("/proc/{}/mem", self.0))
+                    .ok()
+            })
+            .flatten();
         patches.sort_unstable();
         for page in patches.chunk_by(|a, b| a.0 / PAGE_SIZE == b.0 / PAGE_SIZE) {
-            if let (Some(file), Some(&(start, _)), Some((last, bytes))) = (&file, page.first(), page.last())
+            if let (Some(file), Some(&(start, _)), Some((last, bytes))) =
+                (&file, page.first(), page.last())
                 && let Ok(mut code) =
                     self.read_slice(Ptr::<u8>::new(start), (last - start) as usize + bytes.len())
             {
@@ -128,7 +159,8 @@ impl Memory {
                     continue;
                 }
             }
-            page.iter().try_for_each(|(address, bytes)| self.write_code(*address, bytes))?;
+            page.iter()
+                .try_for_each(|(address, bytes)| self.write_code(*address, bytes))?;
         }
         Ok(())
     }
@@ -137,8 +169,11 @@ impl Memory {
     pub fn write_code(self, address: u64, code: &[u8]) -> nix::Result<()> {
         for (address, bytes) in (address..).step_by(8).zip(code.chunks(8)) {
             let address = address as ptrace::AddressType;
-            let mut word =
-                if bytes.len() < 8 { ptrace::read(self.0, address)?.to_ne_bytes() } else { [0; 8] };
+            let mut word = if bytes.len() < 8 {
+                ptrace::read(self.0, address)?.to_ne_bytes()
+            } else {
+                [0; 8]
+            };
             word[..bytes.len()].copy_from_slice(bytes);
             ptrace::write(self.0, address, i64::from_ne_bytes(word))?;
         }

@@ -49,7 +49,9 @@ pub fn check() -> Result<(), Error> {
     program.run(0)?;
     match program.status() {
         Some(_) => Ok(()),
-        None => Err(Error::NotSimulated("a traced shell did not exit".to_owned())),
+        None => Err(Error::NotSimulated(
+            "a traced shell did not exit".to_owned(),
+        )),
     }
 }
 
@@ -57,7 +59,9 @@ pub fn check() -> Result<(), Error> {
 /// programs whose behaviour depends on addresses are then not reproducible.
 pub fn has_fixed_addresses() -> bool {
     // `personality` affects only the calling thread, so try it on a temporary one.
-    std::thread::spawn(|| personality::set(Persona::ADDR_NO_RANDOMIZE).is_ok()).join().unwrap_or(false)
+    std::thread::spawn(|| personality::set(Persona::ADDR_NO_RANDOMIZE).is_ok())
+        .join()
+        .unwrap_or(false)
 }
 
 impl Program {
@@ -65,8 +69,21 @@ impl Program {
     ///
     /// # Errors
     /// If the program cannot be run, or this system does not allow tracing it.
-    pub fn start(command: Command, now: u64, seed: u64, counts_outputs: bool) -> Result<Program, Error> {
-        Program::with_options(command, Options { now, seed, counts_outputs, ..Options::default() })
+    pub fn start(
+        command: Command,
+        now: u64,
+        seed: u64,
+        counts_outputs: bool,
+    ) -> Result<Program, Error> {
+        Program::with_options(
+            command,
+            Options {
+                now,
+                seed,
+                counts_outputs,
+                ..Options::default()
+            },
+        )
     }
 
     /// Starts a program, and holds it before its first instruction.
@@ -162,6 +179,9 @@ impl Program {
 
 impl fmt::Debug for Program {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Program").field("status", &self.0.status).field("threads", &self.0.threads).finish()
+        f.debug_struct("Program")
+            .field("status", &self.0.status)
+            .field("threads", &self.0.threads)
+            .finish()
     }
 }

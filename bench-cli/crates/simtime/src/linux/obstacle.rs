@@ -16,33 +16,49 @@ pub fn check_kernel() -> Result<(), String> {
 }
 
 fn check_release(release: &str) -> Result<(), String> {
-    let mut numbers = release.split(|next: char| !next.is_ascii_digit()).map_while(|part| part.parse().ok());
+    let mut numbers = release
+        .split(|next: char| !next.is_ascii_digit())
+        .map_while(|part| part.parse().ok());
     match numbers.next().zip(numbers.next()) {
-        Some(version) if version < MIN_KERNEL => {
-            Err(format!("it needs Linux {}.{}, and this is {release}", MIN_KERNEL.0, MIN_KERNEL.1))
-        }
+        Some(version) if version < MIN_KERNEL => Err(format!(
+            "it needs Linux {}.{}, and this is {release}",
+            MIN_KERNEL.0, MIN_KERNEL.1
+        )),
         _ => Ok(()),
     }
 }
 
 /// Explains why `PTRACE_TRACEME` was refused.
 pub fn to_ptrace() -> String {
-    explain(&read("/proc/self/status"), &read("/proc/sys/kernel/yama/ptrace_scope"))
+    explain(
+        &read("/proc/self/status"),
+        &read("/proc/sys/kernel/yama/ptrace_scope"),
+    )
 }
 
 fn explain(status: &str, yama_scope: &str) -> String {
-    let is_set =
-        |name| status.lines().filter_map(|line| line.strip_prefix(name)).any(|value| value.trim() != "0");
+    let is_set = |name| {
+        status
+            .lines()
+            .filter_map(|line| line.strip_prefix(name))
+            .any(|value| value.trim() != "0")
+    };
     let cause = match yama_scope.trim() {
         _ if is_set("TracerPid:") => {
             "a debugger or strace already traces this program's children; run it alone"
         }
-        "3" => "Yama forbids ptrace until the next boot; set kernel.yama.ptrace_scope to 1, and reboot",
-        "2" => "Yama reserves ptrace for administrators; sudo sysctl kernel.yama.ptrace_scope=1 allows it",
+        "3" => {
+            "Yama forbids ptrace until the next boot; set kernel.yama.ptrace_scope to 1, and reboot"
+        }
+        "2" => {
+            "Yama reserves ptrace for administrators; sudo sysctl kernel.yama.ptrace_scope=1 allows it"
+        }
         _ if is_set("Seccomp:") => {
             "a seccomp profile refuses ptrace; in Docker or Podman, --security-opt seccomp=unconfined allows it"
         }
-        _ => "a security module such as SELinux or AppArmor refuses ptrace; the audit log names the rule",
+        _ => {
+            "a security module such as SELinux or AppArmor refuses ptrace; the audit log names the rule"
+        }
     };
     cause.to_owned()
 }
@@ -57,8 +73,17 @@ mod tests {
 
     #[test]
     fn only_old_kernels_are_refused() {
-        let releases = ["3.10.0-1160.el7", "4.15.0", "4.18.0-553.el8", "6.10.14-linuxkit", ""];
-        assert_eq!(releases.map(|release| check_release(release).is_ok()), [false, false, true, true, true]);
+        let releases = [
+            "3.10.0-1160.el7",
+            "4.15.0",
+            "4.18.0-553.el8",
+            "6.10.14-linuxkit",
+            "",
+        ];
+        assert_eq!(
+            releases.map(|release| check_release(release).is_ok()),
+            [false, false, true, true, true]
+        );
     }
 
     #[test]
@@ -70,8 +95,10 @@ mod tests {
             (77, 2, "", "strace"),
             (0, 0, "", "SELinux"),
         ] {
-            let text =
-                explain(&format!("TracerPid:\t{tracer}\nSeccomp:\t{seccomp}\nSeccomp_filters:\t1\n"), scope);
+            let text = explain(
+                &format!("TracerPid:\t{tracer}\nSeccomp:\t{seccomp}\nSeccomp_filters:\t1\n"),
+                scope,
+            );
             assert!(text.contains(cause), "{text}");
         }
     }

@@ -33,8 +33,13 @@ pub fn activity(tid: Pid) -> Activity {
     // between. `/proc/TID/syscall` shows a system call only once the thread really sleeps.
     let text = fs::read_to_string(format!("/proc/{tid}/syscall")).unwrap_or_default();
     let mut fields = text.split(' ');
-    let number = fields.next().and_then(|number| number.parse().ok()).filter(|number| *number >= 0);
-    let argument = fields.next().and_then(|argument| hex(argument.trim_start_matches("0x")));
+    let number = fields
+        .next()
+        .and_then(|number| number.parse().ok())
+        .filter(|number| *number >= 0);
+    let argument = fields
+        .next()
+        .and_then(|argument| hex(argument.trim_start_matches("0x")));
     match number.zip(argument) {
         // Check the state again, since the thread may have reached a ptrace-stop between the two reads.
         Some((number, argument)) if state(tid) == Some('S') => Activity::Sleeping(number, argument),
@@ -64,7 +69,10 @@ pub fn signals(tid: Pid) -> Signals {
     let mut bytes = Vec::with_capacity(4096);
     let _ = fs::File::open(format!("/proc/{tid}/status"))
         .and_then(|file| file.take(u64::MAX).read_to_end(&mut bytes));
-    let start = bytes.windows(8).position(|window| window == b"\nSigPnd:").unwrap_or_default();
+    let start = bytes
+        .windows(8)
+        .position(|window| window == b"\nSigPnd:")
+        .unwrap_or_default();
     let text = String::from_utf8_lossy(&bytes[start..]);
     let set = |name| Sigset(field(&text, name).and_then(hex).unwrap_or_default());
     Signals {
@@ -77,7 +85,9 @@ pub fn signals(tid: Pid) -> Signals {
 }
 
 fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
-    text.lines().find_map(|line| line.strip_prefix(name)).map(str::trim)
+    text.lines()
+        .find_map(|line| line.strip_prefix(name))
+        .map(str::trim)
 }
 
 fn hex(text: &str) -> Option<u64> {
@@ -105,9 +115,15 @@ pub fn shared_mappings(tid: Pid, addresses: Range<u64>) -> Vec<(FileId, Range<u6
         let offset = hex(fields.next()?)? + (overlap.start - start);
         let (major, minor) = fields.next()?.split_once(':')?;
         let device = rustix::fs::makedev(hex(major)? as u32, hex(minor)? as u32);
-        Some(((device, fields.next()?.parse().ok()?), offset..offset + (overlap.end - overlap.start)))
+        Some((
+            (device, fields.next()?.parse().ok()?),
+            offset..offset + (overlap.end - overlap.start),
+        ))
     };
-    String::from_utf8_lossy(&bytes).lines().filter_map(parse).collect()
+    String::from_utf8_lossy(&bytes)
+        .lines()
+        .filter_map(parse)
+        .collect()
 }
 
 /// Returns the files with executable mappings, and the address at which each begins.
@@ -132,12 +148,17 @@ pub fn descriptor_path(tid: Pid, fd: i32) -> PathBuf {
 
 /// Returns the ID of a descriptor's file if it is a regular one.
 pub fn regular_file(tid: Pid, fd: i32) -> Option<FileId> {
-    let metadata = fs::metadata(descriptor_path(tid, fd)).ok().filter(fs::Metadata::is_file)?;
+    let metadata = fs::metadata(descriptor_path(tid, fd))
+        .ok()
+        .filter(fs::Metadata::is_file)?;
     Some((metadata.dev(), metadata.ino()))
 }
 
 pub fn descriptors(tid: Pid) -> impl Iterator<Item = i32> {
-    let entries = fs::read_dir(format!("/proc/{tid}/fd")).into_iter().flatten().flatten();
+    let entries = fs::read_dir(format!("/proc/{tid}/fd"))
+        .into_iter()
+        .flatten()
+        .flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
@@ -161,7 +182,9 @@ pub fn position_and_flags(tid: Pid, fd: i32) -> (u64, i32) {
 pub fn epoll_data(tid: Pid, epoll_fd: i32, fd: i32) -> Option<u64> {
     descriptor_info(tid, epoll_fd).lines().find_map(|line| {
         let fields: Vec<&str> = line.split_whitespace().collect();
-        let ["tfd:", target, "events:", _, "data:", data, ..] = fields[..] else { return None };
+        let ["tfd:", target, "events:", _, "data:", data, ..] = fields[..] else {
+            return None;
+        };
         hex(data).filter(|_| target.parse() == Ok(fd))
     })
 }
@@ -170,13 +193,20 @@ pub fn epoll_data(tid: Pid, epoll_fd: i32, fd: i32) -> Option<u64> {
 pub fn auxiliary_vector(pid: Pid) -> impl Fn(u64) -> Option<u64> {
     let bytes = fs::read(format!("/proc/{pid}/auxv")).unwrap_or_default();
     move |key| {
-        let mut pairs = bytes.chunks_exact(16).map(bytemuck::pod_read_unaligned::<[u64; 2]>);
-        pairs.find(|[found, _]| *found == key).map(|[_, value]| value)
+        let mut pairs = bytes
+            .chunks_exact(16)
+            .map(bytemuck::pod_read_unaligned::<[u64; 2]>);
+        pairs
+            .find(|[found, _]| *found == key)
+            .map(|[_, value]| value)
     }
 }
 
 /// Returns whether a descriptor is an anonymous inode of a kind, such as `[signalfd]`.
 pub fn is_anonymous(tid: Pid, fd: i32, kind: &str) -> bool {
     let target = fs::read_link(descriptor_path(tid, fd)).unwrap_or_default();
-    target.to_str().and_then(|target| target.strip_prefix("anon_inode:")) == Some(kind)
+    target
+        .to_str()
+        .and_then(|target| target.strip_prefix("anon_inode:"))
+        == Some(kind)
 }

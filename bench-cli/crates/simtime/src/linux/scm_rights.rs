@@ -11,8 +11,8 @@ use nix::libc;
 use nix::unistd::Pid;
 use rustix::net::sockopt::set_socket_passcred;
 use rustix::net::{
-    AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SocketAddrUnix, SocketFlags,
-    SocketType, bind, getsockname, recvmsg, socket_with,
+    AddressFamily, RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SocketAddrUnix,
+    SocketFlags, SocketType, bind, getsockname, recvmsg, socket_with,
 };
 use syscalls::Sysno;
 
@@ -39,7 +39,12 @@ const _: () = assert!(size_of::<Request>() as u64 <= TRANSFER_SIZE);
 
 /// Returns a descriptor for the same open file description as `fd`, or `None` if `fd` is not open. The thread
 /// belongs to process `pid`, and is in a seccomp stop with these registers.
-pub fn copy(tracee: Tracee, pid: Pid, registers: Registers, fd: i32) -> Result<Option<OwnedFd>, TraceError> {
+pub fn copy(
+    tracee: Tracee,
+    pid: Pid,
+    registers: Registers,
+    fd: i32,
+) -> Result<Option<OwnedFd>, TraceError> {
     let (receiver, address) = listen().map_err(errno)?;
     let request: Ptr<Request> = Ptr::new(tracee.transfer_area());
     let at = |offset: usize| request.0 + offset as u64;
@@ -61,11 +66,31 @@ pub fn copy(tracee: Tracee, pid: Pid, registers: Registers, fd: i32) -> Result<O
         _ => Ok(Ok(())),
     };
     // Seccomp profiles check the first argument of `socket`, and on aarch64 they see that of the replaced call.
-    call(Sysno::socketpair, [libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, sockets, 0, 0])??;
+    call(
+        Sysno::socketpair,
+        [
+            libc::AF_UNIX as u64,
+            libc::SOCK_DGRAM as u64,
+            0,
+            sockets,
+            0,
+            0,
+        ],
+    )??;
     let pair = tracee.memory().read(Ptr::<[i32; 2]>::new(sockets))?;
     let sent = match pair.contains(&fd) {
         true => Err(Errno::EBADF),
-        false => call(Sysno::sendmsg, [pair[0] as u64, request.0, libc::MSG_DONTWAIT as u64, 0, 0, 0])?,
+        false => call(
+            Sysno::sendmsg,
+            [
+                pair[0] as u64,
+                request.0,
+                libc::MSG_DONTWAIT as u64,
+                0,
+                0,
+                0,
+            ],
+        )?,
     };
     for socket in pair {
         call(Sysno::close, [socket as u64, 0, 0, 0, 0, 0])??;
@@ -78,12 +103,19 @@ pub fn copy(tracee: Tracee, pid: Pid, registers: Registers, fd: i32) -> Result<O
 
 /// Returns a socket with an abstract name that the kernel has chosen, and its `sockaddr_un`.
 fn listen() -> rustix::io::Result<(OwnedFd, [u8; 8])> {
-    let socket = socket_with(AddressFamily::UNIX, SocketType::DGRAM, SocketFlags::CLOEXEC, None)?;
+    let socket = socket_with(
+        AddressFamily::UNIX,
+        SocketType::DGRAM,
+        SocketFlags::CLOEXEC,
+        None,
+    )?;
     set_socket_passcred(&socket, true)?;
     bind(&socket, &SocketAddrUnix::new_unnamed())?;
     let bound = SocketAddrUnix::try_from(getsockname(&socket)?)?;
     // See "Autobind feature" in unix(7).
-    let Some(&[a, b, c, d, e]) = bound.abstract_name() else { return Err(rustix::io::Errno::INVAL) };
+    let Some(&[a, b, c, d, e]) = bound.abstract_name() else {
+        return Err(rustix::io::Errno::INVAL);
+    };
     let [low, high] = (libc::AF_UNIX as u16).to_ne_bytes();
     Ok((socket, [low, high, 0, a, b, c, d, e]))
 }
@@ -91,10 +123,16 @@ fn listen() -> rustix::io::Result<(OwnedFd, [u8; 8])> {
 /// Takes the descriptor that `sender` has sent. Any process can write to an abstract socket.
 fn receive(socket: &OwnedFd, sender: Pid) -> nix::Result<OwnedFd> {
     loop {
-        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmCredentials(1), ScmRights(1))];
+        let mut space =
+            [MaybeUninit::uninit(); rustix::cmsg_space!(ScmCredentials(1), ScmRights(1))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
-        recvmsg(socket, &mut [], &mut control, RecvFlags::DONTWAIT | RecvFlags::CMSG_CLOEXEC)
-            .map_err(errno)?;
+        recvmsg(
+            socket,
+            &mut [],
+            &mut control,
+            RecvFlags::DONTWAIT | RecvFlags::CMSG_CLOEXEC,
+        )
+        .map_err(errno)?;
         let (mut is_from_sender, mut copy) = (false, None);
         for message in control.drain() {
             match message {

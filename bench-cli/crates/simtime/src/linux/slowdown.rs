@@ -11,7 +11,12 @@ const PROBES: usize = 20;
 const MAX_SLOWDOWN: f64 = 50.0;
 
 static SLOWDOWN: LazyLock<f64> = LazyLock::new(|| {
-    let used = || ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default();
+    let used = || {
+        ClockId::CLOCK_THREAD_CPUTIME_ID
+            .now()
+            .map(Duration::from)
+            .unwrap_or_default()
+    };
     let probe = |_| {
         let before = used();
         let _ = std::fs::read("/proc/self/stat");
@@ -19,7 +24,11 @@ static SLOWDOWN: LazyLock<f64> = LazyLock::new(|| {
     };
     let fastest = (0..PROBES).map(probe).min().unwrap_or_default();
     // The threshold is generous, so scale against a quarter of it.
-    if fastest > USUAL_PROBE { (4.0 * fastest.div_duration_f64(USUAL_PROBE)).min(MAX_SLOWDOWN) } else { 1.0 }
+    if fastest > USUAL_PROBE {
+        (4.0 * fastest.div_duration_f64(USUAL_PROBE)).min(MAX_SLOWDOWN)
+    } else {
+        1.0
+    }
 });
 
 /// Returns how long this machine may take for what a usual one does within `limit`.

@@ -45,7 +45,10 @@ impl Stdio {
         let (stdin_reader, stdin) = pipe()?;
         let (stdout, stdout_writer) = pipe()?;
         let (stderr, stderr_writer) = pipe()?;
-        command.stdin(stdin_reader).stdout(stdout_writer).stderr(stderr_writer);
+        command
+            .stdin(stdin_reader)
+            .stdout(stdout_writer)
+            .stderr(stderr_writer);
         for pipe in [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()] {
             ioctl_fionbio(pipe, true)?;
         }
@@ -100,7 +103,9 @@ impl Stdio {
     }
 
     pub fn has_captured_stdout(&self) -> bool {
-        [&self.captured, &self.spilled].iter().any(|streams| !streams[Stream::Stdout as usize].is_empty())
+        [&self.captured, &self.spilled]
+            .iter()
+            .any(|streams| !streams[Stream::Stdout as usize].is_empty())
     }
 
     /// Dates the captured output, and keeps all output so far before any later one.
@@ -125,9 +130,16 @@ impl Stdio {
             return;
         }
         self.has_written_stdout |= stream == Stream::Stdout;
-        match self.output[self.turn..].iter_mut().find(|output| (output.at, output.stream) == (at, stream)) {
+        match self.output[self.turn..]
+            .iter_mut()
+            .find(|output| (output.at, output.stream) == (at, stream))
+        {
             Some(output) => output.bytes.extend_from_slice(bytes),
-            None => self.output.push(Output { at, stream, bytes: bytes.to_vec() }),
+            None => self.output.push(Output {
+                at,
+                stream,
+                bytes: bytes.to_vec(),
+            }),
         }
     }
 
@@ -141,7 +153,8 @@ impl Stdio {
         let id = |stat: Stat| (stat.st_dev, stat.st_ino);
         let mut pipes = (0..).zip([self.stdin.as_fd()].into_iter().chain(self.readers()));
         pipes.all(|(fd, pipe)| {
-            stat(procfs::descriptor_path(tid, fd)).is_ok_and(|own| fstat(pipe).map(id) == Ok(id(own)))
+            stat(procfs::descriptor_path(tid, fd))
+                .is_ok_and(|own| fstat(pipe).map(id) == Ok(id(own)))
         })
     }
 
@@ -157,7 +170,9 @@ impl Stdio {
         for (pipe, spilled) in self.readers.iter().zip(&mut self.spilled) {
             while spilled.len() <= MAX_OUTPUT {
                 spilled.reserve(PIPE_CAPACITY);
-                let Ok(count @ 1..) = read(pipe, spare_capacity(spilled)) else { break };
+                let Ok(count @ 1..) = read(pipe, spare_capacity(spilled)) else {
+                    break;
+                };
                 total += count;
             }
         }
@@ -177,10 +192,14 @@ impl Stdio {
             total += spilled.len();
             self.add_output(now, stream, &spilled);
         }
-        for stream in [Stream::Stdout, Stream::Stderr].into_iter().filter(|stream| selected[*stream as usize])
+        for stream in [Stream::Stdout, Stream::Stderr]
+            .into_iter()
+            .filter(|stream| selected[*stream as usize])
         {
             // One read takes a full pipe, unless the program has enlarged it.
-            while let Ok(count @ 1..) = read(&self.readers[stream as usize], spare_capacity(&mut buffer)) {
+            while let Ok(count @ 1..) =
+                read(&self.readers[stream as usize], spare_capacity(&mut buffer))
+            {
                 total += count;
                 self.add_output(now, stream, &buffer);
                 buffer.clear();
@@ -190,12 +209,18 @@ impl Stdio {
             }
         }
         self.buffer = buffer;
-        ensure_within_limit(self.output[self.turn..].iter().map(|output| output.bytes.len()).sum())?;
+        ensure_within_limit(
+            self.output[self.turn..]
+                .iter()
+                .map(|output| output.bytes.len())
+                .sum(),
+        )?;
         Ok(total)
     }
 
     pub fn take_output(&mut self) -> Vec<Output> {
-        self.output[std::mem::take(&mut self.turn)..].sort_by_key(|output| (output.at, output.stream));
+        self.output[std::mem::take(&mut self.turn)..]
+            .sort_by_key(|output| (output.at, output.stream));
         std::mem::take(&mut self.output)
     }
 }
@@ -203,7 +228,9 @@ impl Stdio {
 fn ensure_within_limit(bytes: usize) -> Result<(), Error> {
     if bytes > MAX_OUTPUT {
         let limit = MAX_OUTPUT >> 20;
-        return Err(Error::NotSimulated(format!("it writes more than {limit} MiB without waiting")));
+        return Err(Error::NotSimulated(format!(
+            "it writes more than {limit} MiB without waiting"
+        )));
     }
     Ok(())
 }

@@ -57,7 +57,11 @@ pub struct Registration {
 /// An entry of the log.
 pub enum Record<'a> {
     Write(Stream, &'a [u8]),
-    Wait { from: u64, until: u64, has_input: bool },
+    Wait {
+        from: u64,
+        until: u64,
+        has_input: bool,
+    },
 }
 
 pub struct SyscallBuffer {
@@ -72,7 +76,12 @@ pub struct SyscallBuffer {
 
 impl SyscallBuffer {
     pub fn new(shared: SharedWords<{ SIZE / 8 }>) -> SyscallBuffer {
-        SyscallBuffer { shared, delays: 0, log: 0, scratch: Vec::new() }
+        SyscallBuffer {
+            shared,
+            delays: 0,
+            log: 0,
+            scratch: Vec::new(),
+        }
     }
 
     fn get(&self, index: usize) -> usize {
@@ -106,7 +115,9 @@ impl SyscallBuffer {
             end = self.put(end, input);
         }
         self.delays = ahead.timer_delays.len().min(MAX_DELAYS);
-        for (index, delay) in (DELAYS_LEFT + 1..).zip(ahead.timer_delays[..self.delays].iter().rev()) {
+        for (index, delay) in
+            (DELAYS_LEFT + 1..).zip(ahead.timer_delays[..self.delays].iter().rev())
+        {
             self.set(index, MAX_TIME.min(*delay));
         }
         self.set(DELAYS_LEFT, self.delays as u64);
@@ -151,28 +162,59 @@ impl SyscallBuffer {
     /// The program can write to the buffer, so its positions are checked.
     pub fn deactivate(&mut self, mut on_record: impl FnMut(Record<'_>)) -> Vec<u8> {
         self.set(ACTIVE, 0);
-        let (unread_at, unread, log_end) = (self.get(UNREAD_AT), self.get(UNREAD), self.get(LOG_END));
+        let (unread_at, unread, log_end) =
+            (self.get(UNREAD_AT), self.get(UNREAD), self.get(LOG_END));
         let words = self.shared.words();
         let load = |word: &AtomicU64| word.load(Relaxed);
         self.scratch.clear();
-        self.scratch.extend(words.get(self.log..log_end / 8).unwrap_or_default().iter().map(load));
+        self.scratch.extend(
+            words
+                .get(self.log..log_end / 8)
+                .unwrap_or_default()
+                .iter()
+                .map(load),
+        );
         let mut log = &self.scratch[..];
         loop {
             log = match *log {
-                [kind @ (WOKEN_BY_INPUT | WOKEN_BY_TIMEOUT), from, until, ref rest @ ..] => {
-                    let [from, until] = [from, until].map(|time| time.saturating_sub(MONOTONIC_OFFSET));
-                    on_record(Record::Wait { from, until, has_input: kind == WOKEN_BY_INPUT });
+                [
+                    kind @ (WOKEN_BY_INPUT | WOKEN_BY_TIMEOUT),
+                    from,
+                    until,
+                    ref rest @ ..,
+                ] => {
+                    let [from, until] =
+                        [from, until].map(|time| time.saturating_sub(MONOTONIC_OFFSET));
+                    on_record(Record::Wait {
+                        from,
+                        until,
+                        has_input: kind == WOKEN_BY_INPUT,
+                    });
                     rest
                 }
                 [fd @ (1 | 2), length, ref rest @ ..] if length <= size_of_val(rest) as u64 => {
-                    let stream = if fd == 1 { Stream::Stdout } else { Stream::Stderr };
-                    on_record(Record::Write(stream, &bytemuck::cast_slice(rest)[..length as usize]));
+                    let stream = if fd == 1 {
+                        Stream::Stdout
+                    } else {
+                        Stream::Stderr
+                    };
+                    on_record(Record::Write(
+                        stream,
+                        &bytemuck::cast_slice(rest)[..length as usize],
+                    ));
                     &rest[length.div_ceil(8) as usize..]
                 }
                 _ => break,
             };
         }
-        let bytes = words.iter().skip(unread_at / 8).flat_map(|word| load(word).to_ne_bytes());
-        if unread == 0 { Vec::new() } else { bytes.skip(unread_at % 8).take(unread).collect() }
+        let bytes = words
+            .iter()
+            .skip(unread_at / 8)
+            .flat_map(|word| load(word).to_ne_bytes());
+        if unread == 0 {
+            Vec::new()
+        } else {
+            bytes.skip(unread_at % 8).take(unread).collect()
+        }
     }
 }

@@ -43,7 +43,9 @@ pub enum Stop {
 
 impl From<WaitStatus> for Stop {
     fn from(status: WaitStatus) -> Stop {
-        let Some(signal) = status.stopping_signal() else { return Stop::Exited(status.as_raw()) };
+        let Some(signal) = status.stopping_signal() else {
+            return Stop::Exited(status.as_raw());
+        };
         match status.as_raw() >> 16 {
             libc::PTRACE_EVENT_SECCOMP => Stop::Seccomp,
             libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK => Stop::Clone,
@@ -75,12 +77,18 @@ impl From<Errno> for TraceError {
 
 impl TraceError {
     pub fn blocked_in(number: i64) -> TraceError {
-        TraceError::Unsupported(format!("it blocks in {}, which is not simulated", call_name(number)))
+        TraceError::Unsupported(format!(
+            "it blocks in {}, which is not simulated",
+            call_name(number)
+        ))
     }
 }
 
 pub fn call_name(number: i64) -> String {
-    Sysno::new(number as usize).map_or_else(|| format!("system call {number}"), |call| call.name().to_owned())
+    Sysno::new(number as usize).map_or_else(
+        || format!("system call {number}"),
+        |call| call.name().to_owned(),
+    )
 }
 
 /// Waits for a thread's next stop. Returns `None` if the watchdog interrupted the wait.
@@ -204,7 +212,12 @@ impl Tracee {
 
     /// Executes a system call in a thread that is in a seccomp stop with these registers. Afterwards the
     /// thread is in such a stop again, with the same registers. Returns the raw result.
-    pub fn inject(self, registers: Registers, number: Sysno, arguments: [u64; 6]) -> Result<i64, TraceError> {
+    pub fn inject(
+        self,
+        registers: Registers,
+        number: Sysno,
+        arguments: [u64; 6],
+    ) -> Result<i64, TraceError> {
         let result = self.run_to_trap(registers.with_call(number, arguments), registers)?;
         registers.set(self.tid)?;
         Ok(result)
@@ -217,7 +230,9 @@ impl Tracee {
 
     fn run_to_trap(self, registers: Registers, original: Registers) -> Result<i64, TraceError> {
         with_signals_blocked(self.tid, || {
-            registers.returning_to_trap(self.code + arch::TRAP_OFFSET, original).set(self.tid)?;
+            registers
+                .returning_to_trap(self.code + arch::TRAP_OFFSET, original)
+                .set(self.tid)?;
             let mut has_stop_signal = false;
             loop {
                 sys::resume(self.tid, 0)?;

@@ -33,10 +33,19 @@ impl Watchdog {
             }
             catch_watchdog_signal()?;
             let thread_id = gettid().as_raw();
-            let notify = SigevNotify::SigevThreadId { signal: WATCHDOG_SIGNAL, thread_id, si_value: 0 };
+            let notify = SigevNotify::SigevThreadId {
+                signal: WATCHDOG_SIGNAL,
+                thread_id,
+                si_value: 0,
+            };
             let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, SigEvent::new(notify))?;
-            timer.set(Expiration::Interval(TimeSpec::from(scaled(INTERVAL))), TimerSetTimeFlags::empty())?;
-            let watchdog = Rc::new(Watchdog { timer: RefCell::new(timer) });
+            timer.set(
+                Expiration::Interval(TimeSpec::from(scaled(INTERVAL))),
+                TimerSetTimeFlags::empty(),
+            )?;
+            let watchdog = Rc::new(Watchdog {
+                timer: RefCell::new(timer),
+            });
             *shared = Rc::downgrade(&watchdog);
             Ok(watchdog)
         })
@@ -45,9 +54,9 @@ impl Watchdog {
     /// Brings the next tick forward.
     pub fn hurry(&self) {
         let [first, interval] = [SHORT_INTERVAL, INTERVAL].map(|time| TimeSpec::from(scaled(time)));
-        let _ = self
-            .timer
-            .borrow_mut()
-            .set(Expiration::IntervalDelayed(first, interval), TimerSetTimeFlags::empty());
+        let _ = self.timer.borrow_mut().set(
+            Expiration::IntervalDelayed(first, interval),
+            TimerSetTimeFlags::empty(),
+        );
     }
 }

@@ -19,8 +19,11 @@ pub fn has(tool: &str) -> bool {
 
 /// Builds a position-independent Go executable. On x86-64 the linker alone can do that, whereas `go build
 /// -buildmode=pie` would compile the standard library a second time.
-pub const GO_PIE: &str =
-    if cfg!(target_arch = "x86_64") { "go build -ldflags=-buildmode=pie" } else { "go build -buildmode=pie" };
+pub const GO_PIE: &str = if cfg!(target_arch = "x86_64") {
+    "go build -ldflags=-buildmode=pie"
+} else {
+    "go build -buildmode=pie"
+};
 
 /// An executable that is removed after its test.
 pub struct Built(PathBuf);
@@ -31,10 +34,16 @@ impl Built {
         // Concurrent builds would each compile Go's standard library, if it is not in the cache yet.
         static GO: Mutex<()> = Mutex::new(());
         let _turn = compiler.starts_with("go ").then(|| GO.lock());
-        let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
+        let path =
+            Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
         let mut words = compiler.split(' ');
         let mut command = Command::new(words.next().expect("a compiler"));
-        command.args(words).arg("-o").arg(&path).arg(source).current_dir(crate::SOURCES);
+        command
+            .args(words)
+            .arg("-o")
+            .arg(&path)
+            .arg(source)
+            .current_dir(crate::SOURCES);
         assert!(command.status().expect("a compiler").success());
         if compiler == GO_PIE {
             const ET_DYN: u8 = 3;

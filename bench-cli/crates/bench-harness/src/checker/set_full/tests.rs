@@ -108,13 +108,22 @@ fn history_of(steps: &[(u8, Step)]) -> History {
             (Step::Add(value), None) => {
                 let element = history.element(&Value::Int((*value).into()));
                 // Every third value never reaches the other node.
-                let reached = if value % 3 == 0 { &logs[..1] } else { &logs[..] };
+                let reached = if value % 3 == 0 {
+                    &logs[..1]
+                } else {
+                    &logs[..]
+                };
                 for &log in reached {
                     if !history.log(log).contains(&element) {
                         history.extend_log(log, [element]);
                     }
                 }
-                (OpType::Invoke, Function::Broadcast, OpValue::Element(element), index)
+                (
+                    OpType::Invoke,
+                    Function::Broadcast,
+                    OpValue::Element(element),
+                    index,
+                )
             }
             (Step::Read, None) => (OpType::Invoke, Function::Read, OpValue::Nil, index),
             (Step::Succeed(list), Some((invocation, Function::Read, _))) => {
@@ -124,8 +133,12 @@ fn history_of(steps: &[(u8, Step)]) -> History {
             (Step::Succeed(_), Some((invocation, function, value))) => {
                 (OpType::Ok, function, value, invocation)
             }
-            (Step::Fail, Some((invocation, function, value))) => (OpType::Fail, function, value, invocation),
-            (Step::Crash, Some((invocation, function, value))) => (OpType::Info, function, value, invocation),
+            (Step::Fail, Some((invocation, function, value))) => {
+                (OpType::Fail, function, value, invocation)
+            }
+            (Step::Crash, Some((invocation, function, value))) => {
+                (OpType::Info, function, value, invocation)
+            }
             _ => continue,
         };
         pending[thread] = (kind == OpType::Invoke).then(|| (index, function, value.clone()));
@@ -133,23 +146,42 @@ fn history_of(steps: &[(u8, Step)]) -> History {
             numbers[thread] += 5;
         }
         let time = time as u64 * 700_000;
-        history.push(Op { time, process, kind, function, value, is_final: false, failure: None, invocation });
+        history.push(Op {
+            time,
+            process,
+            kind,
+            function,
+            value,
+            is_final: false,
+            failure: None,
+            invocation,
+        });
     }
     history
 }
 
-fn read_value(history: &mut History, process: Process, log: crate::history::LogId, list: &List) -> OpValue {
+fn read_value(
+    history: &mut History,
+    process: Process,
+    log: crate::history::LogId,
+    list: &List,
+) -> OpValue {
     let length = history.log(log).len();
     let share = |per_cent: u8| length * usize::from(per_cent) / 100;
     OpValue::Read(match list {
-        List::Recorded(per_cent) => crate::history::ReadValue { log, len: share(*per_cent) as u32 },
+        List::Recorded(per_cent) => crate::history::ReadValue {
+            log,
+            len: share(*per_cent) as u32,
+        },
         List::Prefix(per_cent) => {
             let elements = history.log(log)[..share(*per_cent)].to_vec();
             history.add_read(process, &elements)
         }
         List::Any(values) => {
-            let elements: Vec<Element> =
-                values.iter().map(|&value| history.element(&Value::Int(value.into()))).collect();
+            let elements: Vec<Element> = values
+                .iter()
+                .map(|&value| history.element(&Value::Int(value.into())))
+                .collect();
             history.add_read(process, &elements)
         }
         List::Nil => return OpValue::Nil,
@@ -179,12 +211,20 @@ fn worked(events: &[(u64, u32, OpType, What)]) -> History {
         }
         let client = Process::Client(*process);
         let (function, value) = match what {
-            What::Add(value) => (Function::Broadcast, OpValue::Element(history.element(&Value::Int(*value)))),
+            What::Add(value) => (
+                Function::Broadcast,
+                OpValue::Element(history.element(&Value::Int(*value))),
+            ),
             What::Read => (Function::Read, OpValue::Nil),
             What::Saw(values) => {
-                let elements: Vec<Element> =
-                    values.iter().map(|&value| history.element(&Value::Int(value))).collect();
-                (Function::Read, OpValue::Read(history.add_read(client, &elements)))
+                let elements: Vec<Element> = values
+                    .iter()
+                    .map(|&value| history.element(&Value::Int(value)))
+                    .collect();
+                (
+                    Function::Read,
+                    OpValue::Read(history.add_read(client, &elements)),
+                )
             }
         };
         history.push(Op {
@@ -222,8 +262,16 @@ fn a_value_missed_after_it_was_known_is_stale_until_then() {
     ]);
     let seven = Element::from_int(7).expect("a small number");
     let result = check(&history);
-    assert_eq!((result.validity, result.stable, &result.stale[..]), (Validity::Valid, 1, &[seven][..]));
-    let stale = Stale { element: seven, stable_latency: 290, known: 1, last_absent: Some(2) };
+    assert_eq!(
+        (result.validity, result.stable, &result.stale[..]),
+        (Validity::Valid, 1, &[seven][..])
+    );
+    let stale = Stale {
+        element: seven,
+        stable_latency: 290,
+        known: 1,
+        last_absent: Some(2),
+    };
     assert_eq!(result.worst_stale, [stale]);
 }
 
@@ -252,14 +300,26 @@ fn a_value_that_is_missed_only_while_it_is_added_was_never_read() {
         (20, 0, Done, Add(1)),
     ]);
     let result = check(&history);
-    assert_eq!((result.validity, result.never_read.len()), (Validity::Unknown, 1));
-    assert_eq!((result.stable_latencies, result.lost_latencies), (None, None));
+    assert_eq!(
+        (result.validity, result.never_read.len()),
+        (Validity::Unknown, 1)
+    );
+    assert_eq!(
+        (result.stable_latencies, result.lost_latencies),
+        (None, None)
+    );
 }
 
 #[test]
 fn quantiles_are_order_statistics() {
     assert_eq!(Quantiles::of(&mut []), None);
     let mut values: Vec<u64> = (0..200).rev().collect();
-    let expected = Quantiles { min: 0, median: 100, p95: 190, p99: 198, max: 199 };
+    let expected = Quantiles {
+        min: 0,
+        median: 100,
+        p95: 190,
+        p99: 198,
+        max: 199,
+    };
     assert_eq!(Quantiles::of(&mut values), Some(expected));
 }

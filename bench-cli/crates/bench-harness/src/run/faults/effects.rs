@@ -34,9 +34,15 @@ pub(in crate::run) enum Effect {
 impl<P: Payload> Run<P> {
     /// Returns the time of the next effect or of the release of a delayed message, or [`Time::NEVER`].
     pub(in crate::run) fn next_effect(&self) -> Time {
-        let first = self.faults.effects.first_key_value().filter(|_| self.is_nemesis_free());
+        let first = self
+            .faults
+            .effects
+            .first_key_value()
+            .filter(|_| self.is_nemesis_free());
         let effect = first.map_or(Time::NEVER, |((at, _), _)| *at);
-        effect.min(self.network.next_release()).min(self.services.next_release())
+        effect
+            .min(self.network.next_release())
+            .min(self.services.next_release())
     }
 
     /// Returns whether an effect, a delayed message or a restart has yet to end.
@@ -47,7 +53,11 @@ impl<P: Payload> Run<P> {
     /// Applies the effects that are due.
     pub(in crate::run) fn apply_effects(&mut self, now: Time) {
         while self.is_nemesis_free()
-            && let Some(due) = self.faults.effects.first_entry().filter(|entry| entry.key().0 <= now)
+            && let Some(due) = self
+                .faults
+                .effects
+                .first_entry()
+                .filter(|entry| entry.key().0 <= now)
         {
             let effect = due.remove();
             self.apply(now, effect);
@@ -65,11 +75,15 @@ impl<P: Payload> Run<P> {
                 self.cut(now, links, duration);
             }
             Effect::Heal(links) => self.heal_links(now, &links),
-            Effect::Kill(node, downtime, loss) => self.kill_for(now, node, downtime, loss, Run::kill_process),
+            Effect::Kill(node, downtime, loss) => {
+                self.kill_for(now, node, downtime, loss, Run::kill_process)
+            }
             Effect::Restart(node) => self.restart_node(now, node),
             Effect::Pause(node, duration) => self.pause_node(now, node, duration),
             Effect::Resume(node) => self.resume_node(now, node),
-            Effect::Clock(node, offset_ms) => self.faults.clock_changes.push_back((node, offset_ms)),
+            Effect::Clock(node, offset_ms) => {
+                self.faults.clock_changes.push_back((node, offset_ms))
+            }
             Effect::Nemesis(step) => self.perform(now, step),
         }
     }
@@ -77,7 +91,12 @@ impl<P: Payload> Run<P> {
     /// Returns the links between `side` and the other nodes, in both directions.
     pub(in crate::run) fn links_around(&self, side: &[NodeId]) -> Vec<Link> {
         let others = self.nodes().filter(|node| !side.contains(node));
-        others.flat_map(|other| side.iter().flat_map(move |&node| [(node, other), (other, node)])).collect()
+        others
+            .flat_map(|other| {
+                side.iter()
+                    .flat_map(move |&node| [(node, other), (other, node)])
+            })
+            .collect()
     }
 
     fn cut(&mut self, now: Time, mut links: Vec<Link>, duration: Duration) {
@@ -90,7 +109,9 @@ impl<P: Payload> Run<P> {
 
     fn heal_all(&mut self, now: Time) {
         // A pending heal would otherwise end a later cut of the same link.
-        self.faults.effects.retain(|_, effect| !matches!(effect, Effect::Heal(_)));
+        self.faults
+            .effects
+            .retain(|_, effect| !matches!(effect, Effect::Heal(_)));
         if !self.network.cut_links.is_empty() {
             self.stop_partition(now);
         }
@@ -145,7 +166,9 @@ impl<P: Payload> Run<P> {
     }
 
     fn resume_node(&mut self, now: Time, node: NodeId) {
-        let is_over = self.faults.nodes[node.index()].paused_until.is_some_and(|until| until <= now);
+        let is_over = self.faults.nodes[node.index()]
+            .paused_until
+            .is_some_and(|until| until <= now);
         if is_over && self.set_paused(node, false) {
             self.record_process(now, Function::Resume, node, "resumed");
         }

@@ -102,7 +102,10 @@ pub(super) struct FaultState {
 
 impl FaultState {
     pub(super) fn new(nodes: usize) -> FaultState {
-        FaultState { nodes: vec![NodeState::default(); nodes], ..FaultState::default() }
+        FaultState {
+            nodes: vec![NodeState::default(); nodes],
+            ..FaultState::default()
+        }
     }
 
     pub(super) fn schedule(&mut self, at: Time, effect: Effect) {
@@ -163,7 +166,13 @@ impl<P: Payload> Run<P> {
     }
 
     /// Handles a restarted node's reply to `init`. `is_ok` is false after an error or a timeout.
-    pub(super) fn handle_restart_answer(&mut self, now: Time, node: NodeId, client: ClientId, is_ok: bool) {
+    pub(super) fn handle_restart_answer(
+        &mut self,
+        now: Time,
+        node: NodeId,
+        client: ClientId,
+        is_ok: bool,
+    ) {
         self.close_client(client);
         self.set_boot(node, Boot::Done);
         match &mut self.faults.starting {
@@ -171,7 +180,8 @@ impl<P: Payload> Run<P> {
             Some(starting) => starting.results[node.index()] = "init-failed",
             None => {
                 let result = self.results_value([(node, "init-failed")]);
-                self.history.set_value(self.faults.nodes[node.index()].start_event, result);
+                self.history
+                    .set_value(self.faults.nodes[node.index()].start_event, result);
             }
         }
         self.complete_start(now);
@@ -180,7 +190,9 @@ impl<P: Payload> Run<P> {
     /// Sets the node's restart state. If a client was still waiting for the node's reply to `init`, it stops
     /// waiting.
     fn set_boot(&mut self, node: NodeId, boot: Boot) {
-        if let Boot::Init(client) = std::mem::replace(&mut self.faults.nodes[node.index()].boot, boot) {
+        if let Boot::Init(client) =
+            std::mem::replace(&mut self.faults.nodes[node.index()].boot, boot)
+        {
             self.abandon_request(client);
         }
     }
@@ -203,13 +215,20 @@ impl<P: Payload> Run<P> {
 
     /// Makes a dead node lose what it has not synced.
     fn cut_power(&mut self, now: Time, node: NodeId) {
-        self.faults.nodes[node.index()].power_loss.get_or_insert(now);
+        self.faults.nodes[node.index()]
+            .power_loss
+            .get_or_insert(now);
     }
 
     fn start_process(&mut self, node: NodeId) {
         let state = &mut self.faults.nodes[node.index()];
         let (restarts, power_loss) = (state.restarts + 1, state.power_loss);
-        *state = NodeState { boot: Boot::Launching, restarts, power_loss, ..NodeState::default() };
+        *state = NodeState {
+            boot: Boot::Launching,
+            restarts,
+            power_loss,
+            ..NodeState::default()
+        };
         self.faults.actions.push_back((node, ProcessAction::Start));
     }
 
@@ -261,13 +280,22 @@ impl<P: Payload> Run<P> {
 
     /// Records a partition that consists of all cut links.
     fn record_cuts(&mut self, now: Time) {
-        let dropped =
-            |dest| self.nodes().filter(|&src| self.faults.cuts.contains_key(&(src, dest))).collect();
+        let dropped = |dest| {
+            self.nodes()
+                .filter(|&src| self.faults.cuts.contains_key(&(src, dest)))
+                .collect()
+        };
         let grudge: Grudge = self.nodes().map(|dest| (dest, dropped(dest))).collect();
         self.record_partition(now, Value::Nil, &grudge);
     }
 
-    fn record_process(&mut self, now: Time, function: Function, node: NodeId, result: &'static str) {
+    fn record_process(
+        &mut self,
+        now: Time,
+        function: Function,
+        node: NodeId,
+        result: &'static str,
+    ) {
         let results = self.results_value([(node, result)]);
         self.record_fault(now, function, Targets::One.edn(), results);
     }
@@ -287,9 +315,13 @@ impl<P: Payload> Run<P> {
     /// Records a nemesis operation that completes instantly.
     fn record_fault(&mut self, now: Time, function: Function, before: Value, after: OpValue) {
         let time = self.relative(now);
-        let invocation =
-            self.history.invoke(time, Process::Nemesis, Invocation::new(function, before.into()));
-        self.history.complete(time, invocation, OpType::Info, Some(after), None);
+        let invocation = self.history.invoke(
+            time,
+            Process::Nemesis,
+            Invocation::new(function, before.into()),
+        );
+        self.history
+            .complete(time, invocation, OpType::Info, Some(after), None);
         self.count_turn();
     }
 
@@ -305,7 +337,10 @@ impl<P: Payload> Run<P> {
     /// database's function, which in Maelstrom is a keyword (jepsen-io/maelstrom#102).
     fn results_value(&self, results: impl IntoIterator<Item = (NodeId, &'static str)>) -> OpValue {
         let entry = |(node, result): (NodeId, &'static str)| {
-            (Value::Str(self.names[node.index()].clone()), Value::keyword(result))
+            (
+                Value::Str(self.names[node.index()].clone()),
+                Value::keyword(result),
+            )
         };
         Value::Map(results.into_iter().map(entry).collect()).into()
     }

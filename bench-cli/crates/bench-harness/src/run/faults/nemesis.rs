@@ -15,8 +15,11 @@ use crate::run::Run;
 use crate::settings::{Fault, FaultKind};
 
 /// The operation that ends each fault, in Jepsen's order.
-const ENDS: [(Fault, Due); 3] =
-    [(Fault::Partition, Due::StopPartition), (Fault::Pause, Due::Resume), (Fault::Kill, Due::Start)];
+const ENDS: [(Fault, Due); 3] = [
+    (Fault::Partition, Due::StopPartition),
+    (Fault::Pause, Due::Resume),
+    (Fault::Kill, Due::Start),
+];
 
 /// A `start` operation that is waiting for the restarted nodes to answer `init`.
 #[derive(Debug)]
@@ -36,8 +39,11 @@ impl<P: Payload> Run<P> {
     pub(super) fn note_crash(&mut self, now: Time, node: NodeId) {
         self.mark_dead(now, node);
         self.record_process(now, Function::Kill, node, "killed");
-        self.faults.effects.retain(|_, effect| !matches!(effect, Effect::Nemesis(Due::Start)));
-        self.faults.schedule(now + RESTART_DELAY, Effect::Nemesis(Due::Start));
+        self.faults
+            .effects
+            .retain(|_, effect| !matches!(effect, Effect::Nemesis(Due::Start)));
+        self.faults
+            .schedule(now + RESTART_DELAY, Effect::Nemesis(Due::Start));
     }
 
     pub(super) fn perform(&mut self, now: Time, step: Due) {
@@ -55,7 +61,10 @@ impl<P: Payload> Run<P> {
     /// Schedules the end of the nemesis's faults, once. Returns whether they have ended.
     pub(in crate::run) fn end_faults(&mut self, now: Time) -> bool {
         let faults = std::mem::take(&mut self.settings.nemesis.faults);
-        for (_, end) in ENDS.into_iter().filter(|(fault, _)| faults.contains(*fault)) {
+        for (_, end) in ENDS
+            .into_iter()
+            .filter(|(fault, _)| faults.contains(*fault))
+        {
             self.faults.schedule(now, Effect::Nemesis(end));
         }
         self.apply_effects(now);
@@ -94,7 +103,9 @@ impl<P: Payload> Run<P> {
     /// Starts the dead nodes. The operation completes when they have answered `init`.
     fn start_all(&mut self, now: Time) {
         let start = Invocation::new(Function::Start, Targets::All.edn().into());
-        let invocation = self.history.invoke(self.relative(now), Process::Nemesis, start);
+        let invocation = self
+            .history
+            .invoke(self.relative(now), Process::Nemesis, start);
         self.count_turn();
         let mut results = vec!["already-running"; self.names.len()];
         for node in self.nodes() {
@@ -103,22 +114,37 @@ impl<P: Payload> Run<P> {
                 results[node.index()] = "started";
             }
         }
-        self.faults.starting = Some(Starting { invocation, results });
+        self.faults.starting = Some(Starting {
+            invocation,
+            results,
+        });
         self.complete_start(now);
     }
 
     /// Completes the `start` operation in progress, if all nodes have answered `init`.
     pub(super) fn complete_start(&mut self, now: Time) {
         let is_booting = self.faults.nodes.iter().any(NodeState::is_booting);
-        if let Some(Starting { invocation, results }) = self.faults.starting.take_if(|_| !is_booting) {
+        if let Some(Starting {
+            invocation,
+            results,
+        }) = self.faults.starting.take_if(|_| !is_booting)
+        {
             let results = self.results_value(self.nodes().zip(results));
-            self.history.complete(self.relative(now), invocation, OpType::Info, Some(results), None);
+            self.history.complete(
+                self.relative(now),
+                invocation,
+                OpType::Info,
+                Some(results),
+                None,
+            );
         }
     }
 
     fn start_partition(&mut self, now: Time, kind: PartitionKind) {
         let grudge = kind.grudge(self.names.len(), &mut self.generator.nemesis_rng);
-        let links = grudge.iter().flat_map(|(dest, sources)| sources.iter().map(|src| (*src, *dest)));
+        let links = grudge
+            .iter()
+            .flat_map(|(dest, sources)| sources.iter().map(|src| (*src, *dest)));
         self.cut_links(&links.collect::<Vec<_>>());
         self.record_partition(now, Value::keyword(kind.name()), &grudge);
     }

@@ -57,7 +57,11 @@ impl<P: Payload> Run<P> {
     /// clients.
     #[doc(hidden)]
     pub fn set_plan(&mut self, plan: Plan) {
-        let Plan { mut operations, faults, .. } = plan;
+        let Plan {
+            mut operations,
+            faults,
+            ..
+        } = plan;
         let mut progress = Progress {
             operations: vec![VecDeque::new(); self.threads.len()],
             unlisted_crash: Some((RESTART_DELAY, DataLoss::None)),
@@ -70,10 +74,15 @@ impl<P: Payload> Run<P> {
         for (index, fault) in faults.into_iter().enumerate() {
             match fault.trigger {
                 Trigger::At(time) => progress.timed.push_back((time, index, fault)),
-                Trigger::Message { .. } | Trigger::Output { .. } => progress.aimed.add(index, fault),
+                Trigger::Message { .. } | Trigger::Output { .. } => {
+                    progress.aimed.add(index, fault)
+                }
             }
         }
-        progress.timed.make_contiguous().sort_by_key(|(time, ..)| *time);
+        progress
+            .timed
+            .make_contiguous()
+            .sort_by_key(|(time, ..)| *time);
         self.progress = progress;
         self.generator.stop();
         self.settings.nemesis.faults = Faults::NONE;
@@ -102,10 +111,17 @@ impl<P: Payload> Run<P> {
                 break;
             }
             if let Some((_, operation)) = self.progress.operations[thread].pop_front() {
-                self.begin(now, thread, Invocation::new(operation.function, operation.value));
+                self.begin(
+                    now,
+                    thread,
+                    Invocation::new(operation.function, operation.value),
+                );
             }
         }
-        if self.wake != Time::NEVER || self.free_threads < self.threads.len() || self.has_pending_faults() {
+        if self.wake != Time::NEVER
+            || self.free_threads < self.threads.len()
+            || self.has_pending_faults()
+        {
             self.progress.idle_since = None;
             return false;
         }
@@ -117,23 +133,38 @@ impl<P: Payload> Run<P> {
     }
 
     fn next_timed_fault(&self) -> Time {
-        self.progress.timed.front().map_or(Time::NEVER, |(time, ..)| self.origin + *time)
+        self.progress
+            .timed
+            .front()
+            .map_or(Time::NEVER, |(time, ..)| self.origin + *time)
     }
 
     /// Returns the time and the thread of the earliest operation whose client can invoke it.
     fn next_operation(&self) -> Option<(Time, usize)> {
         let (operations, nodes) = (&self.progress.operations, &self.faults.nodes);
-        let is_ready =
-            |thread: &usize| self.threads[*thread].is_free() && !nodes[thread % nodes.len()].is_booting();
-        let first = |thread: usize| operations[thread].front().map(|(rank, next)| (*rank, next.at, thread));
-        let (_, at, thread) = (0..operations.len()).filter(is_ready).filter_map(first).min()?;
+        let is_ready = |thread: &usize| {
+            self.threads[*thread].is_free() && !nodes[thread % nodes.len()].is_booting()
+        };
+        let first = |thread: usize| {
+            operations[thread]
+                .front()
+                .map(|(rank, next)| (*rank, next.at, thread))
+        };
+        let (_, at, thread) = (0..operations.len())
+            .filter(is_ready)
+            .filter_map(first)
+            .min()?;
         Some((self.origin + at, thread))
     }
 
     /// Returns the time at which an idle run gives up on the faults that have not fired.
     fn trigger_deadline(&mut self, now: Time) -> Time {
         let idle_since = *self.progress.idle_since.get_or_insert(now);
-        self.origin + self.progress.aimed.deadline(idle_since.saturating_since(self.origin))
+        self.origin
+            + self
+                .progress
+                .aimed
+                .deadline(idle_since.saturating_since(self.origin))
     }
 
     /// Returns whether faults may fire now. They fire only in the main phase, because they would otherwise

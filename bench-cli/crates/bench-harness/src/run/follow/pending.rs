@@ -71,9 +71,19 @@ impl Pending {
         match fault.trigger {
             Trigger::At(_) => return,
             Trigger::Message { from, .. } => self.future.insert((from, index)),
-            Trigger::Output { node, start, outputs } => {
-                let all = if fault.is_crash_point() { &mut self.crash_points } else { &mut self.by_output };
-                all.entry((node, start)).or_default().insert((outputs, index))
+            Trigger::Output {
+                node,
+                start,
+                outputs,
+            } => {
+                let all = if fault.is_crash_point() {
+                    &mut self.crash_points
+                } else {
+                    &mut self.by_output
+                };
+                all.entry((node, start))
+                    .or_default()
+                    .insert((outputs, index))
             }
         };
         if !matches!(fault.trigger, Trigger::Message { until: Some(_), .. }) {
@@ -96,27 +106,49 @@ impl Pending {
 
     /// Returns the time at which a run that has been idle since `idle_since` gives up on these faults.
     pub(super) fn deadline(&self, idle_since: Duration) -> Duration {
-        let open_ended =
-            if self.open_ended.is_empty() { Duration::ZERO } else { idle_since + TRIGGER_TIMEOUT };
-        self.deadlines.last().map_or(Duration::ZERO, |(deadline, _)| *deadline).max(open_ended)
+        let open_ended = if self.open_ended.is_empty() {
+            Duration::ZERO
+        } else {
+            idle_since + TRIGGER_TIMEOUT
+        };
+        self.deadlines
+            .last()
+            .map_or(Duration::ZERO, |(deadline, _)| *deadline)
+            .max(open_ended)
     }
 
     /// Returns the earliest crash point of a process: its outputs, its index, its downtime and its loss.
     pub(super) fn crash_point(&self, process: Process) -> Option<(u64, usize, Duration, DataLoss)> {
-        self.crash_points.get(&process)?.iter().find_map(|&(outputs, index)| {
-            match self.faults.get(&index)?.action {
+        self.crash_points
+            .get(&process)?
+            .iter()
+            .find_map(|&(outputs, index)| match self.faults.get(&index)?.action {
                 FaultAction::Kill { downtime, loss, .. } => Some((outputs, index, downtime, loss)),
                 _ => None,
-            }
-        })
+            })
     }
 
     /// Returns the faults that a process triggers with its message number `sent`.
-    pub(super) fn take_at_output(&mut self, process: Process, sent: u64, peer: Address) -> Vec<usize> {
-        let Some(waiting) = self.by_output.get_mut(&process) else { return Vec::new() };
-        let applies = |(_, index): &(u64, usize)| Peers::of(&self.faults[index].action).include(peer);
-        let due: Vec<(u64, usize)> = waiting.range(..=(sent, usize::MAX)).copied().filter(applies).collect();
-        due.into_iter().filter(|entry| waiting.remove(entry)).map(|(_, index)| index).collect()
+    pub(super) fn take_at_output(
+        &mut self,
+        process: Process,
+        sent: u64,
+        peer: Address,
+    ) -> Vec<usize> {
+        let Some(waiting) = self.by_output.get_mut(&process) else {
+            return Vec::new();
+        };
+        let applies =
+            |(_, index): &(u64, usize)| Peers::of(&self.faults[index].action).include(peer);
+        let due: Vec<(u64, usize)> = waiting
+            .range(..=(sent, usize::MAX))
+            .copied()
+            .filter(applies)
+            .collect();
+        due.into_iter()
+            .filter(|entry| waiting.remove(entry))
+            .map(|(_, index)| index)
+            .collect()
     }
 
     /// Returns the faults that a message of type `kind` triggers at `subject`.
@@ -130,7 +162,14 @@ impl Pending {
         while let Some(&(_, index)) = self.future.first().filter(|(from, _)| *from <= now) {
             self.future.pop_first();
             if let PlannedFault {
-                trigger: Trigger::Message { node, direction, kind, flag, .. },
+                trigger:
+                    Trigger::Message {
+                        node,
+                        direction,
+                        kind,
+                        flag,
+                        ..
+                    },
                 action,
                 ..
             } = &self.faults[&index]
@@ -143,7 +182,9 @@ impl Pending {
                 }
             }
         }
-        let Some(groups) = self.by_type.get_mut(kind) else { return Vec::new() };
+        let Some(groups) = self.by_type.get_mut(kind) else {
+            return Vec::new();
+        };
         let matching = groups.extract_if(.., |((wanted, node, flag, peers), _)| {
             *wanted == direction
                 && node.is_none_or(|node| node == subject)
@@ -151,6 +192,9 @@ impl Pending {
                 && flag.as_ref().is_none_or(&has_flag)
         });
         let is_over = |index: &usize| matches!(self.faults[index].trigger, Trigger::Message { until: Some(until), .. } if until <= now);
-        matching.flat_map(|(_, indices)| indices).filter(|index| !is_over(index)).collect()
+        matching
+            .flat_map(|(_, indices)| indices)
+            .filter(|index| !is_over(index))
+            .collect()
     }
 }

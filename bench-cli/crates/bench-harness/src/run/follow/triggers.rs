@@ -31,13 +31,19 @@ impl<P: Payload> Run<P> {
     /// Returns the number of outputs after which the driver must kill `node` and call [`Run::handle_killed`],
     /// if any. `start` is the number of times that the node has been restarted: 0 for its first process.
     pub fn crash_point(&self, node: NodeId, start: u32) -> Option<u64> {
-        self.progress.aimed.crash_point((node, start)).map(|(outputs, ..)| outputs)
+        self.progress
+            .aimed
+            .crash_point((node, start))
+            .map(|(outputs, ..)| outputs)
     }
 
     /// Returns whether that crash point waits for a write to tear.
     #[doc(hidden)]
     pub fn crashes_mid_write(&self, node: NodeId, start: u32) -> bool {
-        self.progress.aimed.crash_point((node, start)).is_some_and(|(.., loss)| loss == DataLoss::TornWrite)
+        self.progress
+            .aimed
+            .crash_point((node, start))
+            .is_some_and(|(.., loss)| loss == DataLoss::TornWrite)
     }
 
     /// Fires the crash point at which the driver has killed a node, and returns its downtime and loss.
@@ -47,7 +53,8 @@ impl<P: Payload> Run<P> {
         node: NodeId,
     ) -> Option<(Duration, DataLoss)> {
         let start = self.faults.nodes[node.index()].restarts;
-        let Some((_, index, downtime, loss)) = self.progress.aimed.crash_point((node, start)) else {
+        let Some((_, index, downtime, loss)) = self.progress.aimed.crash_point((node, start))
+        else {
             return self.progress.unlisted_crash;
         };
         self.progress.aimed.remove(index);
@@ -74,14 +81,26 @@ impl<P: Payload> Run<P> {
         dest: Address,
         payload: &P,
     ) -> Fate {
-        let Address::Node(subject) = src else { return Fate::default() };
+        let Address::Node(subject) = src else {
+            return Fate::default();
+        };
         let mut fate = Fate::default();
         if self.awaits_triggers() && self.is_armed() {
             self.faults.nodes[subject.index()].sent += 1;
-            fate =
-                self.fire_aimed(now, &Sighting { subject, direction: Direction::Sends, peer: dest, payload });
+            fate = self.fire_aimed(
+                now,
+                &Sighting {
+                    subject,
+                    direction: Direction::Sends,
+                    peer: dest,
+                    payload,
+                },
+            );
         }
-        Fate { delay: fate.delay.saturating_add(self.slowness(now, subject, dest)), ..fate }
+        Fate {
+            delay: fate.delay.saturating_add(self.slowness(now, subject, dest)),
+            ..fate
+        }
     }
 
     /// Fires the faults that receiving a message triggers, and returns their effect on it.
@@ -90,7 +109,15 @@ impl<P: Payload> Run<P> {
             return Fate::default();
         }
         let (subject, peer, payload) = (delivery.dest, delivery.src, &delivery.payload);
-        self.fire_aimed(now, &Sighting { subject, direction: Direction::Receives, peer, payload })
+        self.fire_aimed(
+            now,
+            &Sighting {
+                subject,
+                direction: Direction::Receives,
+                peer,
+                payload,
+            },
+        )
     }
 
     /// Returns the delay that slow links add to a message. They are fast again after the main phase.
@@ -117,10 +144,18 @@ impl<P: Payload> Run<P> {
             Address::Client(_) | Address::Service(_) => false,
         };
         let was_cut = is_cut(self);
-        let stop_at = if message.direction == Direction::Receives { now + HANDLING_TIME } else { now };
+        let stop_at = if message.direction == Direction::Receives {
+            now + HANDLING_TIME
+        } else {
+            now
+        };
         for index in matching {
-            let Some(fault) = self.progress.aimed.remove(index) else { continue };
-            let Some(nodes) = self.resolve(&fault.action, Some(message)) else { continue };
+            let Some(fault) = self.progress.aimed.remove(index) else {
+                continue;
+            };
+            let Some(nodes) = self.resolve(&fault.action, Some(message)) else {
+                continue;
+            };
             match fault.action {
                 FaultAction::Delay(delay) => fate.delay = fate.delay.saturating_add(delay),
                 FaultAction::Drop => fate.is_dropped = true,
@@ -131,13 +166,24 @@ impl<P: Payload> Run<P> {
             // Wake the run, so that it checks whether the main phase can end now that this fault has fired.
             self.wake = now;
         }
-        Fate { is_spared: !was_cut && is_cut(self), ..fate }
+        Fate {
+            is_spared: !was_cut && is_cut(self),
+            ..fate
+        }
     }
 
     /// Returns the indices of the faults that a message triggers, in order.
     fn take_triggered(&mut self, now: Time, message: &Sighting<'_, P>) -> Vec<usize> {
-        let &Sighting { subject, direction, peer, payload } = message;
-        let (pending, process) = (&mut self.progress.aimed, &self.faults.nodes[subject.index()]);
+        let &Sighting {
+            subject,
+            direction,
+            peer,
+            payload,
+        } = message;
+        let (pending, process) = (
+            &mut self.progress.aimed,
+            &self.faults.nodes[subject.index()],
+        );
         let has_flag =
             |(name, value): &Flag| payload.body().get(name).and_then(Json::as_bool) == Some(*value);
         let mut indices = pending.take_at_message(
@@ -154,9 +200,18 @@ impl<P: Payload> Run<P> {
     }
 
     /// Returns the nodes that the action affects, or `None` if it cannot apply to this message.
-    fn resolve(&self, action: &FaultAction, message: Option<&Sighting<'_, P>>) -> Option<Vec<NodeId>> {
+    fn resolve(
+        &self,
+        action: &FaultAction,
+        message: Option<&Sighting<'_, P>>,
+    ) -> Option<Vec<NodeId>> {
         if action.is_on_message() {
-            let &Sighting { subject, direction, peer, .. } = message?;
+            let &Sighting {
+                subject,
+                direction,
+                peer,
+                ..
+            } = message?;
             return match (peer, direction) {
                 (Address::Node(peer), Direction::Sends) => Some(vec![subject, peer]),
                 (Address::Node(peer), Direction::Receives) => Some(vec![peer, subject]),
@@ -167,7 +222,13 @@ impl<P: Payload> Run<P> {
         let resolve = |target| match (target, message) {
             (Target::Node(node), _) => (node.index() < self.names.len()).then_some(node),
             (Target::Subject, Some(message)) => Some(message.subject),
-            (Target::Peer, Some(&Sighting { peer: Address::Node(peer), .. })) => Some(peer),
+            (
+                Target::Peer,
+                Some(&Sighting {
+                    peer: Address::Node(peer),
+                    ..
+                }),
+            ) => Some(peer),
             (Target::Subject | Target::Peer, _) => None,
         };
         action.targets().into_iter().map(resolve).collect()
@@ -175,13 +236,29 @@ impl<P: Payload> Run<P> {
 
     /// Starts a fault that affects `nodes`, after its lag. Kills and pauses do not take effect before
     /// `stop_at`.
-    fn fire(&mut self, now: Time, stop_at: Time, index: usize, fault: &PlannedFault, nodes: Vec<NodeId>) {
+    fn fire(
+        &mut self,
+        now: Time,
+        stop_at: Time,
+        index: usize,
+        fault: &PlannedFault,
+        nodes: Vec<NodeId>,
+    ) {
         let at = now + fault.lag;
-        self.progress.has_delayed |= matches!(fault.action, FaultAction::Delay(_) | FaultAction::Slow { .. });
+        self.progress.has_delayed |= matches!(
+            fault.action,
+            FaultAction::Delay(_) | FaultAction::Slow { .. }
+        );
         let effect = match fault.action {
-            FaultAction::Slow { delay, duration, .. } => {
-                self.progress.slow_links.retain(|(_, time, _)| time.end > now);
-                self.progress.slow_links.push(((nodes[0], nodes[1]), at..at + duration, delay));
+            FaultAction::Slow {
+                delay, duration, ..
+            } => {
+                self.progress
+                    .slow_links
+                    .retain(|(_, time, _)| time.end > now);
+                self.progress
+                    .slow_links
+                    .push(((nodes[0], nodes[1]), at..at + duration, delay));
                 None
             }
             FaultAction::Isolate { duration, .. } | FaultAction::Partition { duration, .. } => {
@@ -190,15 +267,21 @@ impl<P: Payload> Run<P> {
             FaultAction::IsolateOnly { duration, .. } => {
                 Some(Effect::CutOnly(self.links_around(&nodes), duration))
             }
-            FaultAction::Cut { duration, .. } => Some(Effect::Cut(vec![(nodes[0], nodes[1])], duration)),
-            FaultAction::Kill { downtime, loss, .. } => Some(Effect::Kill(nodes[0], downtime, loss)),
+            FaultAction::Cut { duration, .. } => {
+                Some(Effect::Cut(vec![(nodes[0], nodes[1])], duration))
+            }
+            FaultAction::Kill { downtime, loss, .. } => {
+                Some(Effect::Kill(nodes[0], downtime, loss))
+            }
             FaultAction::Pause { duration, .. } => Some(Effect::Pause(nodes[0], duration)),
             FaultAction::Clock { offset_ms, .. } => Some(Effect::Clock(nodes[0], offset_ms)),
             FaultAction::Delay(_) | FaultAction::Drop | FaultAction::Duplicate => None,
         };
         match effect {
             // Cut at once, so that the node's next messages are lost even if it sends them at the same time.
-            Some(cut @ (Effect::Cut(..) | Effect::CutOnly(..))) if at == now => self.apply(now, cut),
+            Some(cut @ (Effect::Cut(..) | Effect::CutOnly(..))) if at == now => {
+                self.apply(now, cut)
+            }
             Some(stop @ (Effect::Kill(..) | Effect::Pause(..))) => {
                 self.faults.schedule(at.max(stop_at), stop)
             }
@@ -210,6 +293,10 @@ impl<P: Payload> Run<P> {
 
     fn note_fired(&mut self, now: Time, index: usize, nodes: Vec<NodeId>) {
         self.progress.idle_since = None;
-        self.progress.fired.push(FiredFault { index, at: now.saturating_since(self.origin), nodes });
+        self.progress.fired.push(FiredFault {
+            index,
+            at: now.saturating_since(self.origin),
+            nodes,
+        });
     }
 }

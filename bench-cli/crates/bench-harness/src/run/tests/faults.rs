@@ -13,19 +13,42 @@ use crate::settings::{Faults, Nemesis, Settings};
 
 #[test]
 fn partitions_heal_before_the_final_reads() {
-    let nemesis = Nemesis { faults: Faults::partition(), interval: ms(1_000) };
-    let outcome = run(Settings { nemesis, ..settings(5) }, Behaviour::Good);
-    let faults: Vec<&Op> =
-        outcome.history().events().iter().filter(|event| event.process == Process::Nemesis).collect();
+    let nemesis = Nemesis {
+        faults: Faults::partition(),
+        interval: ms(1_000),
+    };
+    let outcome = run(
+        Settings {
+            nemesis,
+            ..settings(5)
+        },
+        Behaviour::Good,
+    );
+    let faults: Vec<&Op> = outcome
+        .history()
+        .events()
+        .iter()
+        .filter(|event| event.process == Process::Nemesis)
+        .collect();
     assert!(faults.len() >= 4, "{faults:?}");
-    assert_eq!(faults.len() % 2, 0, "each fault is recorded when it is asked for and when it is done");
+    assert_eq!(
+        faults.len() % 2,
+        0,
+        "each fault is recorded when it is asked for and when it is done"
+    );
     let last = faults.last().expect("faults");
     assert_eq!(last.function, Function::StopPartition);
-    let first_final = outcome.events(OpType::Invoke, Function::Read).into_iter().find(|event| event.is_final);
+    let first_final = outcome
+        .events(OpType::Invoke, Function::Read)
+        .into_iter()
+        .find(|event| event.is_final);
     let quiet = first_final.expect("final reads").time - last.time;
     assert_eq!(quiet, 10_000_000_000);
     let counts = outcome.run.message_counts().servers;
-    assert!(counts.received < counts.sent, "partitions drop messages: {counts:?}");
+    assert!(
+        counts.received < counts.sent,
+        "partitions drop messages: {counts:?}"
+    );
 }
 
 /// Performs one nemesis step on two correct nodes, and returns the resulting process actions.
@@ -48,11 +71,19 @@ fn a_killed_node_gets_nothing_until_its_restart() {
     let mut run = two_good_nodes();
     run.apply(Time::ZERO, Effect::Nemesis(Due::Kill(Targets::All)));
     run.resume(Time::ZERO, NodeId(0));
-    run.network.send(Time::ZERO, Address::Client(ClientId(0)), NodeId(0), Message::Gossip(1));
+    run.network.send(
+        Time::ZERO,
+        Address::Client(ClientId(0)),
+        NodeId(0),
+        Message::Gossip(1),
+    );
     assert_eq!(run.poll_delivery(Time::ZERO), None);
     run.apply(Time::ZERO, Effect::Nemesis(Due::Start));
     run.handle_started(Time::ZERO, NodeId(0));
-    assert!(run.poll_delivery(Time::ZERO).is_some_and(|delivery| delivery.payload != Message::Gossip(1)));
+    assert!(
+        run.poll_delivery(Time::ZERO)
+            .is_some_and(|delivery| delivery.payload != Message::Gossip(1))
+    );
 }
 
 /// The reference is Jepsen v0.3.7, `src/jepsen/nemesis/combined.clj`. `db-generators` makes the invocations:
@@ -124,7 +155,10 @@ fn kills_and_pauses_are_recorded_as_jepsen_does() {
         (":resume", ":all"),
         (":resume", r#"{"n0" :resumed, "n1" :resumed}"#),
         (":start", ":all"),
-        (":start", r#"{"n0" :already-running, "n1" :already-running}"#),
+        (
+            ":start",
+            r#"{"n0" :already-running, "n1" :already-running}"#,
+        ),
         (":kill", "nil"),
     ];
     let text = edn(run.history());
@@ -133,5 +167,8 @@ fn kills_and_pauses_are_recorded_as_jepsen_does() {
         assert_eq!(line, format!("{{:index {i}, :time 0, {nemesis}}}"));
     }
     assert_eq!(text.lines().count(), expected.len() + 1, "{text}");
-    assert!((1..=2).contains(&some.len()) && some.iter().all(|action| *action == Kill), "{some:?}");
+    assert!(
+        (1..=2).contains(&some.len()) && some.iter().all(|action| *action == Kill),
+        "{some:?}"
+    );
 }

@@ -9,7 +9,9 @@ use super::{Behaviour, Message, edn, ms, react, settings};
 use crate::address::{Address, NodeId};
 use crate::rng_streams::{Purpose, RngStream};
 use crate::run::Run;
-use crate::settings::{Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Settings, WorkloadKind};
+use crate::settings::{
+    Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Settings, WorkloadKind,
+};
 
 #[derive(Default)]
 struct Trace {
@@ -24,15 +26,25 @@ struct Trace {
 /// rest, and that answer after up to `slowest_ms`.
 fn trace(settings: &Settings, seed: u64, slowest_ms: u64, looks_ahead: bool) -> Trace {
     let count = settings.node_count;
-    let mut run = Run::new(settings.clone(), (0..count).map(|i| format!("n{i}")).collect(), seed);
+    let mut run = Run::new(
+        settings.clone(),
+        (0..count).map(|i| format!("n{i}")).collect(),
+        seed,
+    );
     run.enable_lookahead();
     let nodes = || (0..count as u32).map(NodeId);
     nodes().for_each(|node| run.handle_started(Time::ZERO, node));
     let (mut trace, mut rng) = (Trace::default(), RngStream::new(seed, Purpose::Stdout));
-    let (mut seen, mut outputs) = (vec![Vec::new(); count], Vec::<(Time, NodeId, Address, Message)>::new());
+    let (mut seen, mut outputs) = (
+        vec![Vec::new(); count],
+        Vec::<(Time, NodeId, Address, Message)>::new(),
+    );
     let (mut announced, mut quiet_until) = (vec![VecDeque::new(); count], vec![Time::ZERO; count]);
     while !run.is_over() {
-        let now = outputs.iter().map(|(at, ..)| *at).fold(run.next_deadline(), Time::min);
+        let now = outputs
+            .iter()
+            .map(|(at, ..)| *at)
+            .fold(run.next_deadline(), Time::min);
         for (_, src, dest, message) in outputs.extract_if(.., |(at, ..)| *at <= now) {
             let _ = run.handle_message(now, Address::Node(src), dest, message);
         }
@@ -41,30 +53,65 @@ fn trace(settings: &Settings, seed: u64, slowest_ms: u64, looks_ahead: bool) -> 
             let node = delivery.dest;
             match announced[node.index()].pop_front() {
                 Some(expected) => assert_eq!((now, delivery.id), expected),
-                None => assert!(now >= quiet_until[node.index()], "{delivery:?} was not announced"),
+                None => assert!(
+                    now >= quiet_until[node.index()],
+                    "{delivery:?} was not announced"
+                ),
             }
             trace.deliveries.push((now, node, delivery.id));
-            let mut sent = react(Behaviour::NoGossip, node, count, &mut seen, delivery.src, delivery.payload);
+            let mut sent = react(
+                Behaviour::NoGossip,
+                node,
+                count,
+                &mut seen,
+                delivery.src,
+                delivery.payload,
+            );
             if rng.chance(0.8) {
-                sent.push((Address::Node(NodeId(rng.index(count) as u32)), Message::Gossip(0)));
+                sent.push((
+                    Address::Node(NodeId(rng.index(count) as u32)),
+                    Message::Gossip(0),
+                ));
             }
             let at = now + ms(rng.below(slowest_ms));
-            outputs.extend(sent.into_iter().map(|(dest, message)| (at, node, dest, message)));
+            outputs.extend(
+                sent.into_iter()
+                    .map(|(dest, message)| (at, node, dest, message)),
+            );
         }
         for node in nodes().filter(|_| looks_ahead) {
             quiet_until[node.index()] = run.look_ahead(now, node).max(quiet_until[node.index()]);
-            let next: VecDeque<_> = run.next_deliveries(node).map(|(at, id, ..)| (at, id)).collect();
-            assert!(next.iter().take(announced[node.index()].len()).eq(&announced[node.index()]));
+            let next: VecDeque<_> = run
+                .next_deliveries(node)
+                .map(|(at, id, ..)| (at, id))
+                .collect();
+            assert!(
+                next.iter()
+                    .take(announced[node.index()].len())
+                    .eq(&announced[node.index()])
+            );
             trace.longest_batch = trace.longest_batch.max(next.len());
             announced[node.index()] = next;
         }
     }
-    Trace { history: edn(run.history()), ..trace }
+    Trace {
+        history: edn(run.history()),
+        ..trace
+    }
 }
 
 fn slow_network(nodes: usize, rate: f64) -> Settings {
-    let latency = Latency { mean: ms(100), distribution: LatencyDistribution::Constant };
-    Settings { rate, latency, time_limit: ms(1_000), recovery: ms(200), ..settings(nodes) }
+    let latency = Latency {
+        mean: ms(100),
+        distribution: LatencyDistribution::Constant,
+    };
+    Settings {
+        rate,
+        latency,
+        time_limit: ms(1_000),
+        recovery: ms(200),
+        ..settings(nodes)
+    }
 }
 
 #[test]

@@ -23,8 +23,15 @@ use crate::{checker, verdict};
 /// A message of the test's nodes.
 #[derive(Clone, Debug, PartialEq)]
 enum Message {
-    Rpc { kind: &'static str, value: Option<u32>, msg_id: u64 },
-    Answer { to: u64, reply: Reply },
+    Rpc {
+        kind: &'static str,
+        value: Option<u32>,
+        msg_id: u64,
+    },
+    Answer {
+        to: u64,
+        reply: Reply,
+    },
     Gossip(u32),
     Timestamp,
     Served(Json),
@@ -32,25 +39,43 @@ enum Message {
 
 impl Payload for Message {
     fn init(_node: NodeId, _names: &[String], msg_id: u64) -> Message {
-        Message::Rpc { kind: "init", value: None, msg_id }
+        Message::Rpc {
+            kind: "init",
+            value: None,
+            msg_id,
+        }
     }
 
     fn request(call: &Call, msg_id: u64) -> Message {
         let value = call.fields.get("message").and_then(Json::as_u64);
-        Message::Rpc { kind: call.kind, value: value.map(|value| value as u32), msg_id }
+        Message::Rpc {
+            kind: call.kind,
+            value: value.map(|value| value as u32),
+            msg_id,
+        }
     }
 
     fn in_reply_to(&self) -> Option<u64> {
-        if let Message::Answer { to, .. } = self { Some(*to) } else { None }
+        if let Message::Answer { to, .. } = self {
+            Some(*to)
+        } else {
+            None
+        }
     }
 
     fn reply(self) -> Reply {
-        let Message::Answer { reply, .. } = self else { panic!("only answers are asked for their content") };
+        let Message::Answer { reply, .. } = self else {
+            panic!("only answers are asked for their content")
+        };
         reply
     }
 
     fn body(&self) -> Object {
-        let kind = if let Message::Timestamp = self { "ts" } else { "gossip" };
+        let kind = if let Message::Timestamp = self {
+            "ts"
+        } else {
+            "gossip"
+        };
         Object::from_iter([("type".to_owned(), kind.into())])
     }
 
@@ -87,7 +112,10 @@ fn settings(nodes: usize) -> Settings {
         node_count: nodes,
         rate: 10.0,
         time_limit: ms(5_000),
-        latency: Latency { mean: ms(0), distribution: LatencyDistribution::Constant },
+        latency: Latency {
+            mean: ms(0),
+            distribution: LatencyDistribution::Constant,
+        },
         ..Settings::default()
     }
 }
@@ -127,11 +155,21 @@ fn run(settings: Settings, behaviour: Behaviour) -> Outcome {
     while !run.is_over() {
         let due = late.iter().map(|(at, ..)| *at).min();
         now = run.next_deadline().min(due.unwrap_or(Time::NEVER));
-        assert!(now < Time::NEVER, "a run that is not over waits for something");
+        assert!(
+            now < Time::NEVER,
+            "a run that is not over waits for something"
+        );
         run.handle_timeout(now);
         while let Some(delivery) = run.poll_delivery(now) {
             let me = delivery.dest;
-            for (dest, message) in react(behaviour, me, nodes, &mut seen, delivery.src, delivery.payload) {
+            for (dest, message) in react(
+                behaviour,
+                me,
+                nodes,
+                &mut seen,
+                delivery.src,
+                delivery.payload,
+            ) {
                 let is_late = behaviour == Behaviour::Late
                     && matches!(&message, Message::Answer { reply: Reply::Body(body), .. } if body.len() > 1);
                 if is_late {
@@ -142,7 +180,9 @@ fn run(settings: Settings, behaviour: Behaviour) -> Outcome {
                 }
             }
         }
-        let due_now = late.extract_if(.., |(at, ..)| *at <= now).collect::<Vec<_>>();
+        let due_now = late
+            .extract_if(.., |(at, ..)| *at <= now)
+            .collect::<Vec<_>>();
         for (_, me, dest, message) in due_now {
             let _ = run.handle_message(now, Address::Node(me), dest, message);
         }
@@ -164,24 +204,34 @@ fn react(
             seen[me.index()].push(value);
             return Vec::new();
         }
-        Message::Answer { .. } | Message::Timestamp | Message::Served(_) => panic!("nodes ask nothing"),
-        Message::Rpc { kind, value, msg_id } => (kind, value, msg_id),
+        Message::Answer { .. } | Message::Timestamp | Message::Served(_) => {
+            panic!("nodes ask nothing")
+        }
+        Message::Rpc {
+            kind,
+            value,
+            msg_id,
+        } => (kind, value, msg_id),
     };
     let mut out = Vec::new();
     if let (Some(value), false) = (value, matches!(behaviour, Behaviour::Error(_))) {
         seen[me.index()].push(value);
-        let others =
-            (0..nodes as u32).map(NodeId).filter(|&other| other != me && behaviour != Behaviour::NoGossip);
+        let others = (0..nodes as u32)
+            .map(NodeId)
+            .filter(|&other| other != me && behaviour != Behaviour::NoGossip);
         out.extend(others.map(|other| (Address::Node(other), Message::Gossip(value))));
     }
     let mine = &seen[me.index()];
     let reply = match (kind, behaviour) {
-        ("init", Behaviour::Silent) | ("read", Behaviour::NoRead) | ("broadcast", Behaviour::NoAck) => {
+        ("init", Behaviour::Silent)
+        | ("read", Behaviour::NoRead)
+        | ("broadcast", Behaviour::NoAck) => {
             return out;
         }
-        ("broadcast", Behaviour::Error(code)) => {
-            Reply::Error { code: Some(code), text: crate::edn::Value::Str("no".into()) }
-        }
+        ("broadcast", Behaviour::Error(code)) => Reply::Error {
+            code: Some(code),
+            text: crate::edn::Value::Str("no".into()),
+        },
         ("read", _) => body(json!({"type": "read_ok", "messages": mine})),
         _ => body(json!({"type": format!("{kind}_ok")})),
     };
@@ -190,7 +240,9 @@ fn react(
 }
 
 fn body(body: Json) -> Reply {
-    let Json::Object(body) = body else { panic!("{body} is not an object") };
+    let Json::Object(body) = body else {
+        panic!("{body} is not an object")
+    };
     Reply::Body(body)
 }
 
@@ -204,7 +256,14 @@ fn edn(history: &History) -> String {
 /// Creates a run without operations whose two nodes have been set up.
 fn two_good_nodes() -> Run<Message> {
     let names = vec!["n0".to_owned(), "n1".to_owned()];
-    let mut run = Run::new(Settings { rate: 0.0, ..settings(2) }, names, 17);
+    let mut run = Run::new(
+        Settings {
+            rate: 0.0,
+            ..settings(2)
+        },
+        names,
+        17,
+    );
     (0..2).for_each(|node| run.handle_started(Time::ZERO, NodeId(node)));
     answer(&mut run);
     run
@@ -215,8 +274,16 @@ fn answer(run: &mut Run<Message>) {
     let mut seen = [Vec::new(), Vec::new()];
     while let Some(delivery) = run.poll_delivery(Time::ZERO) {
         let me = delivery.dest;
-        for (dest, message) in react(Behaviour::Good, me, 2, &mut seen, delivery.src, delivery.payload) {
-            run.handle_message(Time::ZERO, Address::Node(me), dest, message).expect("a client that waits");
+        for (dest, message) in react(
+            Behaviour::Good,
+            me,
+            2,
+            &mut seen,
+            delivery.src,
+            delivery.payload,
+        ) {
+            run.handle_message(Time::ZERO, Address::Node(me), dest, message)
+                .expect("a client that waits");
         }
     }
 }

@@ -42,8 +42,16 @@ pub(super) enum AnomalyKind {
 }
 
 impl Anomaly {
-    fn new(kind: AnomalyKind, values: impl Into<Vec<i64>>, operations: impl Into<Vec<u32>>) -> Anomaly {
-        Anomaly { kind, values: values.into(), operations: operations.into() }
+    fn new(
+        kind: AnomalyKind,
+        values: impl Into<Vec<i64>>,
+        operations: impl Into<Vec<u32>>,
+    ) -> Anomaly {
+        Anomaly {
+            kind,
+            values: values.into(),
+            operations: operations.into(),
+        }
     }
 
     /// Returns the anomaly's magnitude, by which the examples in `results.edn` are ranked.
@@ -114,8 +122,9 @@ impl KeyLog {
     /// Orders the messages by offset. Returns an anomaly for each offset that has several messages.
     fn sort(&mut self) -> Vec<Anomaly> {
         let all = self.messages.iter();
-        let mut placed: Vec<OffsetMessage> =
-            all.flat_map(|(value, message)| message.offsets.iter().map(|offset| (*offset, *value))).collect();
+        let mut placed: Vec<OffsetMessage> = all
+            .flat_map(|(value, message)| message.offsets.iter().map(|offset| (*offset, *value)))
+            .collect();
         placed.sort_unstable();
         let mut shared = Vec::new();
         for (index, of_offset) in placed.chunk_by(|one, other| one.0 == other.0).enumerate() {
@@ -128,7 +137,11 @@ impl KeyLog {
                 *indices = Some((indices.map_or(index, |(first, _)| first), index));
             }
             if values.len() > 1 {
-                shared.push(Anomaly::new(AnomalyKind::SharedOffset { offset, index }, values, []));
+                shared.push(Anomaly::new(
+                    AnomalyKind::SharedOffset { offset, index },
+                    values,
+                    [],
+                ));
             }
         }
         shared
@@ -140,20 +153,36 @@ impl KeyLog {
         const SHOWN: usize = 32;
         let (start, end) = (*self.index.get(&from)?, *self.index.get(&to)?);
         let delta = end as i64 - start as i64;
-        let skipped = self.order[..end].iter().skip(start + 1).take(SHOWN).copied().collect();
-        (delta != 1).then(|| Anomaly::new(AnomalyKind::Jump { delta, skipped }, [from, to], operations))
+        let skipped = self.order[..end]
+            .iter()
+            .skip(start + 1)
+            .take(SHOWN)
+            .copied()
+            .collect();
+        (delta != 1)
+            .then(|| Anomaly::new(AnomalyKind::Jump { delta, skipped }, [from, to], operations))
     }
 
     /// Returns the acknowledged messages that no poll returned. Also returns a `Lost` anomaly for each of
     /// them that a poll skipped by returning a later message.
     fn unseen(&self) -> (Vec<i64>, Vec<Anomaly>) {
-        let read = self.messages.values().filter_map(|message| Some((message.indices?.0, message.reader?)));
+        let read = self
+            .messages
+            .values()
+            .filter_map(|message| Some((message.indices?.0, message.reader?)));
         let latest = read.max();
         let (mut unseen, mut lost) = (Vec::new(), Vec::new());
-        for (&value, message) in self.messages.iter().filter(|(_, message)| message.reader.is_none()) {
-            let Some((writer, OpType::Ok)) = message.writer else { continue };
+        for (&value, message) in self
+            .messages
+            .iter()
+            .filter(|(_, message)| message.reader.is_none())
+        {
+            let Some((writer, OpType::Ok)) = message.writer else {
+                continue;
+            };
             unseen.push(value);
-            if let (Some((index, last)), Some((later_index, later_reader))) = (message.indices, latest)
+            if let (Some((index, last)), Some((later_index, later_reader))) =
+                (message.indices, latest)
                 && last <= later_index
             {
                 lost.push(Anomaly::new(
@@ -186,7 +215,13 @@ impl Analysis {
         history: &History,
     ) -> Result<Analysis, InventedMessage> {
         let mut logs: Vec<KeyLog> = operations.keys.iter().map(|_| KeyLog::default()).collect();
-        for LogOperation { index, kind, action, .. } in &operations.all {
+        for LogOperation {
+            index,
+            kind,
+            action,
+            ..
+        } in &operations.all
+        {
             match action {
                 &LogAction::Send { key, value, offset } => {
                     logs[key].messages.entry(value).or_default().writer = Some((*index, *kind));
@@ -195,7 +230,10 @@ impl Analysis {
                 LogAction::Poll(polled) => {
                     for (key, messages) in polled {
                         for &placed in messages {
-                            logs[*key].record_offset(placed).reader.get_or_insert(*index);
+                            logs[*key]
+                                .record_offset(placed)
+                                .reader
+                                .get_or_insert(*index);
                         }
                     }
                 }
@@ -205,7 +243,10 @@ impl Analysis {
         let mut analysis = Analysis::default();
         for (key, log) in logs.iter_mut().enumerate() {
             analysis.add("inconsistent-offsets", key, log.sort());
-            let repeated = log.messages.iter().filter(|(_, message)| message.offsets.len() > 1);
+            let repeated = log
+                .messages
+                .iter()
+                .filter(|(_, message)| message.offsets.len() > 1);
             let repeated = repeated.map(|(&value, LogEntry { offsets, .. })| {
                 let mut offsets = offsets.clone();
                 offsets.sort_unstable();
@@ -228,15 +269,27 @@ impl Analysis {
                     positions.sent.retain(|key, _| keys.contains(key));
                 }
                 &LogAction::Send { key, value, .. } if operation.kind != OpType::Fail => {
-                    if let Some((last, before)) = positions.sent.insert(key, (value, operation.index)) {
+                    if let Some((last, before)) =
+                        positions.sent.insert(key, (value, operation.index))
+                    {
                         let jump = logs[key].jump(last, value, &[before, operation.index]);
-                        analysis.add("nonmonotonic-send", key, jump.filter(|jump| !jump.is_skip()));
+                        analysis.add(
+                            "nonmonotonic-send",
+                            key,
+                            jump.filter(|jump| !jump.is_skip()),
+                        );
                     }
                 }
                 LogAction::Poll(polled) => {
                     for (key, messages) in polled {
                         let values: Vec<i64> = messages.iter().map(|(_, value)| *value).collect();
-                        analysis.check_poll(*key, &logs[*key], &values, operation.index, history)?;
+                        analysis.check_poll(
+                            *key,
+                            &logs[*key],
+                            &values,
+                            operation.index,
+                            history,
+                        )?;
                         let last = (values.last().copied(), operation.index);
                         let Some((Some(from), before)) = positions.polled.insert(*key, last) else {
                             continue;
@@ -252,10 +305,18 @@ impl Analysis {
         Ok(analysis)
     }
 
-    fn add(&mut self, name: &'static str, key: usize, anomalies: impl IntoIterator<Item = Anomaly>) {
+    fn add(
+        &mut self,
+        name: &'static str,
+        key: usize,
+        anomalies: impl IntoIterator<Item = Anomaly>,
+    ) {
         let mut anomalies = anomalies.into_iter().peekable();
         if anomalies.peek().is_some() {
-            self.anomalies.entry(name).or_default().extend(anomalies.map(|anomaly| (key, anomaly)));
+            self.anomalies
+                .entry(name)
+                .or_default()
+                .extend(anomalies.map(|anomaly| (key, anomaly)));
         }
     }
 
@@ -285,9 +346,21 @@ impl Analysis {
             let writer = log.messages.get(&value).and_then(|message| message.writer);
             let (writer, kind) = writer.ok_or(InventedMessage { key, value, reader })?;
             if kind == OpType::Fail {
-                self.add("G1a", key, [Anomaly::new(AnomalyKind::Aborted, [value], [writer, reader])]);
+                self.add(
+                    "G1a",
+                    key,
+                    [Anomaly::new(
+                        AnomalyKind::Aborted,
+                        [value],
+                        [writer, reader],
+                    )],
+                );
             } else if history.event(writer).invocation > reader {
-                self.add("G1c-realtime", key, [Anomaly::new(AnomalyKind::Early, [value], [writer, reader])]);
+                self.add(
+                    "G1c-realtime",
+                    key,
+                    [Anomaly::new(AnomalyKind::Early, [value], [writer, reader])],
+                );
             }
         }
         Ok(())

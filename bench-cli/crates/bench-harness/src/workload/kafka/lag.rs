@@ -16,14 +16,23 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
     let mut known: Vec<Vec<(i64, u64)>> = vec![Vec::new(); operations.keys.len()];
     for operation in &operations.all {
         let mut note = |key: usize, offset: i64| {
-            if known[key].last().is_none_or(|(highest, _)| *highest < offset) {
+            if known[key]
+                .last()
+                .is_none_or(|(highest, _)| *highest < offset)
+            {
                 known[key].push((offset, time(operation.index)));
             }
         };
         match &operation.action {
-            &LogAction::Send { key, offset: Some(offset), .. } => note(key, offset),
+            &LogAction::Send {
+                key,
+                offset: Some(offset),
+                ..
+            } => note(key, offset),
             LogAction::Poll(polled) => polled.iter().for_each(|(key, messages)| {
-                highest(messages).into_iter().for_each(|offset| note(*key, offset));
+                highest(messages)
+                    .into_iter()
+                    .for_each(|offset| note(*key, offset));
             }),
             _ => {}
         }
@@ -40,12 +49,21 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
     };
     // For each process, the highest offset polled from each key, and the invocation time of its last poll.
     let mut processes: FxHashMap<u32, (FxHashMap<usize, i64>, Option<u64>)> = FxHashMap::default();
-    for operation in operations.all.iter().filter(|operation| operation.kind == OpType::Ok) {
+    for operation in operations
+        .all
+        .iter()
+        .filter(|operation| operation.kind == OpType::Ok)
+    {
         let (offsets, last_poll) = processes.entry(operation.process).or_default();
         match &operation.action {
             LogAction::Assign(keys) => {
-                offsets.iter().for_each(|(key, offset)| note(operation.process, (*key, *offset), *last_poll));
-                *offsets = keys.iter().map(|key| (*key, offsets.get(key).copied().unwrap_or(-1))).collect();
+                offsets
+                    .iter()
+                    .for_each(|(key, offset)| note(operation.process, (*key, *offset), *last_poll));
+                *offsets = keys
+                    .iter()
+                    .map(|key| (*key, offsets.get(key).copied().unwrap_or(-1)))
+                    .collect();
                 *last_poll = None;
             }
             LogAction::Poll(polled) => {
@@ -60,7 +78,9 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
         }
     }
     for (process, (offsets, last_poll)) in &processes {
-        offsets.iter().for_each(|(key, offset)| note(*process, (*key, *offset), *last_poll));
+        offsets
+            .iter()
+            .for_each(|(key, offset)| note(*process, (*key, *offset), *last_poll));
     }
     let (lag, polled, whose) = worst;
     let seconds = |nanoseconds: u64| Value::Float(nanoseconds as f64 / 1e9);
@@ -69,7 +89,12 @@ pub(super) fn worst(operations: &LogOperations<'_>, history: &History) -> Value 
         [("process", Value::Int(i64::from(process))), ("key", key)]
     });
     let whose = whose.into_iter().flatten();
-    Value::record([("time", seconds(polled))].into_iter().chain(whose).chain([("lag", seconds(lag))]))
+    Value::record(
+        [("time", seconds(polled))]
+            .into_iter()
+            .chain(whose)
+            .chain([("lag", seconds(lag))]),
+    )
 }
 
 fn highest(messages: &[OffsetMessage]) -> Option<i64> {

@@ -60,7 +60,12 @@ impl Kafka {
         let threads = 0..settings.client_count() as u32;
         Kafka {
             generator: TxnGenerator::new(settings),
-            threads: threads.map(|process| KafkaClient { process, ..KafkaClient::default() }).collect(),
+            threads: threads
+                .map(|process| KafkaClient {
+                    process,
+                    ..KafkaClient::default()
+                })
+                .collect(),
             next_crash: Time::ZERO,
             known: Offsets::new(),
             unseen: BTreeMap::new(),
@@ -94,11 +99,17 @@ impl Kafka {
         let thread = self.thread(process);
         let (messages, highest) = thread.polled.take().unwrap_or((Value::Nil, Offsets::new()));
         for (key, offset) in &highest {
-            if thread.behind.get(key).is_some_and(|target| target <= offset) {
+            if thread
+                .behind
+                .get(key)
+                .is_some_and(|target| target <= offset)
+            {
                 thread.behind.remove(key);
             }
         }
-        highest.iter().for_each(|(key, offset)| self.note(key, -1, *offset));
+        highest
+            .iter()
+            .for_each(|(key, offset)| self.note(key, -1, *offset));
         Step::Done(Some(single([Value::keyword("poll"), messages])))
     }
 }
@@ -127,7 +138,11 @@ impl Workload for Kafka {
         let key = key.to_string();
         let operation = if rng.below(64) == 0 {
             let is_catching_up = rng.below(3) == 0;
-            let unseen = self.unseen.keys().filter(|other| is_catching_up && **other != key).cloned();
+            let unseen = self
+                .unseen
+                .keys()
+                .filter(|other| is_catching_up && **other != key)
+                .cloned();
             Invocation::new(Function::Assign, keys(unseen.chain([key.clone()])))
         } else if let Some(value) = written {
             let send = single([Value::keyword("send"), Value::Str(key), Value::Int(value)]);
@@ -146,16 +161,30 @@ impl Workload for Kafka {
         }
         let thread = &mut self.threads[turn.thread];
         match turn.done {
-            0 => Some((Duration::ZERO, Invocation::new(Function::Crash, OpValue::Nil))),
+            0 => Some((
+                Duration::ZERO,
+                Invocation::new(Function::Crash, OpValue::Nil),
+            )),
             1 => {
                 thread.behind = self.known.clone();
                 let assign = Invocation::new(Function::Assign, keys(self.known.keys().cloned()));
-                Some((Duration::ZERO, Invocation { is_final: true, ..assign }))
+                Some((
+                    Duration::ZERO,
+                    Invocation {
+                        is_final: true,
+                        ..assign
+                    },
+                ))
             }
             done => {
-                let longest = if done == 2 { 0 } else { MAX_POLL_INTERVAL.as_nanos() as u64 };
+                let longest = if done == 2 {
+                    0
+                } else {
+                    MAX_POLL_INTERVAL.as_nanos() as u64
+                };
                 let pause = Duration::from_nanos(rng.below(longest));
-                let is_over = thread.behind.is_empty() || turn.elapsed + pause > FINAL_POLLS_TIME_LIMIT;
+                let is_over =
+                    thread.behind.is_empty() || turn.elapsed + pause > FINAL_POLLS_TIME_LIMIT;
                 (!is_over).then(|| (pause, poll()))
             }
         }
@@ -166,10 +195,17 @@ impl Workload for Kafka {
         let value = json::from_edn(operation.value.edn());
         Step::Ask(match operation.function {
             Function::Crash => return Step::Crash,
-            Function::Send => Call::new("send", [("key", value[0][1].clone()), ("msg", value[0][2].clone())]),
+            Function::Send => Call::new(
+                "send",
+                [("key", value[0][1].clone()), ("msg", value[0][2].clone())],
+            ),
             Function::Poll => Call::new("poll", [("offsets", json!(thread.positions))]),
             _ if operation.is_final => {
-                let keys = value.as_array().into_iter().flatten().filter_map(Json::as_str);
+                let keys = value
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(Json::as_str);
                 thread.positions = keys.map(|key| (key.to_owned(), 0)).collect();
                 return Step::Done(None);
             }
@@ -183,13 +219,18 @@ impl Workload for Kafka {
             "send" => {
                 let [offset] = fields(body, caller.request, [("offset", Shape::Int)])?;
                 let offset = int("offset", offset)?;
-                let Some([name, Value::Str(key), message]) = value.items().and_then(|all| all[0].items())
+                let Some([name, Value::Str(key), message]) =
+                    value.items().and_then(|all| all[0].items())
                 else {
                     return Ok(Step::Crash);
                 };
                 self.note(key, offset, -1);
                 let placed = Value::Vector(vec![Value::Int(offset), message.clone()]);
-                Ok(Step::Done(Some(single([name.clone(), Value::Str(key.clone()), placed]))))
+                Ok(Step::Done(Some(single([
+                    name.clone(),
+                    Value::Str(key.clone()),
+                    placed,
+                ]))))
             }
             "poll" => {
                 let [messages] = fields(body, caller.request, [("msgs", Shape::Object)])?;
@@ -203,7 +244,10 @@ impl Workload for Kafka {
                 if highest.is_empty() {
                     return Ok(self.finish_poll(process));
                 }
-                Ok(Step::Ask(Call::new("commit_offsets", [("offsets", json!(highest))])))
+                Ok(Step::Ask(Call::new(
+                    "commit_offsets",
+                    [("offsets", json!(highest))],
+                )))
             }
             "commit_offsets" => {
                 fields(body, caller.request, [])?;
@@ -229,23 +273,35 @@ impl Workload for Kafka {
     }
 
     fn errors(&self) -> ErrorPolicy {
-        ErrorPolicy::Recorded { idempotent: Some(Function::Assign) }
+        ErrorPolicy::Recorded {
+            idempotent: Some(Function::Assign),
+        }
     }
 }
 
 fn int(name: &str, value: &Json) -> Result<i64, Malformed> {
-    value
-        .as_i64()
-        .ok_or_else(|| Malformed(format!("{name} is {}, which is not a whole number", short(value))))
+    value.as_i64().ok_or_else(|| {
+        Malformed(format!(
+            "{name} is {}, which is not a whole number",
+            short(value)
+        ))
+    })
 }
 
 /// Returns each key's highest offset in the `msgs` of a poll reply, and validates their structure.
 fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
     let mut highest = Offsets::new();
     for (key, list) in messages.as_object().into_iter().flatten() {
-        let wrong = || Malformed(format!("msgs has {} for {key:?}, not [[offset, message], …]", short(list)));
+        let wrong = || {
+            Malformed(format!(
+                "msgs has {} for {key:?}, not [[offset, message], …]",
+                short(list)
+            ))
+        };
         for pair in list.as_array().ok_or_else(wrong)? {
-            let Some([offset, _]) = pair.as_array().map(Vec::as_slice) else { return Err(wrong()) };
+            let Some([offset, _]) = pair.as_array().map(Vec::as_slice) else {
+                return Err(wrong());
+            };
             let offset = int("an offset in msgs", offset)?;
             highest
                 .entry(key.clone())
@@ -264,7 +320,8 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         Err(invented) => {
             let InventedMessage { reader, value, .. } = invented;
             let value = operations::written(history.event(reader), value).unwrap_or(&Value::Nil);
-            let reason = format!("the poll at index {reader} saw a message that nobody sent: {value}");
+            let reason =
+                format!("the poll at index {reader} saw a message that nobody sent: {value}");
             let counterexample = explain::invented_message(history, &operations, invented, value);
             return WorkloadResult::unknown(&reason).with([counterexample], None);
         }
@@ -289,7 +346,11 @@ pub(super) fn check(history: &History) -> WorkloadResult {
     types.sort_unstable();
     let names = Value::List(types.iter().copied().map(Value::keyword).collect());
     let mut causes = Vec::new();
-    for event in history.events().iter().filter(|event| event.kind == OpType::Info) {
+    for event in history
+        .events()
+        .iter()
+        .filter(|event| event.kind == OpType::Info)
+    {
         if let (Function::Send | Function::Poll, Some(failure)) = (event.function, &event.failure)
             && !causes.contains(&failure.error)
         {
@@ -302,8 +363,11 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         ("error-types", names),
         ("info-txn-causes", Value::List(causes)),
     ];
-    let anomalies = anomalies.into_iter().map(|(name, found)| (name, examples(history, &operations, found)));
-    let unseen = (!unseen.is_empty()).then(|| ("unseen", unseen_messages(history, &operations, &unseen)));
+    let anomalies = anomalies
+        .into_iter()
+        .map(|(name, found)| (name, examples(history, &operations, found)));
+    let unseen =
+        (!unseen.is_empty()).then(|| ("unseen", unseen_messages(history, &operations, &unseen)));
     let details = summary.into_iter().chain(anomalies).chain(unseen);
     WorkloadResult::new(Validity::of(types.is_empty()), details)
         .with(counterexamples, huge_offsets_warning(&operations))
@@ -316,11 +380,18 @@ fn huge_offsets_warning(operations: &LogOperations<'_>) -> Option<String> {
     const MAX_OFFSET_SUM: i64 = 500_000_000;
     let mut highest = vec![0_i64; operations.keys.len()];
     for operation in &operations.all {
-        if let LogAction::Send { key, offset: Some(offset), .. } = operation.action {
+        if let LogAction::Send {
+            key,
+            offset: Some(offset),
+            ..
+        } = operation.action
+        {
             highest[key] = highest[key].max(offset);
         }
     }
-    let all = highest.iter().fold(0_i64, |all, offset| all.saturating_add(*offset));
+    let all = highest
+        .iter()
+        .fold(0_i64, |all, offset| all.saturating_add(*offset));
     let highest = highest.into_iter().max().filter(|_| all > MAX_OFFSET_SUM)?;
     Some(format!(
         "offsets go up to {highest}: real Maelstrom needs memory for each offset from 0 on, and runs out of it. \
@@ -347,27 +418,52 @@ fn examples(
         entries.extend(details(history, anomaly));
         Value::record(entries)
     };
-    Value::record([("count", count), ("errs", Value::List(anomalies.into_iter().map(shown).collect()))])
+    Value::record([
+        ("count", count),
+        (
+            "errs",
+            Value::List(anomalies.into_iter().map(shown).collect()),
+        ),
+    ])
 }
 
 fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
-    let Anomaly { kind, values, operations } = anomaly;
+    let Anomaly {
+        kind,
+        values,
+        operations,
+    } = anomaly;
     let int = |number: usize| Value::Int(number as i64);
     let value = ("value", Value::Int(values[0]));
-    let mut shown: Vec<Value> =
-        operations.iter().map(|&index| history::file::operation(history, index)).collect();
+    let mut shown: Vec<Value> = operations
+        .iter()
+        .map(|&index| history::file::operation(history, index))
+        .collect();
     let last = shown.pop().unwrap_or(Value::Nil);
     let first = shown.first().cloned().unwrap_or(Value::Nil);
     match kind {
         AnomalyKind::SharedOffset { offset, index } => {
-            vec![("offset", Value::Int(offset)), ("index", int(index)), ("values", Value::Set(ints(&values)))]
+            vec![
+                ("offset", Value::Int(offset)),
+                ("index", int(index)),
+                ("values", Value::Set(ints(&values))),
+            ]
         }
         AnomalyKind::Repeated { offsets } => {
-            vec![value, ("count", int(offsets.len())), ("offsets", Value::Vector(ints(&offsets)))]
+            vec![
+                value,
+                ("count", int(offsets.len())),
+                ("offsets", Value::Vector(ints(&offsets))),
+            ]
         }
         AnomalyKind::Lost { index, later_index } => {
             let indices = [("index", int(index)), ("max-read-index", int(later_index))];
-            [&[value], &indices[..], &[("writer", last), ("max-read", first)]].concat()
+            [
+                &[value],
+                &indices[..],
+                &[("writer", last), ("max-read", first)],
+            ]
+            .concat()
         }
         AnomalyKind::Aborted => vec![value, ("writer", first), ("reader", last)],
         AnomalyKind::Early => {
@@ -389,8 +485,15 @@ fn details(history: &History, anomaly: Anomaly) -> Vec<(&'static str, Value)> {
                 true => ("op", last),
                 false => ("ops", Value::Vector(vec![first, last])),
             };
-            let values = [("values", Value::Vector(ints(&values))), ("delta", Value::Int(delta))];
-            values.into_iter().chain(skipped).chain([operations]).collect()
+            let values = [
+                ("values", Value::Vector(ints(&values))),
+                ("delta", Value::Int(delta)),
+            ];
+            values
+                .into_iter()
+                .chain(skipped)
+                .chain([operations])
+                .collect()
         }
     }
 }
@@ -404,18 +507,32 @@ fn unseen_messages(
 ) -> Value {
     const SHOWN: usize = 32;
     let is_answer = |function| matches!(function, Function::Send | Function::Poll);
-    let last = history.events().iter().rfind(|event| event.kind == OpType::Ok && is_answer(event.function));
+    let last = history
+        .events()
+        .iter()
+        .rfind(|event| event.kind == OpType::Ok && is_answer(event.function));
     let by_key = |value: &dyn Fn(&[i64]) -> Value| {
-        let mut named: Vec<(&str, &Vec<i64>)> =
-            unseen.iter().map(|(key, values)| (operations.keys[*key], values)).collect();
+        let mut named: Vec<(&str, &Vec<i64>)> = unseen
+            .iter()
+            .map(|(key, values)| (operations.keys[*key], values))
+            .collect();
         named.sort_unstable();
         Value::Map(
-            named.into_iter().map(|(key, values)| (Value::Str(key.to_owned()), value(values))).collect(),
+            named
+                .into_iter()
+                .map(|(key, values)| (Value::Str(key.to_owned()), value(values)))
+                .collect(),
         )
     };
     Value::record([
-        ("time", Value::Int(last.map_or(0, |event| event.time as i64))),
+        (
+            "time",
+            Value::Int(last.map_or(0, |event| event.time as i64)),
+        ),
         ("unseen", by_key(&|values| Value::Int(values.len() as i64))),
-        ("messages", by_key(&|values| Value::List(ints(&values[..values.len().min(SHOWN)])))),
+        (
+            "messages",
+            by_key(&|values| Value::List(ints(&values[..values.len().min(SHOWN)]))),
+        ),
     ])
 }

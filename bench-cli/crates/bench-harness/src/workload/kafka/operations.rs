@@ -41,16 +41,30 @@ impl<'a> LogOperations<'a> {
     pub(super) fn new(history: &'a History) -> LogOperations<'a> {
         let mut operations = LogOperations::default();
         let mut numbers = FxHashMap::default();
-        for (index, event) in (0..).zip(history.events()).filter(|(_, event)| event.kind != OpType::Invoke) {
+        for (index, event) in (0..)
+            .zip(history.events())
+            .filter(|(_, event)| event.kind != OpType::Invoke)
+        {
             let mut key = |name: &'a Value| {
-                let name = if let Value::Str(name) = name { name } else { "" };
+                let name = if let Value::Str(name) = name {
+                    name
+                } else {
+                    ""
+                };
                 *numbers.entry(name).or_insert_with(|| {
                     operations.keys.push(name);
                     operations.keys.len() - 1
                 })
             };
-            if let (Process::Client(process), Some(action)) = (event.process, action(event, &mut key)) {
-                operations.all.push(LogOperation { index, process, kind: event.kind, action });
+            if let (Process::Client(process), Some(action)) =
+                (event.process, action(event, &mut key))
+            {
+                operations.all.push(LogOperation {
+                    index,
+                    process,
+                    kind: event.kind,
+                    action,
+                });
             }
         }
         operations
@@ -70,18 +84,37 @@ fn action<'a>(event: &'a Op, key: &mut impl FnMut(&'a Value) -> usize) -> Option
         [_, name, sent] => {
             let (offset, value) =
                 placed(sent).map_or((None, int(sent)), |(offset, value)| (Some(offset), value));
-            Some(LogAction::Send { key: key(name), value, offset })
+            Some(LogAction::Send {
+                key: key(name),
+                value,
+                offset,
+            })
         }
         [_, Value::Map(polled)] => {
-            let messages = |list: &Value| list.items().into_iter().flatten().filter_map(placed).collect();
-            Some(LogAction::Poll(polled.iter().map(|(name, list)| (key(name), messages(list))).collect()))
+            let messages = |list: &Value| {
+                list.items()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(placed)
+                    .collect()
+            };
+            Some(LogAction::Poll(
+                polled
+                    .iter()
+                    .map(|(name, list)| (key(name), messages(list)))
+                    .collect(),
+            ))
         }
         _ => None,
     }
 }
 
 fn placed(pair: &Value) -> Option<OffsetMessage> {
-    if let [offset, value] = pair.items()? { Some((offset.as_int()?, int(value))) } else { None }
+    if let [offset, value] = pair.items()? {
+        Some((offset.as_int()?, int(value)))
+    } else {
+        None
+    }
 }
 
 /// Converts a message to an integer. Any other value becomes `i64::MIN`, which clients never send.
@@ -91,7 +124,16 @@ fn int(value: &Value) -> i64 {
 
 /// Finds `message` in a poll's result, and returns its original EDN value.
 pub(super) fn written(poll: &Op, message: i64) -> Option<&Value> {
-    let logs = poll.value.edn().items()?.first()?.items()?.get(1)?.entries()?;
+    let logs = poll
+        .value
+        .edn()
+        .items()?
+        .first()?
+        .items()?
+        .get(1)?
+        .entries()?;
     let pairs = logs.iter().filter_map(|(_, list)| list.items()).flatten();
-    pairs.filter_map(|pair| pair.items()?.get(1)).find(|value| int(value) == message)
+    pairs
+        .filter_map(|pair| pair.items()?.get(1))
+        .find(|value| int(value) == message)
 }

@@ -75,22 +75,32 @@ fn history(bug: Bug, seed: u64) -> String {
             Some(Some(value)) => {
                 let log = &mut logs[key];
                 let last = log.last().map_or(FIRST, |(offset, _)| *offset);
-                let offset = if is(Bug::Replaces) { last } else { last + 1 + rng.below(2) as i64 };
+                let offset = if is(Bug::Replaces) {
+                    last
+                } else {
+                    last + 1 + rng.below(2) as i64
+                };
                 log.extend((!is(Bug::Loses)).then_some((offset, value)));
                 log.extend(is(Bug::Repeats).then_some((offset + 1, value)));
                 let (kind, sent) = match is(Bug::Denies) {
                     true => ("fail", format!("{value}")),
                     false => ("ok", format!("[{offset} {value}]")),
                 };
-                line(kind, name, &format!(":f :send, :value [[:send \"{key}\" {sent}]]"));
+                line(
+                    kind,
+                    name,
+                    &format!(":f :send, :value [[:send \"{key}\" {sent}]]"),
+                );
             }
             Some(None) => {
                 let mut polled = String::new();
                 for (key, log) in logs.iter().enumerate() {
                     let position = &mut positions[process][key];
                     let from = position.saturating_sub(usize::from(is(Bug::Returns)));
-                    let mut messages: Vec<String> =
-                        log[from..].iter().map(|(offset, value)| format!("[{offset} {value}]")).collect();
+                    let mut messages: Vec<String> = log[from..]
+                        .iter()
+                        .map(|(offset, value)| format!("[{offset} {value}]"))
+                        .collect();
                     if is(Bug::Skips) && messages.len() > 2 {
                         messages.remove(1);
                     }
@@ -99,7 +109,11 @@ fn history(bug: Bug, seed: u64) -> String {
                         let _ = write!(polled, "\"{key}\" [{}] ", messages.join(" "));
                     }
                 }
-                line("ok", name, &format!(":f :poll, :value [[:poll {{{polled}}}]]"));
+                line(
+                    "ok",
+                    name,
+                    &format!(":f :poll, :value [[:poll {{{polled}}}]]"),
+                );
             }
         }
     }
@@ -111,7 +125,12 @@ fn checked(text: &str) -> WorkloadResult {
 }
 
 fn detail<'a>(verdict: &'a WorkloadResult, name: &str) -> &'a Value {
-    verdict.details.iter().find(|(other, _)| *other == name).map(|(_, value)| value).expect("a detail")
+    verdict
+        .details
+        .iter()
+        .find(|(other, _)| *other == name)
+        .map(|(_, value)| value)
+        .expect("a detail")
 }
 
 #[test]
@@ -130,7 +149,11 @@ fn each_bug_has_its_anomaly() {
             let found = detail(&verdict, "error-types").to_string();
             assert!(found.contains(expected), "{bug:?}, seed {seed}: {found}");
             assert_eq!(verdict.validity, Validity::of(bug == Bug::Nothing));
-            assert!(verdict.notes[0].contains("real Maelstrom needs memory"), "{:?}", verdict.notes);
+            assert!(
+                verdict.notes[0].contains("real Maelstrom needs memory"),
+                "{:?}",
+                verdict.notes
+            );
         }
     }
 }
@@ -144,7 +167,9 @@ fn a_message_that_is_no_whole_number_is_shown_as_it_was_written() {
         ));
         assert_eq!(verdict.validity, Validity::Unknown);
         assert!(
-            verdict.stories[0].headline.contains(&format!("returned {written} in a poll")),
+            verdict.stories[0]
+                .headline
+                .contains(&format!("returned {written} in a poll")),
             "{verdict:?}"
         );
     }

@@ -23,13 +23,23 @@ pub(super) fn counterexample(
     let &last = operations.iter().find(|op| op.end == Some(impossible))?;
     // Search the whole history: an operation that was still pending may have completed later.
     let end = |begin: u32| {
-        let end = history.events().iter().rposition(|line| line.invocation == begin);
+        let end = history
+            .events()
+            .iter()
+            .rposition(|line| line.invocation == begin);
         end.map_or(begin, |end| end as u32)
     };
     // A pending operation matters only if it may have changed the register.
-    let before = operations.iter().filter(|op| op.begin < impossible && op.begin != last.begin);
-    let before = before.map(|op| RegisterOp { end: op.end.filter(|end| *end < impossible), ..*op });
-    let before: Vec<RegisterOp> = before.filter(|op| op.end.is_some() || !op.action.is_read()).collect();
+    let before = operations
+        .iter()
+        .filter(|op| op.begin < impossible && op.begin != last.begin);
+    let before = before.map(|op| RegisterOp {
+        end: op.end.filter(|end| *end < impossible),
+        ..*op
+    });
+    let before: Vec<RegisterOp> = before
+        .filter(|op| op.end.is_some() || !op.action.is_read())
+        .collect();
     let needed = last.action.needs?;
     let node = history.node_of(line.process);
     let value = key_and_value(&line.value)?.1;
@@ -41,7 +51,11 @@ pub(super) fn counterexample(
     };
     let old = in_words(needed);
     let witness = |done: &RegisterOp| witness(history, end(done.begin));
-    let writes = || before.iter().filter(|done| !done.action.is_read() && done.action.leaves == needed);
+    let writes = || {
+        before
+            .iter()
+            .filter(|done| !done.action.is_read() && done.action.leaves == needed)
+    };
     // Find the latest write of the value that the impossible operation expected to find. A pending write
     // counts as the latest, since it may still take effect.
     let written = writes().max_by_key(|done| done.end.unwrap_or(u32::MAX));
@@ -50,21 +64,30 @@ pub(super) fn counterexample(
         let is_sighting = |done: &&RegisterOp| {
             done.action.is_read() && done.action.leaves == needed && done.end > Some(written.begin)
         };
-        let written = if written.end.is_some() { written } else { before.iter().find(is_sighting)? };
+        let written = if written.end.is_some() {
+            written
+        } else {
+            before.iter().find(is_sighting)?
+        };
         let is_between = |done: &&RegisterOp| {
             done.begin > written.end.unwrap_or(u32::MAX)
                 && done.end.is_some_and(|end| end < last.begin)
                 && done.action.leaves != needed
         };
-        Some((written, before.iter().filter(is_between).max_by_key(|done| done.end)?))
+        Some((
+            written,
+            before
+                .iter()
+                .filter(is_between)
+                .max_by_key(|done| done.end)?,
+        ))
     });
     let mut other = node.clone();
     let (name, witnesses) = match (written, replaced) {
         (None, _) => {
-            let held = before
-                .iter()
-                .rev()
-                .find(|done| !done.action.is_read() && done.end.is_some_and(|end| end < last.begin));
+            let held = before.iter().rev().find(|done| {
+                !done.action.is_read() && done.end.is_some_and(|end| end < last.begin)
+            });
             let is_refused = |write: &&Op| {
                 write.kind == OpType::Fail
                     && write.invocation < impossible
@@ -72,25 +95,59 @@ pub(super) fn counterexample(
                     && action(write).is_some_and(|action| action.leaves == needed)
                     && write.function != Function::Read
             };
-            match history.events().iter().rfind(is_refused).filter(|_| line.function == Function::Read) {
+            match history
+                .events()
+                .iter()
+                .rfind(is_refused)
+                .filter(|_| line.function == Function::Read)
+            {
                 Some(refused) => {
                     other = history.node_of(refused.process);
-                    let name = if other == node { "refused-write" } else { "refused-write-elsewhere" };
-                    let refused = RegisterOp { begin: refused.invocation, ..last };
-                    (name, vec![witness(&refused), witness(&last).remark("sees the refused write")])
+                    let name = if other == node {
+                        "refused-write"
+                    } else {
+                        "refused-write-elsewhere"
+                    };
+                    let refused = RegisterOp {
+                        begin: refused.invocation,
+                        ..last
+                    };
+                    (
+                        name,
+                        vec![
+                            witness(&refused),
+                            witness(&last).remark("sees the refused write"),
+                        ],
+                    )
                 }
-                None => ("value-from-nowhere", held.into_iter().chain([&last]).map(witness).collect()),
+                None => (
+                    "value-from-nowhere",
+                    held.into_iter().chain([&last]).map(witness).collect(),
+                ),
             }
         }
         (_, Some((written, newer))) => {
             other = history.node_at(newer.begin);
-            let name = if other == node { "old-value" } else { "old-value-elsewhere" };
+            let name = if other == node {
+                "old-value"
+            } else {
+                "old-value-elsewhere"
+            };
             let newer = witness(newer).remark("the newer value");
-            (name, vec![witness(written), newer, witness(&last).remark("the old value again")])
+            (
+                name,
+                vec![
+                    witness(written),
+                    newer,
+                    witness(&last).remark("the old value again"),
+                ],
+            )
         }
         _ => {
-            let mut shown: Vec<WitnessOp> =
-                before[before.len().saturating_sub(SHOWN)..].iter().map(witness).collect();
+            let mut shown: Vec<WitnessOp> = before[before.len().saturating_sub(SHOWN)..]
+                .iter()
+                .map(witness)
+                .collect();
             let possible = list(values.iter().map(|held| in_words(*held))).replace(" and ", " or ");
             shown.push(witness(&last).remark(format!("key {key} can only have held {possible}")));
             ("impossible-answer", shown)
@@ -106,10 +163,18 @@ pub(super) fn counterexample(
         Some(RegisterValue::Int(newer)) => json!(newer),
         _ => crate::json::from_edn(value),
     };
-    let details: [(&str, &dyn Display); 5] =
-        [("what", &what), ("key", &key), ("old", &old), ("node", &node), ("other", &other)];
+    let details: [(&str, &dyn Display); 5] = [
+        ("what", &what),
+        ("key", &key),
+        ("old", &old),
+        ("node", &node),
+        ("other", &other),
+    ];
     let subjects = vec![json!(key), subject];
-    Some(Counterexample { subjects, ..Counterexample::new(name, &details, witnesses) })
+    Some(Counterexample {
+        subjects,
+        ..Counterexample::new(name, &details, witnesses)
+    })
 }
 
 fn in_words(held: RegisterValue) -> String {
@@ -124,10 +189,15 @@ pub(super) fn witness(history: &History, index: u32) -> WitnessOp {
     let line = history.event(index);
     let (key, value) = key_and_value(&line.value).unwrap_or((0, &Value::Nil));
     match (line.function, value) {
-        (Function::Read, value) => WitnessOp::new(history, index, format!("read {key}"), value.to_string()),
-        (Function::Cas, Value::Vector(pair)) if pair.len() == 2 => {
-            WitnessOp::new(history, index, format!("cas {key} from {} to {}", pair[0], pair[1]), "ok")
+        (Function::Read, value) => {
+            WitnessOp::new(history, index, format!("read {key}"), value.to_string())
         }
+        (Function::Cas, Value::Vector(pair)) if pair.len() == 2 => WitnessOp::new(
+            history,
+            index,
+            format!("cas {key} from {} to {}", pair[0], pair[1]),
+            "ok",
+        ),
         (_, value) => WitnessOp::new(history, index, format!("write {value} to {key}"), "ok"),
     }
 }

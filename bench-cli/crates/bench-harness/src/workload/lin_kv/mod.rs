@@ -40,7 +40,12 @@ impl LinKv {
         let (nodes, threads) = (settings.node_count, settings.client_count());
         let timeout = (10 * settings.latency.mean).max(Duration::from_secs(1));
         let groups = threads.div_ceil(2 * nodes) as i64;
-        LinKv { nodes, threads, timeout, keys: (0..groups).map(|key| (key, 0)).collect() }
+        LinKv {
+            nodes,
+            threads,
+            timeout,
+            keys: (0..groups).map(|key| (key, 0)).collect(),
+        }
     }
 
     /// Checks that the clients can be divided into groups of `2 × nodes`.
@@ -61,8 +66,15 @@ impl LinKv {
         let size = 2 * self.nodes;
         let group = thread / size;
         let threads = group * size..((group + 1) * size).min(self.threads);
-        let crashed = threads.map(|thread| turn.process(thread) as usize / self.threads).sum();
-        let newest = self.keys.iter().map(|(key, _)| *key).max().unwrap_or_default();
+        let crashed = threads
+            .map(|thread| turn.process(thread) as usize / self.threads)
+            .sum();
+        let newest = self
+            .keys
+            .iter()
+            .map(|(key, _)| *key)
+            .max()
+            .unwrap_or_default();
         let (key, crashed_before) = &mut self.keys[group];
         if crashed - *crashed_before > PROCESSES_PER_KEY.saturating_sub(size) {
             (*key, *crashed_before) = (newest + 1, crashed);
@@ -93,16 +105,28 @@ impl Workload for LinKv {
             }
         };
         let key = Value::Int(self.key(turn, thread));
-        (thread, Invocation::new(function, Value::Vector(vec![key, value]).into()))
+        (
+            thread,
+            Invocation::new(function, Value::Vector(vec![key, value]).into()),
+        )
     }
 
     fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
-        let Some((key, value)) = key_and_value(&operation.value) else { return Step::Crash };
+        let Some((key, value)) = key_and_value(&operation.value) else {
+            return Step::Crash;
+        };
         let (key, value) = (json!(key), json::from_edn(value));
         Step::Ask(match operation.function {
             Function::Read => Call::new("read", [("key", key)]),
             Function::Write => Call::new("write", [("key", key), ("value", value)]),
-            _ => Call::new("cas", [("key", key), ("from", value[0].clone()), ("to", value[1].clone())]),
+            _ => Call::new(
+                "cas",
+                [
+                    ("key", key),
+                    ("from", value[0].clone()),
+                    ("to", value[1].clone()),
+                ],
+            ),
         })
     }
 
@@ -112,12 +136,17 @@ impl Workload for LinKv {
             return Ok(Step::Done(None));
         }
         let [value] = fields(body, caller.request, [("value", Shape::Any)])?;
-        let key = key_and_value(&caller.operation.value).map_or(Value::Nil, |(key, _)| Value::Int(key));
-        Ok(Step::Done(Some(Value::Vector(vec![key, json::to_edn(value)]).into())))
+        let key =
+            key_and_value(&caller.operation.value).map_or(Value::Nil, |(key, _)| Value::Int(key));
+        Ok(Step::Done(Some(
+            Value::Vector(vec![key, json::to_edn(value)]).into(),
+        )))
     }
 
     fn errors(&self) -> ErrorPolicy {
-        ErrorPolicy::Recorded { idempotent: Some(Function::Read) }
+        ErrorPolicy::Recorded {
+            idempotent: Some(Function::Read),
+        }
     }
 
     fn timeout(&self) -> Duration {
@@ -131,7 +160,9 @@ impl Workload for LinKv {
 
 /// Splits an operation's `[key value]` pair.
 fn key_and_value(value: &OpValue) -> Option<(i64, &Value)> {
-    let [key, value] = value.edn().items()? else { return None };
+    let [key, value] = value.edn().items()? else {
+        return None;
+    };
     Some((key.as_int()?, value))
 }
 
@@ -139,7 +170,9 @@ fn key_and_value(value: &OpValue) -> Option<(i64, &Value)> {
 pub(super) fn check(history: &History) -> WorkloadResult {
     let keys = match operations_by_key(history) {
         Ok(keys) => keys,
-        Err(index) => return WorkloadResult::unknown(&format!("the operation at index {index} has no key")),
+        Err(index) => {
+            return WorkloadResult::unknown(&format!("the operation at index {index} has no key"));
+        }
     };
     let mut budget = Budget::new();
     let (mut by_key, mut failures, mut worst) = (Vec::new(), Vec::new(), Validity::Valid);
@@ -148,15 +181,24 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         let (validity, details) = match register::check(&operations, &mut budget) {
             Ok(()) => (Validity::Valid, Vec::new()),
             Err(NotLinearized::TooManyOrders) => {
-                let reason =
-                    "too many orders are possible, because too many operations had no answer or ran at once";
-                (Validity::Unknown, vec![("error", Value::Str(reason.to_owned()))])
+                let reason = "too many orders are possible, because too many operations had no answer or ran at once";
+                (
+                    Validity::Unknown,
+                    vec![("error", Value::Str(reason.to_owned()))],
+                )
             }
             Err(NotLinearized::Impossible { number, states }) => {
                 failures.push(Value::Int(key));
-                let mut values: Vec<RegisterValue> = states.iter().map(|(value, _)| *value).collect();
+                let mut values: Vec<RegisterValue> =
+                    states.iter().map(|(value, _)| *value).collect();
                 values.dedup();
-                counterexamples.extend(explain::counterexample(history, key, &operations, number, &values));
+                counterexamples.extend(explain::counterexample(
+                    history,
+                    key,
+                    &operations,
+                    number,
+                    &values,
+                ));
                 (Validity::Invalid, proof(history, key, number, states))
             }
         };
@@ -171,18 +213,30 @@ pub(super) fn check(history: &History) -> WorkloadResult {
         by_key.push((Value::Int(key), of_key));
     }
     counterexamples.sort_by_key(|counterexample| {
-        (counterexample.moments.len(), counterexample.moments.last().map(|last| last.operation))
+        (
+            counterexample.moments.len(),
+            counterexample.moments.last().map(|last| last.operation),
+        )
     });
-    let details = [("results", Value::Map(by_key)), ("failures", Value::Vector(failures))];
+    let details = [
+        ("results", Value::Map(by_key)),
+        ("failures", Value::Vector(failures)),
+    ];
     WorkloadResult::new(worst, details).with(merged(counterexamples), None)
 }
 
 /// Groups the operations by key, in invocation order and without failed ones. The error is the history index
 /// of an invocation that has no key.
 fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>, u32> {
-    let events = || (0..).zip(history.events()).filter(|(_, event)| event.process != Process::Nemesis);
+    let events = || {
+        (0..)
+            .zip(history.events())
+            .filter(|(_, event)| event.process != Process::Nemesis)
+    };
     let completions = events().filter(|(_, event)| event.kind != OpType::Invoke);
-    let ends: FxHashMap<u32, u32> = completions.map(|(index, event)| (event.invocation, index)).collect();
+    let ends: FxHashMap<u32, u32> = completions
+        .map(|(index, event)| (event.invocation, index))
+        .collect();
     let mut keys: BTreeMap<i64, Vec<RegisterOp>> = BTreeMap::new();
     for (begin, event) in events().filter(|(_, event)| event.kind == OpType::Invoke) {
         let (key, _) = key_and_value(&event.value).ok_or(begin)?;
@@ -190,7 +244,9 @@ fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>
         let last = end.map_or(event, |end| history.event(end));
         let end = end.filter(|_| last.kind == OpType::Ok);
         let happened = action(last).filter(|_| last.kind != OpType::Fail);
-        keys.entry(key).or_default().extend(happened.map(|action| RegisterOp { begin, end, action }));
+        keys.entry(key)
+            .or_default()
+            .extend(happened.map(|action| RegisterOp { begin, end, action }));
     }
     Ok(keys)
 }
@@ -200,16 +256,25 @@ fn operations_by_key(history: &History) -> Result<BTreeMap<i64, Vec<RegisterOp>>
 fn action(line: &Op) -> Option<RegisterAction> {
     let held = |value: &Value| match value {
         Value::Nil => RegisterValue::Nothing,
-        value => value.as_int().map_or(RegisterValue::Other, RegisterValue::Int),
+        value => value
+            .as_int()
+            .map_or(RegisterValue::Other, RegisterValue::Int),
     };
     let (_, value) = key_and_value(&line.value)?;
     Some(match (line.function, value) {
         (Function::Read, Value::Nil) => return None,
-        (Function::Read, value) => RegisterAction { needs: Some(held(value)), leaves: held(value) },
-        (Function::Cas, Value::Vector(values)) if values.len() == 2 => {
-            RegisterAction { needs: Some(held(&values[0])), leaves: held(&values[1]) }
-        }
-        (_, value) => RegisterAction { needs: None, leaves: held(value) },
+        (Function::Read, value) => RegisterAction {
+            needs: Some(held(value)),
+            leaves: held(value),
+        },
+        (Function::Cas, Value::Vector(values)) if values.len() == 2 => RegisterAction {
+            needs: Some(held(&values[0])),
+            leaves: held(&values[1]),
+        },
+        (_, value) => RegisterAction {
+            needs: None,
+            leaves: held(value),
+        },
     })
 }
 
@@ -223,16 +288,36 @@ fn proof(
 ) -> Vec<(&'static str, Value)> {
     let of_key = |line: &Op| key_and_value(&line.value).is_some_and(|(other, _)| other == key);
     let before = (0..).zip(&history.events()[..number as usize]);
-    let previous = before.filter(|(_, line)| line.kind == OpType::Ok && of_key(line)).last();
+    let previous = before
+        .filter(|(_, line)| line.kind == OpType::Ok && of_key(line))
+        .last();
     let state = |(held, running): (RegisterValue, Vec<u32>)| {
-        let value = if let RegisterValue::Int(value) = held { Value::Int(value) } else { Value::Nil };
-        let model = Value::Tagged("knossos.model.CASRegister", Box::new(Value::record([("value", value)])));
-        let pending = running.into_iter().map(|end| shown(history, history.event(end).invocation));
-        Value::record([("model", model), ("pending", Value::Vector(pending.collect()))])
+        let value = if let RegisterValue::Int(value) = held {
+            Value::Int(value)
+        } else {
+            Value::Nil
+        };
+        let model = Value::Tagged(
+            "knossos.model.CASRegister",
+            Box::new(Value::record([("value", value)])),
+        );
+        let pending = running
+            .into_iter()
+            .map(|end| shown(history, history.event(end).invocation));
+        Value::record([
+            ("model", model),
+            ("pending", Value::Vector(pending.collect())),
+        ])
     };
     vec![
-        ("configs", Value::List(states.into_iter().map(state).collect())),
-        ("previous-ok", previous.map_or(Value::Nil, |(index, _)| shown(history, index))),
+        (
+            "configs",
+            Value::List(states.into_iter().map(state).collect()),
+        ),
+        (
+            "previous-ok",
+            previous.map_or(Value::Nil, |(index, _)| shown(history, index)),
+        ),
         ("op", shown(history, number)),
     ]
 }
@@ -242,9 +327,12 @@ fn shown(history: &History, index: u32) -> Value {
     let line = history.event(index);
     let mut event = history::file::event(history, index, line.function.name());
     if let (Value::Map(entries), Some((_, value))) = (&mut event, key_and_value(&line.value)) {
-        entries.iter_mut().filter(|(name, _)| *name == Value::keyword("value")).for_each(|entry| {
-            entry.1 = value.clone();
-        });
+        entries
+            .iter_mut()
+            .filter(|(name, _)| *name == Value::keyword("value"))
+            .for_each(|entry| {
+                entry.1 = value.clone();
+            });
     }
     event
 }

@@ -13,9 +13,14 @@ use crate::workload::prelude::*;
 pub(in super::super) fn find(history: &History) -> Option<Counterexample> {
     let (mut first_success, mut written) = (BTreeMap::new(), BTreeSet::new());
     for (index, event) in (0..).zip(history.events()) {
-        let Some((key, value)) = key_and_value(&event.value) else { continue };
+        let Some((key, value)) = key_and_value(&event.value) else {
+            continue;
+        };
         let is_read = (event.function, event.kind) == (Function::Read, OpType::Ok);
-        let is_missing = event.failure.as_ref().is_some_and(|failure| failure.is_error("key-does-not-exist"));
+        let is_missing = event
+            .failure
+            .as_ref()
+            .is_some_and(|failure| failure.is_error("key-does-not-exist"));
         let found = |name: &str, since: u64, witnesses| {
             let details: [(&str, &dyn Display); 5] = [
                 ("node", &history.node_at(index)),
@@ -31,7 +36,10 @@ pub(in super::super) fn find(history: &History) -> Option<Counterexample> {
             let new = value.items().and_then(<[Value]>::last).unwrap_or(value);
             written.insert((key, new.to_string()));
         } else if is_missing || is_read && *value == Value::Nil {
-            if let Some(&shown) = first_success.get(&key).filter(|&&shown| shown < event.invocation) {
+            if let Some(&shown) = first_success
+                .get(&key)
+                .filter(|&&shown| shown < event.invocation)
+            {
                 let witnesses = vec![witness(history, shown), witness(history, index)];
                 return found("vanished-key", history.event(shown).time, witnesses);
             }

@@ -88,7 +88,10 @@ impl Budget {
     }
 
     fn spend(&mut self, work: usize) -> Result<(), NotLinearized> {
-        self.0 = self.0.checked_sub(work as u64).ok_or(NotLinearized::TooManyOrders)?;
+        self.0 = self
+            .0
+            .checked_sub(work as u64)
+            .ok_or(NotLinearized::TooManyOrders)?;
         Ok(())
     }
 }
@@ -135,7 +138,11 @@ struct Register {
 /// # Errors
 /// If it is not linearizable, or if there are too many possible orders to tell.
 pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<(), NotLinearized> {
-    let first = RegisterState { value: RegisterValue::Nothing, done: 0, used: Counts::default() };
+    let first = RegisterState {
+        value: RegisterValue::Nothing,
+        done: 0,
+        used: Counts::default(),
+    };
     let mut register = Register {
         running: Vec::new(),
         kinds: Vec::new(),
@@ -145,8 +152,10 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<()
         tried: FxHashMap::default(),
     };
     let times = |op: &RegisterOp| [Some(op.begin), op.end].into_iter().flatten();
-    let mut events: Vec<(u32, &RegisterOp)> =
-        operations.iter().flat_map(|op| times(op).map(move |time| (time, op))).collect();
+    let mut events: Vec<(u32, &RegisterOp)> = operations
+        .iter()
+        .flat_map(|op| times(op).map(move |time| (time, op)))
+        .collect();
     events.sort_unstable_by_key(|(time, _)| *time);
     for (time, &RegisterOp { end, action, .. }) in events {
         budget.0 = (budget.0 + Budget::PER_EVENT).min(Budget::MAX_COMPARISONS);
@@ -163,7 +172,11 @@ pub(super) fn check(operations: &[RegisterOp], budget: &mut Budget) -> Result<()
 
 impl Register {
     fn begin(&mut self, number: u32, action: RegisterAction) -> Result<(), NotLinearized> {
-        let slot = self.running.iter().position(Option::is_none).unwrap_or(self.running.len());
+        let slot = self
+            .running
+            .iter()
+            .position(Option::is_none)
+            .unwrap_or(self.running.len());
         if slot == u128::BITS as usize {
             return Err(NotLinearized::TooManyOrders);
         }
@@ -174,7 +187,11 @@ impl Register {
             }
         }
         self.running.resize(self.running.len().max(slot + 1), None);
-        self.running[slot] = Some(Running { number, action, earlier });
+        self.running[slot] = Some(Running {
+            number,
+            action,
+            earlier,
+        });
         Ok(())
     }
 
@@ -191,7 +208,10 @@ impl Register {
         if known.is_none() {
             self.kinds.push(action);
         }
-        self.unanswered = self.unanswered.with(kind).ok_or(NotLinearized::TooManyOrders)?;
+        self.unanswered = self
+            .unanswered
+            .with(kind)
+            .ok_or(NotLinearized::TooManyOrders)?;
         self.waiting.push(Vec::new());
         Ok(())
     }
@@ -209,7 +229,10 @@ impl Register {
         // the other states redundant.
         for used in 0..=self.unanswered.total() {
             while let Some(mut state) = self.waiting[used].pop() {
-                let read = RegisterAction { needs: Some(state.value), leaves: state.value };
+                let read = RegisterAction {
+                    needs: Some(state.value),
+                    leaves: state.value,
+                };
                 state.done |= self.slots(|running| running.action == read);
                 let tried = self.tried.entry((state.value, state.done)).or_default();
                 budget.spend(tried.len())?;
@@ -226,11 +249,17 @@ impl Register {
             }
         }
         if self.states.is_empty() {
-            return Err(NotLinearized::Impossible { number, states: self.sample_states() });
+            return Err(NotLinearized::Impossible {
+                number,
+                states: self.sample_states(),
+            });
         }
         self.tried.clear();
         self.running[slot.trailing_zeros() as usize] = None;
-        self.running.iter_mut().flatten().for_each(|running| running.earlier &= !slot);
+        self.running
+            .iter_mut()
+            .flatten()
+            .for_each(|running| running.earlier &= !slot);
         Ok(())
     }
 
@@ -240,19 +269,38 @@ impl Register {
     fn add_successors(&mut self, state: RegisterState, used: usize, same: &[u128]) -> usize {
         let before = self.waiting[used].len() + self.waiting[used + 1].len();
         for (slot, running) in self.running.iter().enumerate() {
-            let Some(Running { action, earlier, .. }) = running else { continue };
-            if (state.done & 1 << slot == 0) && earlier & !state.done == 0 && action.fits(state.value) {
+            let Some(Running {
+                action, earlier, ..
+            }) = running
+            else {
+                continue;
+            };
+            if (state.done & 1 << slot == 0)
+                && earlier & !state.done == 0
+                && action.fits(state.value)
+            {
                 let done = state.done | 1 << slot;
-                self.waiting[used].push(RegisterState { value: action.leaves, done, ..state });
+                self.waiting[used].push(RegisterState {
+                    value: action.leaves,
+                    done,
+                    ..state
+                });
             }
         }
         for (kind, action) in self.kinds.iter().enumerate() {
             if same[kind] & !state.done == 0
                 && action.fits(state.value)
                 && action.leaves != state.value
-                && let Some(more) = state.used.with(kind).filter(|more| more.is_part_of(self.unanswered))
+                && let Some(more) = state
+                    .used
+                    .with(kind)
+                    .filter(|more| more.is_part_of(self.unanswered))
             {
-                self.waiting[used + 1].push(RegisterState { value: action.leaves, used: more, ..state });
+                self.waiting[used + 1].push(RegisterState {
+                    value: action.leaves,
+                    used: more,
+                    ..state
+                });
             }
         }
         self.waiting[used].len() + self.waiting[used + 1].len() - before
@@ -264,10 +312,19 @@ impl Register {
         tried.sort_by_key(|(_, done)| (done.count_ones(), *done));
         tried.truncate(10);
         let without_effect = |done: u128| {
-            let slots = self.running.iter().enumerate().filter(move |(slot, _)| done & 1 << slot == 0);
-            slots.filter_map(|(_, running)| running.as_ref().map(|running| running.number)).collect()
+            let slots = self
+                .running
+                .iter()
+                .enumerate()
+                .filter(move |(slot, _)| done & 1 << slot == 0);
+            slots
+                .filter_map(|(_, running)| running.as_ref().map(|running| running.number))
+                .collect()
         };
-        tried.into_iter().map(|(value, done)| (value, without_effect(done))).collect()
+        tried
+            .into_iter()
+            .map(|(value, done)| (value, without_effect(done)))
+            .collect()
     }
 }
 
@@ -286,7 +343,10 @@ impl Counts {
     /// Returns whether every count is at most the corresponding count in `other`.
     fn is_part_of(self, other: Counts) -> bool {
         // Use `&` instead of the short-circuiting `&&`, so that this compiles to a single SIMD comparison.
-        self.0.iter().zip(other.0).fold(true, |is_part, (own, other)| is_part & (*own <= other))
+        self.0
+            .iter()
+            .zip(other.0)
+            .fold(true, |is_part, (own, other)| is_part & (*own <= other))
     }
 
     fn total(self) -> usize {

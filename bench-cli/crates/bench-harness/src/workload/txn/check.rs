@@ -19,7 +19,11 @@ use crate::workload::prelude::*;
 
 /// The anomaly types that indicate that `adya` cannot analyse the history. `adya` reports them only if they
 /// are requested explicitly.
-const NOT_ANALYSED: [&str; 3] = ["duplicate-appends", "duplicate-writes", "unexpected-txn-micro-op-types"];
+const NOT_ANALYSED: [&str; 3] = [
+    "duplicate-appends",
+    "duplicate-writes",
+    "unexpected-txn-micro-op-types",
+];
 
 /// Checks that the history satisfies all of the consistency `models`.
 pub(in super::super) fn check(
@@ -29,7 +33,9 @@ pub(in super::super) fn check(
 ) -> WorkloadResult {
     let mut transactions = match transactions(store, history) {
         Ok(transactions) => transactions,
-        Err(index) => return WorkloadResult::unknown(&format!("operation {index} is not a transaction")),
+        Err(index) => {
+            return WorkloadResult::unknown(&format!("operation {index} is not a transaction"));
+        }
     };
     if let Some(verdict) = refused::verdict(store, &transactions, history) {
         return verdict;
@@ -41,12 +47,24 @@ pub(in super::super) fn check(
         wfr_keys: true,
         ..Opts::default()
     };
-    let workload = if store == KeyType::Lists { Workload::ListAppend } else { Workload::RwRegister };
+    let workload = if store == KeyType::Lists {
+        Workload::ListAppend
+    } else {
+        Workload::RwRegister
+    };
     let report = cycle_search::check(&transactions, workload, &options);
-    if let Some(reasons) = NOT_ANALYSED.iter().find_map(|kind| report.anomalies.get(*kind)) {
+    if let Some(reasons) = NOT_ANALYSED
+        .iter()
+        .find_map(|kind| report.anomalies.get(*kind))
+    {
         return WorkloadResult::unknown(&reasons[0].explanation);
     }
-    let adya::Report { mut anomalies, not, also_not, .. } = report;
+    let adya::Report {
+        mut anomalies,
+        not,
+        also_not,
+        ..
+    } = report;
     let mut ruled_out = (BTreeSet::from_iter(not), BTreeSet::from_iter(also_not));
     let mut is_valid = report.valid != adya::Valid::False;
     if store == KeyType::Registers {
@@ -66,8 +84,13 @@ pub(in super::super) fn check(
         true => Validity::Unknown,
     };
     let is_possible = |model: &&str| !ruled_out.0.contains(*model) && !ruled_out.1.contains(*model);
-    let asked = COMMON_MODELS.iter().rposition(|model| models.names().contains(model));
-    let weaker = COMMON_MODELS.into_iter().skip(asked.map_or(0, |place| place + 1)).find(is_possible);
+    let asked = COMMON_MODELS
+        .iter()
+        .rposition(|model| models.names().contains(model));
+    let weaker = COMMON_MODELS
+        .into_iter()
+        .skip(asked.map_or(0, |place| place + 1))
+        .find(is_possible);
     let is_empty = anomalies.contains_key("empty-transaction-graph");
     let weaker = weaker.filter(|_| !is_valid && !is_empty);
     let weaker = weaker.map(|weaker| {
@@ -82,20 +105,31 @@ pub(in super::super) fn check(
         details: match anomalies.is_empty() {
             false => details(history, &anomalies, &ruled_out),
             true if store == KeyType::Lists => Vec::new(),
-            true => vec![("anomaly-types", Value::List(Vec::new())), ("anomalies", Value::Nil)],
+            true => vec![
+                ("anomaly-types", Value::List(Vec::new())),
+                ("anomalies", Value::Nil),
+            ],
         },
         // Failed transactions already explain an empty dependency graph.
         stories: explain::counterexamples(history, &anomalies)
             .into_iter()
             .filter(|story| !is_refused || story.claim() != Claim::Nothing)
             .collect(),
-        notes: weaker.into_iter().chain(empty_reads(&transactions)).collect(),
+        notes: weaker
+            .into_iter()
+            .chain(empty_reads(&transactions))
+            .collect(),
     }
 }
 
 /// The isolation levels that databases commonly offer, strongest first.
-const COMMON_MODELS: [&str; 5] =
-    ["serializable", "snapshot-isolation", "repeatable-read", "read-committed", "read-uncommitted"];
+const COMMON_MODELS: [&str; 5] = [
+    "serializable",
+    "snapshot-isolation",
+    "repeatable-read",
+    "read-committed",
+    "read-uncommitted",
+];
 
 /// Builds Elle's entries of `results.edn`: the anomalies, the weakest models that they rule out (`:not`), and
 /// the stronger models that are ruled out with those (`:also-not`).
@@ -105,15 +139,35 @@ fn details(
     (not, also_not): &(BTreeSet<String>, BTreeSet<String>),
 ) -> Vec<(&'static str, Value)> {
     let examples = |found: &[adya::Anomaly]| match found {
-        [adya::Anomaly { detail: Json::Null, .. }] => Value::Bool(true),
-        found => Value::Vector(found.iter().map(|anomaly| example(history, anomaly)).collect()),
+        [
+            adya::Anomaly {
+                detail: Json::Null, ..
+            },
+        ] => Value::Bool(true),
+        found => Value::Vector(
+            found
+                .iter()
+                .map(|anomaly| example(history, anomaly))
+                .collect(),
+        ),
     };
-    let by_type = anomalies.iter().map(|(kind, found)| (keyword(kind), examples(found)));
+    let by_type = anomalies
+        .iter()
+        .map(|(kind, found)| (keyword(kind), examples(found)));
     vec![
-        ("anomaly-types", Value::List(anomalies.keys().map(|kind| keyword(kind)).collect())),
+        (
+            "anomaly-types",
+            Value::List(anomalies.keys().map(|kind| keyword(kind)).collect()),
+        ),
         ("anomalies", Value::Map(by_type.collect())),
-        ("not", Value::Set(not.iter().map(|model| keyword(model)).collect())),
-        ("also-not", Value::Set(also_not.iter().map(|model| keyword(model)).collect())),
+        (
+            "not",
+            Value::Set(not.iter().map(|model| keyword(model)).collect()),
+        ),
+        (
+            "also-not",
+            Value::Set(also_not.iter().map(|model| keyword(model)).collect()),
+        ),
     ]
 }
 
@@ -122,16 +176,30 @@ fn empty_reads(history: &adya::History) -> Option<String> {
     /// The minimum number of reads and of writes for this note. With fewer, it may be that no client ever
     /// read a key that had been written.
     const MIN_OPERATIONS: usize = 20;
-    let done = history.ops.iter().filter(|op| op.kind == AdyaOpType::Ok).flat_map(|op| &op.value);
-    let (reads, writes): (Vec<&Mop>, Vec<&Mop>) = done.partition(|mop| matches!(mop, Mop::Read { .. }));
+    let done = history
+        .ops
+        .iter()
+        .filter(|op| op.kind == AdyaOpType::Ok)
+        .flat_map(|op| &op.value);
+    let (reads, writes): (Vec<&Mop>, Vec<&Mop>) =
+        done.partition(|mop| matches!(mop, Mop::Read { .. }));
     let is_empty = |mop: &&Mop| match mop {
-        Mop::Read { value: ReadValue::List(found), .. } => found.is_empty(),
+        Mop::Read {
+            value: ReadValue::List(found),
+            ..
+        } => found.is_empty(),
         Mop::Read { value, .. } => *value == ReadValue::Nil,
         _ => true,
     };
-    let is_suspicious =
-        reads.len() >= MIN_OPERATIONS && writes.len() >= MIN_OPERATIONS && reads.iter().all(is_empty);
-    is_suspicious.then(|| format!("all {} reads found nothing, although keys had been written", reads.len()))
+    let is_suspicious = reads.len() >= MIN_OPERATIONS
+        && writes.len() >= MIN_OPERATIONS
+        && reads.iter().all(is_empty);
+    is_suspicious.then(|| {
+        format!(
+            "all {} reads found nothing, although keys had been written",
+            reads.len()
+        )
+    })
 }
 
 /// Converts the history for `adya`. The error is the index of an event that is not a well-formed transaction.
@@ -139,10 +207,16 @@ fn transactions(store: KeyType, history: &History) -> Result<adya::History, usiz
     let mut interner = Interner::default();
     // Intern nil first, so that its ID is `registers::NIL`.
     interner.intern(Scalar::Str("nil".to_owned()));
-    let events = history.events().iter().enumerate().filter(|(_, event)| event.function == Function::Txn);
+    let events = history
+        .events()
+        .iter()
+        .enumerate()
+        .filter(|(_, event)| event.function == Function::Txn);
     let operation = |(index, event): (usize, &Op)| {
         let items = event.value.edn().items().ok_or(index)?.iter();
-        let Process::Client(process) = event.process else { return Err(index) };
+        let Process::Client(process) = event.process else {
+            return Err(index);
+        };
         Ok(Transaction {
             index: index as u64,
             kind: match event.kind {
@@ -163,7 +237,9 @@ fn transactions(store: KeyType, history: &History) -> Result<adya::History, usiz
 }
 
 fn mop(store: KeyType, item: &Value, interner: &mut Interner) -> Option<Mop> {
-    let [Value::Keyword(function), key, value] = item.items()? else { return None };
+    let [Value::Keyword(function), key, value] = item.items()? else {
+        return None;
+    };
     let mut id = |value: &Value| {
         interner.intern(match value {
             Value::Int(int) => Scalar::Int(*int),
@@ -183,15 +259,23 @@ fn mop(store: KeyType, item: &Value, interner: &mut Interner) -> Option<Mop> {
                 value => ReadValue::Scalar(id(value)),
             },
         },
-        "append" => Mop::Append { key, value: id(value) },
-        "w" => Mop::Write { key, value: id(value) },
+        "append" => Mop::Append {
+            key,
+            value: id(value),
+        },
+        "w" => Mop::Write {
+            key,
+            value: id(value),
+        },
         _ => return None,
     })
 }
 
 /// Converts an anomaly to the form that Elle writes in `results.edn`.
 fn example(history: &History, anomaly: &adya::Anomaly) -> Value {
-    let Some(steps) = anomaly.detail["steps"].as_array() else { return edn(history, &anomaly.detail) };
+    let Some(steps) = anomaly.detail["steps"].as_array() else {
+        return edn(history, &anomaly.detail);
+    };
     let cycle = anomaly.ops.iter().chain(anomaly.ops.first());
     let step = |step: &Json| {
         let relation = keyword(step["rel"].as_str().unwrap_or_default());
@@ -200,7 +284,11 @@ fn example(history: &History, anomaly: &adya::Anomaly) -> Value {
     Value::record([
         (
             "cycle",
-            Value::Vector(cycle.map(|&index| history::file::operation(history, index as u32)).collect()),
+            Value::Vector(
+                cycle
+                    .map(|&index| history::file::operation(history, index as u32))
+                    .collect(),
+            ),
         ),
         ("steps", Value::List(steps.iter().map(step).collect())),
         ("type", keyword(&anomaly.kind)),
@@ -222,9 +310,11 @@ fn edn(history: &History, detail: &Json) -> Value {
             }
         },
         Json::Array(items) => match items.as_slice() {
-            [Json::String(function), key, value] if function == "r" => {
-                Value::Vector(vec![keyword(function), edn(history, key), edn(history, value)])
-            }
+            [Json::String(function), key, value] if function == "r" => Value::Vector(vec![
+                keyword(function),
+                edn(history, key),
+                edn(history, value),
+            ]),
             items => Value::Vector(items.iter().map(|item| edn(history, item)).collect()),
         },
         Json::String(dots) if dots == "..." => Value::Symbol(dots.clone()),
@@ -234,6 +324,10 @@ fn edn(history: &History, detail: &Json) -> Value {
 
 /// Converts a name to a keyword. Elle calls strict serializability `strong-serializable`.
 fn keyword(name: &str) -> Value {
-    let name = if name == "strict-serializable" { "strong-serializable" } else { name };
+    let name = if name == "strict-serializable" {
+        "strong-serializable"
+    } else {
+        name
+    };
     Value::Keyword(name.to_owned().into())
 }

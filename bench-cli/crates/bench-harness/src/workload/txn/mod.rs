@@ -41,21 +41,39 @@ impl KeyType {
             Some(value) => (self.write(), Value::Int(value)),
             None => ("r", read),
         };
-        Value::Vector(vec![Value::keyword(function), Value::Int(operation.key), value])
+        Value::Vector(vec![
+            Value::keyword(function),
+            Value::Int(operation.key),
+            value,
+        ])
     }
 
     /// Converts a micro-operation in a node's reply to EDN. Returns `None` if it is malformed.
     fn completed(self, item: &Json) -> Option<Value> {
-        let [Json::String(function), key, value] = item.as_array()?.as_slice() else { return None };
+        let [Json::String(function), key, value] = item.as_array()?.as_slice() else {
+            return None;
+        };
         let is_fit = self == KeyType::Registers || value.is_array() || value.is_null();
-        let function = [self.write(), "r"].into_iter().find(|name| name == function)?;
-        (function != "r" || is_fit)
-            .then(|| Value::Vector(vec![Value::keyword(function), json::to_edn(key), json::to_edn(value)]))
+        let function = [self.write(), "r"]
+            .into_iter()
+            .find(|name| name == function)?;
+        (function != "r" || is_fit).then(|| {
+            Value::Vector(vec![
+                Value::keyword(function),
+                json::to_edn(key),
+                json::to_edn(value),
+            ])
+        })
     }
 
     /// Converts a transaction to the value of its invocation, in which all reads are nil.
     fn request(self, transaction: &[MicroOperation]) -> Value {
-        Value::Vector(transaction.iter().map(|operation| self.item(operation, Value::Nil)).collect())
+        Value::Vector(
+            transaction
+                .iter()
+                .map(|operation| self.item(operation, Value::Nil))
+                .collect(),
+        )
     }
 }
 
@@ -68,18 +86,27 @@ pub(super) struct Transactions {
 
 impl Transactions {
     pub(super) fn new(store: KeyType, settings: &Settings) -> Transactions {
-        Transactions { store, generator: TxnGenerator::new(settings) }
+        Transactions {
+            store,
+            generator: TxnGenerator::new(settings),
+        }
     }
 }
 
 impl Workload for Transactions {
     fn next(&mut self, turn: &Turn<'_>, rng: &mut RngStream) -> (usize, Invocation) {
         let transaction = self.store.request(&self.generator.transaction(rng));
-        (turn.first(), Invocation::new(Function::Txn, transaction.into()))
+        (
+            turn.first(),
+            Invocation::new(Function::Txn, transaction.into()),
+        )
     }
 
     fn begin(&mut self, _process: u32, operation: &Invocation) -> Step {
-        Step::Ask(Call::new("txn", [("txn", json::from_edn(operation.value.edn()))]))
+        Step::Ask(Call::new(
+            "txn",
+            [("txn", json::from_edn(operation.value.edn()))],
+        ))
     }
 
     fn answered(&mut self, caller: Caller<'_>, body: &Object) -> Result<Step, Malformed> {
@@ -90,10 +117,19 @@ impl Workload for Transactions {
                 KeyType::Lists => ["[\"r\", key, [values]]", "[\"append\", key, value]"],
                 KeyType::Registers => ["[\"r\", key, value]", "[\"w\", key, value]"],
             };
-            let problem = || format!("txn has {}, which is neither {read} nor {write}", short(item));
-            self.store.completed(item).ok_or_else(|| Malformed(problem()))
+            let problem = || {
+                format!(
+                    "txn has {}, which is neither {read} nor {write}",
+                    short(item)
+                )
+            };
+            self.store
+                .completed(item)
+                .ok_or_else(|| Malformed(problem()))
         });
-        Ok(Step::Done(Some(Value::Vector(completed.collect::<Result<_, _>>()?).into())))
+        Ok(Step::Done(Some(
+            Value::Vector(completed.collect::<Result<_, _>>()?).into(),
+        )))
     }
 
     fn keeps_clients(&self) -> bool {

@@ -15,25 +15,42 @@ pub(in super::super) fn find(history: &History) -> Option<Counterexample> {
 
 /// Iterates over the micro-operations of a transaction: whether each is a read, its key and its value.
 fn micro_operations(transaction: &Op) -> impl Iterator<Item = (bool, &Value, &Value)> {
-    transaction.value.edn().items().into_iter().flatten().filter_map(|item| {
-        let [Value::Keyword(function), key, value] = item.items()? else { return None };
-        Some((**function == *"r", key, value))
-    })
+    transaction
+        .value
+        .edn()
+        .items()
+        .into_iter()
+        .flatten()
+        .filter_map(|item| {
+            let [Value::Keyword(function), key, value] = item.items()? else {
+                return None;
+            };
+            Some((**function == *"r", key, value))
+        })
 }
 
 fn changed_transaction(history: &History) -> Option<Counterexample> {
     // Compare reads by key only, because the reply fills in the value.
     let asked = |transaction| {
-        micro_operations(transaction).map(|(is_read, key, value)| (key, (!is_read).then_some(value)))
+        micro_operations(transaction)
+            .map(|(is_read, key, value)| (key, (!is_read).then_some(value)))
     };
     let (index, reply) = (0..).zip(history.events()).find(|(_, event)| {
         event.kind == OpType::Ok && !asked(event).eq(asked(history.event(event.invocation)))
     })?;
-    let [request, answer] = [history.event(reply.invocation), reply].map(|op| json::from_edn(op.value.edn()));
-    let details: [(&str, &dyn Display); 3] =
-        [("node", &history.node_at(index)), ("request", &request), ("answer", &answer)];
+    let [request, answer] =
+        [history.event(reply.invocation), reply].map(|op| json::from_edn(op.value.edn()));
+    let details: [(&str, &dyn Display); 3] = [
+        ("node", &history.node_at(index)),
+        ("request", &request),
+        ("answer", &answer),
+    ];
     let witness = WitnessOp::new(history, index, format!("txn {request}"), answer.to_string());
-    Some(Counterexample::new("changed-transaction", &details, vec![witness]))
+    Some(Counterexample::new(
+        "changed-transaction",
+        &details,
+        vec![witness],
+    ))
 }
 
 /// Any write that has been invoked counts. Whether a failed one may be seen depends on the consistency model.
@@ -46,8 +63,14 @@ fn value_from_nowhere(history: &History) -> Option<Counterexample> {
             if !is_read && event.kind == OpType::Invoke {
                 written.insert((id(key), id(value)));
             } else if is_read && event.kind == OpType::Ok && *value != Value::Nil {
-                let values = value.items().filter(|_| is_list).unwrap_or(std::slice::from_ref(value));
-                let Some(found) = values.iter().find(|value| !written.contains(&(id(key), id(value)))) else {
+                let values = value
+                    .items()
+                    .filter(|_| is_list)
+                    .unwrap_or(std::slice::from_ref(value));
+                let Some(found) = values
+                    .iter()
+                    .find(|value| !written.contains(&(id(key), id(value))))
+                else {
                     continue;
                 };
                 let details: [(&str, &dyn Display); 4] = [

@@ -25,33 +25,48 @@ pub(super) fn verdict(
     let (name, (index, key, found), reason) = match store {
         KeyType::Lists => {
             let refused @ (_, key, found) = invented_element(transactions)?;
-            let reason = format!("key {} had {}, which nobody appended", show(key), show(found));
+            let reason = format!(
+                "key {} had {}, which nobody appended",
+                show(key),
+                show(found)
+            );
             ("invented-element", refused, reason)
         }
         KeyType::Registers => {
             if let Some(refused @ (_, key, _)) = odd_key(transactions) {
-                ("odd-key", refused, format!("the key {} has another type than those before", show(key)))
+                (
+                    "odd-key",
+                    refused,
+                    format!("the key {} has another type than those before", show(key)),
+                )
             } else {
                 let refused @ (_, key, found) = registers::ambiguous_read(transactions)?;
                 let (key, found) = (show(key), show(found));
-                let reason = format!("key {key} had {found}, which several transactions had written");
+                let reason =
+                    format!("key {key} had {found}, which several transactions had written");
                 ("repeated-write", refused, reason)
             }
         }
     };
     let node = history.node_at(index);
-    let details: [(&str, &dyn Display); 3] = [("node", &node), ("key", show(key)), ("found", show(found))];
-    let counterexample = Counterexample::new(name, &details, vec![explain::witness(history, index, 1, 1)]);
+    let details: [(&str, &dyn Display); 3] =
+        [("node", &node), ("key", show(key)), ("found", show(found))];
+    let counterexample =
+        Counterexample::new(name, &details, vec![explain::witness(history, index, 1, 1)]);
     let reason = reason + "; Maelstrom does not check such transactions";
     Some(WorkloadResult::unknown(&reason).with([counterexample], [reason]))
 }
 
 /// Finds the first key whose type differs from that of the earlier keys.
 fn odd_key(history: &adya::History) -> Option<Uncheckable> {
-    let mut keys = history.ops.iter().flat_map(|op| op.value.iter().map(|mop| (op.index as u32, mop.key())));
+    let mut keys = history
+        .ops
+        .iter()
+        .flat_map(|op| op.value.iter().map(|mop| (op.index as u32, mop.key())));
     let kind = |key| discriminant(history.show(key));
     let (_, first) = keys.next()?;
-    keys.find(|(_, key)| kind(*key) != kind(first)).map(|(index, key)| (index, key, key))
+    keys.find(|(_, key)| kind(*key) != kind(first))
+        .map(|(index, key)| (index, key, key))
 }
 
 /// Finds an element of a key's longest list that no transaction appended. Elle looks only at the longest
@@ -66,19 +81,39 @@ fn invented_element(history: &adya::History) -> Option<Uncheckable> {
         .filter(|(op, pair)| op.kind != OpType::Invoke || pair.is_none());
     let appended: FxHashSet<(Id, Id)> = ended
         .flat_map(|(op, _)| &op.value)
-        .filter_map(|mop| if let Mop::Append { key, value } = mop { Some((*key, *value)) } else { None })
+        .filter_map(|mop| {
+            if let Mop::Append { key, value } = mop {
+                Some((*key, *value))
+            } else {
+                None
+            }
+        })
         .collect();
     let mut longest: FxHashMap<Id, (usize, Option<Uncheckable>)> = FxHashMap::default();
     for op in history.ops.iter().filter(|op| op.kind == OpType::Ok) {
         for mop in &op.value {
-            let Mop::Read { key, value: ReadValue::List(list) } = mop else { continue };
+            let Mop::Read {
+                key,
+                value: ReadValue::List(list),
+            } = mop
+            else {
+                continue;
+            };
             let known = longest.entry(*key).or_default();
-            let invented = list.iter().find(|element| !appended.contains(&(*key, **element)));
+            let invented = list
+                .iter()
+                .find(|element| !appended.contains(&(*key, **element)));
             // Among equally long lists, prefer one without invented elements, which can be checked.
             if list.len() > known.0 || list.len() == known.0 && invented.is_none() {
-                *known = (list.len(), invented.map(|element| (op.index as u32, *key, *element)));
+                *known = (
+                    list.len(),
+                    invented.map(|element| (op.index as u32, *key, *element)),
+                );
             }
         }
     }
-    longest.into_values().filter_map(|(_, invented)| invented).min()
+    longest
+        .into_values()
+        .filter_map(|(_, invented)| invented)
+        .min()
 }

@@ -10,18 +10,31 @@ pub(super) const NIL: Id = 0;
 
 /// Returns a transaction's external reads as `(key, value)`: those that are its first access to their key.
 fn reads(op: &Op) -> impl Iterator<Item = (Id, Id)> {
-    op.value.iter().enumerate().filter_map(|(position, mop)| match mop {
-        _ if op.value[..position].iter().any(|earlier| earlier.key() == mop.key()) => None,
-        Mop::Read { key, value: ReadValue::Scalar(value) } => Some((*key, *value)),
-        Mop::Read { key, .. } => Some((*key, NIL)),
-        _ => None,
-    })
+    op.value
+        .iter()
+        .enumerate()
+        .filter_map(|(position, mop)| match mop {
+            _ if op.value[..position]
+                .iter()
+                .any(|earlier| earlier.key() == mop.key()) =>
+            {
+                None
+            }
+            Mop::Read {
+                key,
+                value: ReadValue::Scalar(value),
+            } => Some((*key, *value)),
+            Mop::Read { key, .. } => Some((*key, NIL)),
+            _ => None,
+        })
 }
 
 /// Returns a transaction's external writes as `(key, value)`: its last write to each key.
 fn writes(op: &Op) -> impl Iterator<Item = (Id, Id)> {
     op.value.iter().enumerate().filter_map(|(position, mop)| {
-        let Mop::Write { key, value } = mop else { return None };
+        let Mop::Write { key, value } = mop else {
+            return None;
+        };
         let is_later = |mop: &Mop| matches!(mop, Mop::Write { key: other, .. } if other == key);
         (!op.value[position + 1..].iter().any(is_later)).then_some((*key, *value))
     })
@@ -64,7 +77,9 @@ pub(super) fn disambiguate_writes(history: &mut adya::History) {
         let earlier: BTreeSet<(Id, Id)> = read.iter().flatten().copied().collect();
         for (writer, own) in writers.into_iter().zip(read) {
             rename(history, writer, (key, value));
-            let others = earlier.iter().filter(|other| other.1 != NIL && Some(**other) != own);
+            let others = earlier
+                .iter()
+                .filter(|other| other.1 != NIL && Some(**other) != own);
             others.for_each(|other| put_after(history, writer, *other));
         }
     }
@@ -73,15 +88,23 @@ pub(super) fn disambiguate_writes(history: &mut adya::History) {
 /// Replaces the value of a transaction's last write to a key with a unique string. The transaction's later
 /// reads of that value are updated to match.
 fn rename(history: &mut adya::History, writer: usize, write: (Id, Id)) {
-    let name = format!("{} of T{}", history.show(write.1), history.ops[writer].index);
+    let name = format!(
+        "{} of T{}",
+        history.show(write.1),
+        history.ops[writer].index
+    );
     let new = history.interner.intern(Scalar::Str(name));
     let mops = &mut history.ops[writer].value;
-    let last = mops.iter().rposition(|mop| matches!(mop, Mop::Write { key, .. } if *key == write.0));
+    let last = mops
+        .iter()
+        .rposition(|mop| matches!(mop, Mop::Write { key, .. } if *key == write.0));
     for mop in &mut mops[last.unwrap_or_default()..] {
         match mop {
-            Mop::Write { key, value } | Mop::Read { key, value: ReadValue::Scalar(value) }
-                if (*key, *value) == write =>
-            {
+            Mop::Write { key, value }
+            | Mop::Read {
+                key,
+                value: ReadValue::Scalar(value),
+            } if (*key, *value) == write => {
                 *value = new;
             }
             _ => {}
@@ -95,11 +118,16 @@ fn put_after(history: &mut adya::History, writer: usize, earlier: (Id, Id)) {
     let [register, value] = [earlier.0, earlier.1].map(|id| history.show(id));
     let name = format!("{register} of T{} after {value}", history.ops[writer].index);
     let key = history.interner.intern(Scalar::Str(name));
-    let read = Mop::Read { key, value: ReadValue::Scalar(earlier.1) };
+    let read = Mop::Read {
+        key,
+        value: ReadValue::Scalar(earlier.1),
+    };
     let write = |value| Mop::Write { key, value };
     for op in history.ops.iter_mut().filter(|op| is_done(&&**op)) {
-        let (is_read, is_written) =
-            (reads(op).any(|read| read == earlier), writes(op).any(|write| write == earlier));
+        let (is_read, is_written) = (
+            reads(op).any(|read| read == earlier),
+            writes(op).any(|write| write == earlier),
+        );
         op.value.extend(is_read.then(|| read.clone()));
         op.value.extend(is_written.then(|| write(earlier.1)));
     }

@@ -68,18 +68,29 @@ impl Bug {
     /// Records two transactions, of which the second exhibits the anomaly.
     fn inject(self, store: KeyType, key: i64, state: &mut State, recorder: &mut Recorder) {
         let read = MicroOperation { key, written: None };
-        let write = |value| MicroOperation { key, written: Some(value) };
+        let write = |value| MicroOperation {
+            key,
+            written: Some(value),
+        };
         let before = state.clone();
         let first = perform(store, &[read, write(1_001)], state);
         match self {
             Bug::StaleRead => {
                 recorder.alone(100, OpType::Ok, first);
-                recorder.alone(101, OpType::Ok, perform(store, &[read], &mut before.clone()));
+                recorder.alone(
+                    101,
+                    OpType::Ok,
+                    perform(store, &[read], &mut before.clone()),
+                );
             }
             Bug::LostUpdate => {
                 recorder.alone(100, OpType::Ok, first);
                 *state = before;
-                recorder.alone(101, OpType::Ok, perform(store, &[read, write(1_002)], state));
+                recorder.alone(
+                    101,
+                    OpType::Ok,
+                    perform(store, &[read, write(1_002)], state),
+                );
             }
             Bug::DirtyRead => {
                 recorder.alone(100, OpType::Fail, first);
@@ -108,8 +119,11 @@ fn history(store: KeyType, seed: u64, bug: Option<Bug>) -> History {
     const CLIENTS: usize = 5;
     const STEPS: usize = 300;
     let mut rng = RngStream::new(seed, Purpose::Generator);
-    let mut generator =
-        TxnGenerator::new(&Settings { key_count: 3, max_writes_per_key: 6, ..Settings::default() });
+    let mut generator = TxnGenerator::new(&Settings {
+        key_count: 3,
+        max_writes_per_key: 6,
+        ..Settings::default()
+    });
     let (mut state, mut recorder) = (State::new(), Recorder::new());
     let mut processes: Vec<u32> = (0..CLIENTS as u32).collect();
     let mut running: Vec<Option<Running>> = vec![None; CLIENTS];
@@ -125,7 +139,11 @@ fn history(store: KeyType, seed: u64, bug: Option<Bug>) -> History {
             None => {
                 let transaction = generator.transaction(&mut rng);
                 let asked = store.request(&transaction);
-                Some((recorder.push(process, OpType::Invoke, asked, None), transaction, None))
+                Some((
+                    recorder.push(process, OpType::Invoke, asked, None),
+                    transaction,
+                    None,
+                ))
             }
             Some((invocation, transaction, None)) if rng.chance(0.9) => {
                 let done = perform(store, &transaction, &mut state);
@@ -139,7 +157,11 @@ fn history(store: KeyType, seed: u64, bug: Option<Bug>) -> History {
                     None => (OpType::Fail, store.request(&transaction)),
                 };
                 recorder.push(process, kind, value, Some(invocation));
-                processes[client] += if kind == OpType::Info { CLIENTS as u32 } else { 0 };
+                processes[client] += if kind == OpType::Info {
+                    CLIENTS as u32
+                } else {
+                    0
+                };
                 None
             }
         };
@@ -159,7 +181,12 @@ fn stores_and_seeds(seeds: u64) -> impl Iterator<Item = (KeyType, u64)> {
 fn transactions_one_after_another_are_valid() {
     for (store, seed) in stores_and_seeds(50) {
         let verdict = verdict(store, &history(store, seed, None));
-        assert_eq!(verdict.validity, Validity::Valid, "{store:?}, seed {seed}: {:#?}", verdict.stories);
+        assert_eq!(
+            verdict.validity,
+            Validity::Valid,
+            "{store:?}, seed {seed}: {:#?}",
+            verdict.stories
+        );
     }
 }
 
@@ -168,9 +195,20 @@ fn each_bug_is_found() {
     for bug in [Bug::StaleRead, Bug::LostUpdate, Bug::DirtyRead] {
         for (store, seed) in stores_and_seeds(20) {
             let verdict = verdict(store, &history(store, seed, Some(bug)));
-            let found = verdict.stories.iter().find(|counterexample| counterexample.kind == bug.anomaly());
-            assert_eq!(verdict.validity, Validity::Invalid, "{bug:?}, {store:?}, seed {seed}");
-            assert!(found.is_some(), "{bug:?}, {store:?}, seed {seed}: {:#?}", verdict.stories);
+            let found = verdict
+                .stories
+                .iter()
+                .find(|counterexample| counterexample.kind == bug.anomaly());
+            assert_eq!(
+                verdict.validity,
+                Validity::Invalid,
+                "{bug:?}, {store:?}, seed {seed}"
+            );
+            assert!(
+                found.is_some(),
+                "{bug:?}, {store:?}, seed {seed}: {:#?}",
+                verdict.stories
+            );
         }
     }
 }
@@ -181,8 +219,11 @@ type Completed = (u32, u32, Vec<MicroOperation>, Value);
 /// Generates a short history of a store that often serves stale states. The last transaction reads every key.
 fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
     let mut rng = RngStream::new(seed, Purpose::Generator);
-    let mut generator =
-        TxnGenerator::new(&Settings { key_count: 2, max_txn_length: 3, ..Settings::default() });
+    let mut generator = TxnGenerator::new(&Settings {
+        key_count: 2,
+        max_txn_length: 3,
+        ..Settings::default()
+    });
     let (mut past, mut recorder, mut completed) = (vec![State::new()], Recorder::new(), Vec::new());
     let mut running: [Option<(u32, Vec<MicroOperation>)>; 3] = [const { None }; 3];
     while completed.len() < 5 {
@@ -191,16 +232,23 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
             None => {
                 let transaction = generator.transaction(&mut rng);
                 let asked = store.request(&transaction);
-                Some((recorder.push(client as u32, OpType::Invoke, asked, None), transaction))
+                Some((
+                    recorder.push(client as u32, OpType::Invoke, asked, None),
+                    transaction,
+                ))
             }
             Some((invocation, transaction)) => {
                 let mut newest = past.last().expect("a state").clone();
-                let mut seen =
-                    if rng.chance(0.7) { newest.clone() } else { past[rng.index(past.len())].clone() };
+                let mut seen = if rng.chance(0.7) {
+                    newest.clone()
+                } else {
+                    past[rng.index(past.len())].clone()
+                };
                 let found = perform(store, &transaction, &mut seen);
                 perform(store, &transaction, &mut newest);
                 past.push(newest);
-                let completion = recorder.push(client as u32, OpType::Ok, found.clone(), Some(invocation));
+                let completion =
+                    recorder.push(client as u32, OpType::Ok, found.clone(), Some(invocation));
                 completed.push((invocation, completion, transaction, found));
                 None
             }
@@ -216,15 +264,21 @@ fn small_history(store: KeyType, seed: u64) -> (History, Vec<Completed>) {
 
 /// Returns whether the transactions are strictly serializable, by trying all orders.
 fn has_order(store: KeyType, transactions: &[Completed], state: &State) -> bool {
-    let earliest = transactions.iter().map(|(_, completion, ..)| *completion).min();
+    let earliest = transactions
+        .iter()
+        .map(|(_, completion, ..)| *completion)
+        .min();
     transactions.is_empty()
-        || transactions.iter().enumerate().any(|(position, (invocation, _, transaction, found))| {
-            let mut state = state.clone();
-            let others = || [&transactions[..position], &transactions[position + 1..]].concat();
-            Some(*invocation) < earliest
-                && perform(store, transaction, &mut state) == *found
-                && has_order(store, &others(), &state)
-        })
+        || transactions
+            .iter()
+            .enumerate()
+            .any(|(position, (invocation, _, transaction, found))| {
+                let mut state = state.clone();
+                let others = || [&transactions[..position], &transactions[position + 1..]].concat();
+                Some(*invocation) < earliest
+                    && perform(store, transaction, &mut state) == *found
+                    && has_order(store, &others(), &state)
+            })
 }
 
 /// A final read of every list reveals all dependencies, so the verdict on lists must be exact.
@@ -235,7 +289,12 @@ fn trying_all_orders_gives_the_same_verdict() {
         let (history, transactions) = small_history(KeyType::Lists, seed);
         let is_valid = has_order(KeyType::Lists, &transactions, &State::new());
         let verdict = verdict(KeyType::Lists, &history);
-        assert_eq!(verdict.validity, Validity::of(is_valid), "seed {seed}: {:#?}", verdict.stories);
+        assert_eq!(
+            verdict.validity,
+            Validity::of(is_valid),
+            "seed {seed}: {:#?}",
+            verdict.stories
+        );
         valid += usize::from(is_valid);
 
         let (history, transactions) = small_history(KeyType::Registers, seed);
@@ -247,16 +306,28 @@ fn trying_all_orders_gives_the_same_verdict() {
             );
         }
     }
-    assert!((60..240).contains(&valid), "{valid} of 300 histories are valid");
+    assert!(
+        (60..240).contains(&valid),
+        "{valid} of 300 histories are valid"
+    );
 }
 
 /// Parses a transaction on key 0 from a shorthand such as `r1 w2`.
 fn on_one_key(store: KeyType, text: &str) -> Value {
     let item = |item: &str| {
         let value: i64 = item[1..].parse().expect("a number");
-        let read =
-            if store == KeyType::Lists { Value::Vector(vec![Value::Int(value)]) } else { Value::Int(value) };
-        store.item(&MicroOperation { key: 0, written: item.starts_with('w').then_some(value) }, read)
+        let read = if store == KeyType::Lists {
+            Value::Vector(vec![Value::Int(value)])
+        } else {
+            Value::Int(value)
+        };
+        store.item(
+            &MicroOperation {
+                key: 0,
+                written: item.starts_with('w').then_some(value),
+            },
+            read,
+        )
     };
     Value::Vector(text.split(' ').map(item).collect())
 }
@@ -277,7 +348,10 @@ fn a_value_that_was_written_twice_to_a_register_is_unknown_if_it_was_read() {
     let wrong_reply = ("w3", "w1");
     let unread = verdict_on(KeyType::Registers, &[("w1", "w1"), wrong_reply]);
     assert_eq!(unread.validity, Validity::Valid, "{unread:#?}");
-    let read = verdict_on(KeyType::Registers, &[("w1", "w1"), wrong_reply, ("r1", "r1")]);
+    let read = verdict_on(
+        KeyType::Registers,
+        &[("w1", "w1"), wrong_reply, ("r1", "r1")],
+    );
     assert_eq!(read.validity, Validity::Unknown, "{read:#?}");
     assert_eq!(
         read.notes[0],
@@ -291,9 +365,15 @@ fn a_value_that_was_written_twice_to_a_register_is_unknown_if_it_was_read() {
 /// Elle orders both writes of 1 after the write of 2, because the second writer read 2.
 #[test]
 fn writes_of_one_value_come_after_all_that_their_transactions_had_read() {
-    let late = verdict_on(KeyType::Registers, &[("w1", "w1"), ("w2", "w2"), ("r2 w3", "r2 w1")]);
+    let late = verdict_on(
+        KeyType::Registers,
+        &[("w1", "w1"), ("w2", "w2"), ("r2 w3", "r2 w1")],
+    );
     assert_eq!(late.validity, Validity::Invalid, "{late:#?}");
-    let in_order = verdict_on(KeyType::Registers, &[("w2", "w2"), ("r2 w3", "r2 w1"), ("w1", "w1")]);
+    let in_order = verdict_on(
+        KeyType::Registers,
+        &[("w2", "w2"), ("r2 w3", "r2 w1"), ("w1", "w1")],
+    );
     assert_eq!(in_order.validity, Validity::Valid, "{in_order:#?}");
 }
 
@@ -314,9 +394,16 @@ fn reads_that_never_find_anything_are_mentioned() {
         let transaction = [None, Some(value)].map(|written| MicroOperation { key: 0, written });
         recorder.alone(0, OpType::Ok, KeyType::Registers.request(&transaction));
     }
-    let verdict = check(KeyType::Registers, &recorder.0, &"read-uncommitted".parse().unwrap());
+    let verdict = check(
+        KeyType::Registers,
+        &recorder.0,
+        &"read-uncommitted".parse().unwrap(),
+    );
     assert_eq!(verdict.validity, Validity::Valid);
-    assert_eq!(verdict.notes, ["all 30 reads found nothing, although keys had been written"]);
+    assert_eq!(
+        verdict.notes,
+        ["all 30 reads found nothing, although keys had been written"]
+    );
 }
 
 #[test]
@@ -326,15 +413,22 @@ fn any_history_gets_a_verdict() {
         let (mut recorder, mut invocations) = (Recorder::new(), [None; 3]);
         for value in 0..40 {
             let process = rng.index(3);
-            let read: Vec<Value> =
-                (0..rng.below(4)).map(|_| Value::Int(rng.below(value + 1) as i64)).collect();
+            let read: Vec<Value> = (0..rng.below(4))
+                .map(|_| Value::Int(rng.below(value + 1) as i64))
+                .collect();
             let read = match store {
                 KeyType::Lists => Value::Vector(read),
                 KeyType::Registers => read.first().cloned().unwrap_or(Value::Nil),
             };
             let operations = (0..1 + rng.below(3)).map(|position| {
                 let written = rng.chance(0.5).then_some((3 * value + position) as i64);
-                store.item(&MicroOperation { key: rng.below(2) as i64, written }, read.clone())
+                store.item(
+                    &MicroOperation {
+                        key: rng.below(2) as i64,
+                        written,
+                    },
+                    read.clone(),
+                )
             });
             let transaction = Value::Vector(operations.collect());
             let kind = [OpType::Ok, OpType::Ok, OpType::Fail, OpType::Info][rng.index(4)];

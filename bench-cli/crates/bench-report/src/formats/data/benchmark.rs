@@ -42,7 +42,10 @@ pub fn json(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         runs.entry(name.clone()).or_default().push(record);
         names.push(name);
     }
-    let entries: Vec<Entry> = distinct(names).iter().flat_map(|name| entries(name, &runs[name])).collect();
+    let entries: Vec<Entry> = distinct(names)
+        .iter()
+        .flat_map(|name| entries(name, &runs[name]))
+        .collect();
     Ok(serde_json::to_string_pretty(&entries)? + "\n")
 }
 
@@ -54,17 +57,28 @@ pub fn is_own(text: &str) -> bool {
 /// Names a run's configuration by its series, its parameters, and the settings that are not at their defaults.
 fn configuration(record: &RunRecord) -> String {
     let run = RunSpec::of(EngineKind::Simulated, record.run.node.clone());
-    let default = RunRecord { run, measured: Measured::default() };
+    let default = RunRecord {
+        run,
+        measured: Measured::default(),
+    };
     let keys = columns::all()
         .iter()
-        .filter(|column| column.is_setting() || ["engine", "batch_timeout_ms"].contains(&column.name))
+        .filter(|column| {
+            column.is_setting() || ["engine", "batch_timeout_ms"].contains(&column.name)
+        })
         .filter(|column| column.cell(record) != column.cell(&default));
     let parameters = ParameterColumns::of([&record.run]);
     let word = |name: &str, cell: Cell| format!(" {name}={}", cell.text());
-    let own = parameters.names().zip(parameters.cells(&record.run)).map(|(name, cell)| word(&name, cell));
+    let own = parameters
+        .names()
+        .zip(parameters.cells(&record.run))
+        .map(|(name, cell)| word(&name, cell));
     // A label ends with the strategy only if the sweep has several.
     let mut series = record.series();
-    if let Some(strategy) = record.strategy().filter(|one| series.rsplit(' ').next() != Some(one.name())) {
+    if let Some(strategy) = record
+        .strategy()
+        .filter(|one| series.rsplit(' ').next() != Some(one.name()))
+    {
         series = format!("{series} {}", strategy.name());
     }
     series + &columns::arranged(keys, |column| word(column.name, column.cell(record)), own).concat()
@@ -78,7 +92,11 @@ fn entries(name: &str, runs: &[&RunRecord]) -> Vec<Entry> {
     let median = |metric: &MetricDef| {
         let Spread { median, min, max } = metric.spread(runs.iter().copied())?;
         let column = metric.column(runs[0].settings().workload).name;
-        let unit = if metric.unit.is_empty() { metric.label } else { metric.unit };
+        let unit = if metric.unit.is_empty() {
+            metric.label
+        } else {
+            metric.unit
+        };
         let range = (min < max).then(|| format!("{} to {}", rounded(min), rounded(max)));
         Some(Entry {
             name: format!("{name}: {column}"),
@@ -119,13 +137,22 @@ mod tests {
     use super::*;
 
     fn values(records: &[RunRecord]) -> Vec<(String, f64)> {
-        let text =
-            json(&conclude(&bench_sweep::analysis::SweepRuns::from_rows(records), View::new(&[]))).unwrap();
+        let text = json(&conclude(
+            &bench_sweep::analysis::SweepRuns::from_rows(records),
+            View::new(&[]),
+        ))
+        .unwrap();
         assert!(is_own(&text));
         let entries: Vec<serde_json::Value> = serde_json::from_str(&text).unwrap();
-        assert!(entries.iter().all(|entry| entry["unit"].is_string()), "{text}");
+        assert!(
+            entries.iter().all(|entry| entry["unit"].is_string()),
+            "{text}"
+        );
         let pair = |entry: &serde_json::Value| {
-            (entry["name"].as_str().unwrap().to_owned(), entry["value"].as_f64().unwrap())
+            (
+                entry["name"].as_str().unwrap().to_owned(),
+                entry["value"].as_f64().unwrap(),
+            )
         };
         entries.iter().map(pair).collect()
     }
@@ -134,9 +161,16 @@ mod tests {
     fn a_configuration_without_an_ok_run_has_only_its_failures() {
         let crashed = |timeout| failed(timeout, 2, Status::Crashed);
         let values = values(&[example(100, 1), crashed(100), crashed(200)]);
-        let name = |timeout, metric| format!("hub engine=embedded batch_timeout_ms={timeout}: {metric}");
+        let name =
+            |timeout, metric| format!("hub engine=embedded batch_timeout_ms={timeout}: {metric}");
         assert_eq!(values[1], (name(100, "stable_p50_ms"), 250.0));
-        assert_eq!(values[4..], [(name(100, "failed_runs"), 50.0), (name(200, "failed_runs"), 100.0)]);
+        assert_eq!(
+            values[4..],
+            [
+                (name(100, "failed_runs"), 50.0),
+                (name(200, "failed_runs"), 100.0)
+            ]
+        );
     }
 
     #[test]
@@ -155,8 +189,9 @@ mod tests {
         let all = values(&[run(3, 5), run(2, 25), run(2, 5)]);
         assert!(alone.iter().all(|entry| all.contains(entry)), "{all:?}");
         assert_eq!(distinct(all.iter().map(|(name, _)| name)).len(), 15);
-        let labelled =
-            |label: &str| values(&[run(2, 5).with(|record| record.run.label = Some(label.to_owned()))]);
+        let labelled = |label: &str| {
+            values(&[run(2, 5).with(|record| record.run.label = Some(label.to_owned()))])
+        };
         assert_eq!(labelled("mine"), labelled("mine hub"));
     }
 }

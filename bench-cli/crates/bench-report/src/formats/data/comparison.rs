@@ -15,7 +15,8 @@ use crate::tables::comparison::Comparison;
 /// fractions of the baseline. In a difference pooled over all x values, `x` is `null`, and `first` and `other`
 /// are geometric means.
 pub fn json(comparisons: &[Comparison<'_>]) -> anyhow::Result<String> {
-    let text = serde_json::to_string_pretty(&comparisons.iter().map(json_value).collect::<Vec<_>>());
+    let text =
+        serde_json::to_string_pretty(&comparisons.iter().map(json_value).collect::<Vec<_>>());
     Ok(text.context("the differences cannot be written as JSON")? + "\n")
 }
 
@@ -62,18 +63,25 @@ impl Overview<'_> {
                 json!({ "limits": key(limits), "label": limits.stored_label(), "settings": settings, "first": first, "other": other })
             });
             let changes = standings.iter().flat_map(|standing| {
-                standing.changes.iter().map(|VerdictChange { configuration, before, after }| {
-                    json!({
-                        "limits": key(&standing.limits),
-                    "label": standing.limits.stored_label(),
-                        "configuration": configuration,
-                        "first": before.to_string(),
-                        "other": after.to_string(),
-                    })
-                })
+                standing.changes.iter().map(
+                    |VerdictChange {
+                         configuration,
+                         before,
+                         after,
+                     }| {
+                        json!({
+                            "limits": key(&standing.limits),
+                        "label": standing.limits.stored_label(),
+                            "configuration": configuration,
+                            "first": before.to_string(),
+                            "other": after.to_string(),
+                        })
+                    },
+                )
             });
-            let is_own =
-                |one: &&Unfinished| [comparison.first, comparison.other].contains(&one.sweep.as_str());
+            let is_own = |one: &&Unfinished| {
+                [comparison.first, comparison.other].contains(&one.sweep.as_str())
+            };
             let unfinished = self.unfinished.iter().filter(is_own);
             let mut value = json_value(comparison);
             value["best"] = best.collect();
@@ -85,14 +93,22 @@ impl Overview<'_> {
             value["bytes"] = bytes.get(all.len()).cloned().into();
             all.push(value);
         }
-        let text = serde_json::to_string_pretty(&all).context("the differences cannot be written as JSON")?;
+        let text = serde_json::to_string_pretty(&all)
+            .context("the differences cannot be written as JSON")?;
         Ok(bench_runner::output::terminal::with_unicode_escapes(&text) + "\n")
     }
 }
 
 /// Converts the changes in bytes, with the keys that the other differences have.
 pub fn bytes_json(changes: &[BytesChange], has_limit: bool) -> Value {
-    let change = |BytesChange { series, means, relative, interval, p, conclusion }: &BytesChange| {
+    let change = |BytesChange {
+                      series,
+                      means,
+                      relative,
+                      interval,
+                      p,
+                      conclusion,
+                  }: &BytesChange| {
         json!({
             "series": series,
             "role": if has_limit { "primary" } else { "exploratory" },
@@ -121,5 +137,9 @@ fn configuration(best: &Assessed) -> Value {
 
 /// Names limits for programs, which look for a challenge's bare name.
 fn key(limits: &Limits) -> String {
-    if limits.challenge().is_empty() { limits.short() } else { limits.challenge().to_owned() }
+    if limits.challenge().is_empty() {
+        limits.short()
+    } else {
+        limits.challenge().to_owned()
+    }
 }

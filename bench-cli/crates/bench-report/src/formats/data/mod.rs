@@ -19,7 +19,10 @@ use serde::{Serialize, Serializer};
 /// same order. A missing metric is `null`.
 pub fn json(records: &[RunRecord]) -> anyhow::Result<String> {
     let parameters = ParameterColumns::of(records.iter().map(|record| &record.run));
-    let objects: Vec<JsonRecord<'_>> = records.iter().map(|record| JsonRecord(record, &parameters)).collect();
+    let objects: Vec<JsonRecord<'_>> = records
+        .iter()
+        .map(|record| JsonRecord(record, &parameters))
+        .collect();
     Ok(serde_json::to_string_pretty(&objects)? + "\n")
 }
 
@@ -35,25 +38,34 @@ impl Serialize for JsonRecord<'_> {
 /// Renders `summary.csv`: the medians of each configuration, and the Pareto fronts that it is on.
 pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
     let parameters = ParameterColumns::of(conclusions.records().iter().map(|record| &record.run));
-    let fronts: HashMap<_, _> =
-        conclusions.standings().iter().map(|one| (&one.run.run, one.fronts)).collect();
+    let fronts: HashMap<_, _> = conclusions
+        .standings()
+        .iter()
+        .map(|one| (&one.run.run, one.fronts))
+        .collect();
     let is_key = |column: &&Column| {
         column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
     };
     let row = |series: &Series<'_>, runs: &[&RunRecord]| {
         let (run, ok) = (runs[0], runs.iter().filter(|run| run.is_ok()).count());
-        let counts =
-            [("runs", runs.len()), ("ok", ok)].map(|(name, count)| (name, Cell::Count(count as u64)));
+        let counts = [("runs", runs.len()), ("ok", ok)]
+            .map(|(name, count)| (name, Cell::Count(count as u64)));
         // In every workload, the latencies are in the columns named after those of `broadcast`.
         let median = |metric: &&MetricDef| {
-            let median =
-                metric.spread(runs.iter().copied()).map_or(Cell::Empty, |spread| Cell::Number(spread.median));
+            let median = metric
+                .spread(runs.iter().copied())
+                .map_or(Cell::Empty, |spread| Cell::Number(spread.median));
             (metric.column(WorkloadKind::Broadcast).name, median)
         };
         // No column may move, so those that were added later follow `pareto`.
-        let (first, later): (Vec<&MetricDef>, Vec<&MetricDef>) =
-            MetricDef::ALL.iter().copied().partition(|metric| metric.is_maelstroms());
-        let front = runs.iter().find_map(|run| *fronts.get(&run.run)?).map(Fronts::name);
+        let (first, later): (Vec<&MetricDef>, Vec<&MetricDef>) = MetricDef::ALL
+            .iter()
+            .copied()
+            .partition(|metric| metric.is_maelstroms());
+        let front = runs
+            .iter()
+            .find_map(|run| *fronts.get(&run.run)?)
+            .map(Fronts::name);
         let metrics = counts
             .into_iter()
             .chain(first.iter().map(median))
@@ -63,13 +75,23 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         let inner = inner.chain(metrics.map(|(name, cell)| (name.to_owned(), cell)));
         let keys = columns::all().iter().filter(is_key);
         let mut row = vec![("series".to_owned(), Cell::Text(series.name.clone()))];
-        row.extend(columns::arranged(keys, |column| (column.name.to_owned(), column.cell(run)), inner));
+        row.extend(columns::arranged(
+            keys,
+            |column| (column.name.to_owned(), column.cell(run)),
+            inner,
+        ));
         row
     };
-    let series: Vec<Series<'_>> =
-        conclusions.by_default_axis().iter().map(|series| conclusions.with_failed_attempts(series)).collect();
+    let series: Vec<Series<'_>> = conclusions
+        .by_default_axis()
+        .iter()
+        .map(|series| conclusions.with_failed_attempts(series))
+        .collect();
     csv(series.iter().flat_map(|series| {
-        series.records.chunk_by(|a, b| series.x(a) == series.x(b)).map(|runs| row(series, runs))
+        series
+            .records
+            .chunk_by(|a, b| series.x(a) == series.x(b))
+            .map(|runs| row(series, runs))
     }))
 }
 
@@ -86,7 +108,10 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             ("slope", Cell::Number(fit.line.slope)),
             ("slope_margin", Cell::Number(fit.line.slope_margin())),
             ("intercept_ms", Cell::Number(fit.line.intercept)),
-            ("intercept_margin_ms", Cell::Number(fit.line.intercept_margin())),
+            (
+                "intercept_margin_ms",
+                Cell::Number(fit.line.intercept_margin()),
+            ),
             ("r_squared", Cell::Number(fit.line.r_squared)),
             ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
             ("runs", Cell::Count(fit.line.count as u64)),
@@ -94,14 +119,19 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
         ]
     };
     let curves = conclusions.curves().iter();
-    let lines =
-        curves.flat_map(|curve| curve.lines().map(move |(quantile, fit)| (curve.series(), quantile, fit)));
+    let lines = curves.flat_map(|curve| {
+        curve
+            .lines()
+            .map(move |(quantile, fit)| (curve.series(), quantile, fit))
+    });
     Ok(Some(csv(lines.map(row))?).filter(|text| !text.is_empty()))
 }
 
 /// Writes rows of `(column name, value)` pairs as CSV. All rows must have the same columns; the header is
 /// taken from the first.
-pub(super) fn csv<N: AsRef<[u8]>>(rows: impl Iterator<Item = Vec<(N, Cell)>>) -> anyhow::Result<String> {
+pub(super) fn csv<N: AsRef<[u8]>>(
+    rows: impl Iterator<Item = Vec<(N, Cell)>>,
+) -> anyhow::Result<String> {
     let mut csv = csv::Writer::from_writer(Vec::new());
     for (index, row) in rows.enumerate() {
         if index == 0 {
@@ -129,8 +159,12 @@ mod tests {
         });
         let records = [example(50, 1), failed];
         let written = json(&records).unwrap();
-        assert!(written.contains("\"stable_p50_ms\": null") && written.contains("\"status\": \"timed-out\""));
-        let read: Vec<serde_json::Map<String, serde_json::Value>> = serde_json::from_str(&written).unwrap();
+        assert!(
+            written.contains("\"stable_p50_ms\": null")
+                && written.contains("\"status\": \"timed-out\"")
+        );
+        let read: Vec<serde_json::Map<String, serde_json::Value>> =
+            serde_json::from_str(&written).unwrap();
         for (object, record) in read.iter().zip(&records) {
             assert_eq!(object.len(), columns::all().len());
             for column in columns::all() {
@@ -142,18 +176,25 @@ mod tests {
                 assert_eq!(shown, column.cell(record).text(), "{}", column.name);
             }
         }
-        let names = written.split('"').filter(|word| columns::all().iter().any(|one| one.name == *word));
-        assert!(names.take(columns::all().len()).eq(columns::all().iter().map(|column| column.name)));
+        let names = written
+            .split('"')
+            .filter(|word| columns::all().iter().any(|one| one.name == *word));
+        assert!(
+            names
+                .take(columns::all().len())
+                .eq(columns::all().iter().map(|column| column.name))
+        );
     }
 
     #[test]
     fn a_setting_has_its_parameters_medians_and_front() {
         let with = |fanout, repetition| {
-            example(100, repetition)
-                .with(|record| record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout))])
+            example(100, repetition).with(|record| {
+                record.run.parameters = vec![("fanout".to_owned(), Value::count(fanout))]
+            })
         };
-        let broken =
-            failed(200, 1, Status::Crashed).with(|record| record.run.parameters = with(2, 1).run.parameters);
+        let broken = failed(200, 1, Status::Crashed)
+            .with(|record| record.run.parameters = with(2, 1).run.parameters);
         let text = summary(&[with(2, 1), with(2, 2), with(3, 1), broken]).unwrap();
         let mut reader = csv::Reader::from_reader(text.as_bytes());
         let header = reader.headers().unwrap().clone();
@@ -162,15 +203,27 @@ mod tests {
             let index = header.iter().position(|one| one == name).unwrap();
             rows.iter().map(|row| row[index].to_owned()).collect()
         };
-        assert_eq!(column("series"), ["hub, fanout 2", "hub, fanout 2", "hub, fanout 3"]);
+        assert_eq!(
+            column("series"),
+            ["hub, fanout 2", "hub, fanout 2", "hub, fanout 3"]
+        );
         assert_eq!(column("param_fanout"), ["2", "2", "3"]);
         assert_eq!(
             (column("runs"), column("ok")),
-            (vec!["2".into(), "1".into(), "1".into()], vec!["2".into(), "0".into(), "1".into()])
+            (
+                vec!["2".into(), "1".into(), "1".into()],
+                vec!["2".into(), "0".into(), "1".into()]
+            )
         );
         assert_eq!(column("stable_p50_ms"), ["250.0", "", "250.0"]);
         assert_eq!(column("pareto"), ["both", "", "both"]);
-        assert!(header.iter().rev().take(3).eq(["busiest_share", "bytes_per_op", "pareto"]));
+        assert!(
+            header
+                .iter()
+                .rev()
+                .take(3)
+                .eq(["busiest_share", "bytes_per_op", "pareto"])
+        );
         assert_eq!(column("node_count"), ["25"; 3]);
     }
 }

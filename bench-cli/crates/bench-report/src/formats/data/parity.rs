@@ -12,7 +12,14 @@ pub fn csv(Parity { ratios, .. }: &Parity<'_>) -> anyhow::Result<String> {
 
 /// Returns a row of `parity.csv` as pairs of column name and value.
 fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
-    let MedianRatio { configuration, recorded, measured, runs, interval, .. } = one;
+    let MedianRatio {
+        configuration,
+        recorded,
+        measured,
+        runs,
+        interval,
+        ..
+    } = one;
     let quantity = match one.figure {
         Metric::MsgsPerOp => "msgs_op",
         Metric::P50 => "p50_ms",
@@ -20,7 +27,10 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         Metric::Max => "max_ms",
     };
     vec![
-        ("batch_timeout_ms", Cell::Count(configuration.batch_timeout_ms().unwrap_or_default())),
+        (
+            "batch_timeout_ms",
+            Cell::Count(configuration.batch_timeout_ms().unwrap_or_default()),
+        ),
         ("quantity", quantity.into()),
         ("recorded", Cell::Number(recorded.median)),
         ("recorded_min", Cell::Number(recorded.min)),
@@ -33,8 +43,20 @@ fn line(one: &MedianRatio<'_>) -> Vec<(&'static str, Cell)> {
         ("ratio", Cell::Number(one.ratio())),
         ("tolerance", Cell::Number(one.limit)),
         ("within", Cell::Flag(one.is_within())),
-        ("strategy", configuration.strategy().map_or("", StrategyKind::name).into()),
-        ("ratio_low", interval.map_or(Cell::Empty, |(low, _)| Cell::Number(low))),
-        ("ratio_high", interval.map_or(Cell::Empty, |(_, high)| Cell::Number(high))),
+        (
+            "strategy",
+            configuration
+                .strategy()
+                .map_or("", StrategyKind::name)
+                .into(),
+        ),
+        (
+            "ratio_low",
+            interval.map_or(Cell::Empty, |(low, _)| Cell::Number(low)),
+        ),
+        (
+            "ratio_high",
+            interval.map_or(Cell::Empty, |(_, high)| Cell::Number(high)),
+        ),
     ]
 }

@@ -29,6 +29,10 @@ pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
 
 /// Returns the first `width` attribute of `svg`, in pixels, or 0 if there is none.
 fn width(svg: &str) -> u32 {
-    let digits = svg.split_once("width=\"").and_then(|(_, rest)| rest.split_once('"'));
-    digits.and_then(|(digits, _)| digits.parse().ok()).unwrap_or_default()
+    let digits = svg
+        .split_once("width=\"")
+        .and_then(|(_, rest)| rest.split_once('"'));
+    digits
+        .and_then(|(digits, _)| digits.parse().ok())
+        .unwrap_or_default()
 }

@@ -56,7 +56,12 @@ pub fn page(root: &str, sweeps: Vec<Listed>) -> String {
 #[doc(hidden)]
 pub fn page_with(root: &str, mut sweeps: Vec<Listed>, tests: &Tests) -> String {
     let newest = |listed: &Listed| {
-        listed.records.iter().flatten().filter_map(|record| record.measured.started_at).max()
+        listed
+            .records
+            .iter()
+            .flatten()
+            .filter_map(|record| record.measured.started_at)
+            .max()
     };
     sweeps.sort_by_key(|listed| std::cmp::Reverse((listed.is_running, newest(listed))));
     let title = match (sweeps.is_empty(), tests.all) {
@@ -107,13 +112,31 @@ fn test_table(Tests { newest, all }: &Tests) -> Markup {
         _ => format!("{}, newest first", count(*all, "test run")),
     };
     let header = ["started", "workload", "verdict", "files"].map(|title| (title, true));
-    html::table(&caption, None, &header, html! { @for test in newest { (test_row(test)) } })
+    html::table(
+        &caption,
+        None,
+        &header,
+        html! { @for test in newest { (test_row(test)) } },
+    )
 }
 
-fn test_row(ListedTest { prefix, workload, started, verdict, files }: &ListedTest) -> Markup {
-    let link =
-        |file: &str, label: &str| html::file_link(&format!("{prefix}{workload}/{started}/{file}"), label);
-    let links = files.iter().skip(1).map(|file| link(file, file)).chain([link("", "all")]);
+fn test_row(
+    ListedTest {
+        prefix,
+        workload,
+        started,
+        verdict,
+        files,
+    }: &ListedTest,
+) -> Markup {
+    let link = |file: &str, label: &str| {
+        html::file_link(&format!("{prefix}{workload}/{started}/{file}"), label)
+    };
+    let links = files
+        .iter()
+        .skip(1)
+        .map(|file| link(file, file))
+        .chain([link("", "all")]);
     html! {
         tr {
             th scope="row" { (start_time(started).as_deref().unwrap_or(started)) }
@@ -128,15 +151,39 @@ fn test_row(ListedTest { prefix, workload, started, verdict, files }: &ListedTes
 
 /// Formats a folder name such as `20260101T093000.000+0100` as `2026-01-01 09:30:00`.
 fn start_time(name: &str) -> Option<String> {
-    let (date, time) = name.get(..15).filter(|start| start.is_ascii())?.split_once('T')?;
+    let (date, time) = name
+        .get(..15)
+        .filter(|start| start.is_ascii())?
+        .split_once('T')?;
     let [year, month, day] = [date.get(..4)?, date.get(4..6)?, date.get(6..8)?];
-    Some(format!("{year}-{month}-{day} {}:{}:{}", time.get(..2)?, time.get(2..4)?, time.get(4..6)?))
+    Some(format!(
+        "{year}-{month}-{day} {}:{}:{}",
+        time.get(..2)?,
+        time.get(2..4)?,
+        time.get(4..6)?
+    ))
 }
 
 fn entry(listed: &Listed) -> Markup {
-    let Listed { folder, records, planned, is_running, files } = listed;
-    let path = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
-    let title = if folder.is_empty() { "this folder" } else { folder.as_str() };
+    let Listed {
+        folder,
+        records,
+        planned,
+        is_running,
+        files,
+    } = listed;
+    let path = |name: &str| {
+        if folder.is_empty() {
+            name.to_owned()
+        } else {
+            format!("{folder}/{name}")
+        }
+    };
+    let title = if folder.is_empty() {
+        "this folder"
+    } else {
+        folder.as_str()
+    };
     let links = files.iter().map(|name| html::file_link(&path(name), name));
     html! {
         article {
@@ -200,7 +247,10 @@ mod tests {
         let sweeps = vec![
             listed("a <b>", done, Some(6), false),
             listed("live/x", vec![example(50, 1)], Some(18), true),
-            Listed { records: Err("no <columns>".to_owned()), ..listed("", Vec::new(), None, false) },
+            Listed {
+                records: Err("no <columns>".to_owned()),
+                ..listed("", Vec::new(), None, false)
+            },
         ];
         let page = page("results", sweeps);
         let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("{text}\n{page}"));

@@ -33,13 +33,22 @@ impl Location {
         {
             let folder = relative(folder, &start).display().to_string();
             // `.` and `..` exist in every folder.
-            let landmark =
-                program.file_name().map_or_else(|| folder.clone(), |_| program.display().to_string());
+            let landmark = program
+                .file_name()
+                .map_or_else(|| folder.clone(), |_| program.display().to_string());
             return Location { folder, landmark };
         }
-        let above = folder.ancestors().skip(1).find(|parent| !parent.ends_with(RESULTS));
-        let folder = relative(folder, above.unwrap_or(folder)).display().to_string();
-        Location { landmark: folder.clone(), folder }
+        let above = folder
+            .ancestors()
+            .skip(1)
+            .find(|parent| !parent.ends_with(RESULTS));
+        let folder = relative(folder, above.unwrap_or(folder))
+            .display()
+            .to_string();
+        Location {
+            landmark: folder.clone(),
+            folder,
+        }
     }
 }
 
@@ -51,9 +60,16 @@ mod tests {
     fn paths_leave_out_the_home_directory() {
         let folder = |path| Location::new(Path::new(path), None).folder;
         assert_eq!(
-            [folder("/home/a/results/v1"), folder("/home/a/out"), folder("/")],
+            [
+                folder("/home/a/results/v1"),
+                folder("/home/a/out"),
+                folder("/")
+            ],
             ["results/v1", "out", "."]
         );
-        assert_eq!(relative(Path::new("/home/a/out"), Path::new("/home/a/node")), Path::new("../out"));
+        assert_eq!(
+            relative(Path::new("/home/a/out"), Path::new("/home/a/node")),
+            Path::new("../out")
+        );
     }
 }

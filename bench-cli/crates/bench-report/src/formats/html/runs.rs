@@ -29,8 +29,16 @@ const LEADING_COLUMNS: [&str; 9] = [
 ];
 
 /// Columns that the table omits because other parts of the page show them.
-const OMITTED_COLUMNS: [&str; 8] =
-    ["strategy", "valid", "reason", "log", "started_at", "node_bin", "node_args", "node_env"];
+const OMITTED_COLUMNS: [&str; 8] = [
+    "strategy",
+    "valid",
+    "reason",
+    "log",
+    "started_at",
+    "node_bin",
+    "node_args",
+    "node_env",
+];
 
 /// Renders the table. Each row has the same `data-run` as the run's points in the plots, so that `script.js`
 /// can highlight both. `csv` is the name of the file that has all columns.
@@ -42,18 +50,29 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
     let mut differs = vec![false; names.len()];
     for record in records {
         let cells = columns::cells(record, &parameters).zip(&first);
-        differs.iter_mut().zip(cells).for_each(|(differs, (cell, first))| *differs |= cell != *first);
+        differs
+            .iter_mut()
+            .zip(cells)
+            .for_each(|(differs, (cell, first))| *differs |= cell != *first);
     }
     let others = (0..names.len()).filter(|&index| {
         let name = names[index].as_str();
         differs[index] && !LEADING_COLUMNS.contains(&name) && !OMITTED_COLUMNS.contains(&name)
     });
-    let shown = LEADING_COLUMNS.iter().filter_map(|name| names.iter().position(|own| own == name));
+    let shown = LEADING_COLUMNS
+        .iter()
+        .filter_map(|name| names.iter().position(|own| own == name));
     let shown: Vec<usize> = shown.chain(others).collect();
-    let titles: Vec<String> = shown.iter().map(|&index| names[index].replace('_', " ")).collect();
+    let titles: Vec<String> = shown
+        .iter()
+        .map(|&index| names[index].replace('_', " "))
+        .collect();
     let is_text = |index: usize| matches!(first.get(index), Some(Cell::Text(_) | Cell::Flag(_)));
-    let mut header: Vec<(&str, bool)> =
-        titles.iter().zip(&shown).map(|(title, &index)| (title.as_str(), is_text(index))).collect();
+    let mut header: Vec<(&str, bool)> = titles
+        .iter()
+        .zip(&shown)
+        .map(|(title, &index)| (title.as_str(), is_text(index)))
+        .collect();
     header.push(("files", true));
 
     let run_names = Names::among(records.iter().map(|record| &record.run));
@@ -71,7 +90,8 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
         }
     };
     let note = html::truncation_note(records.len(), csv);
-    let caption = format!("Columns that are equal in all runs are omitted; {csv} has all columns{note}");
+    let caption =
+        format!("Columns that are equal in all runs are omitted; {csv} has all columns{note}");
     html! {
         details open[records.len() < MIN_RUNS_TO_COLLAPSE] {
             summary { (count(records.len(), "run")) ", in the order in which they ended" }
@@ -99,19 +119,26 @@ fn files(record: &RunRecord) -> Markup {
 
 /// Returns the run's store directory, or `None` if the run has no metrics or its files were not kept.
 fn store(record: &RunRecord) -> Option<String> {
-    let (folder, _) = record.measured.log.rsplit_once('/').filter(|_| record.metrics().is_some())?;
+    let (folder, _) = record
+        .measured
+        .log
+        .rsplit_once('/')
+        .filter(|_| record.metrics().is_some())?;
     Some(format!("{folder}/store/latest"))
 }
 
 /// Returns the path of the page that explains a failed run, or else of its log. `None` if neither was kept.
 pub(crate) fn explanation(record: &RunRecord) -> Option<String> {
     let log = Some(record.measured.log.clone()).filter(|log| !log.is_empty());
-    store(record).map(|store| format!("{store}/{}", run_page_or(record, EXPLANATION_FILE))).or(log)
+    store(record)
+        .map(|store| format!("{store}/{}", run_page_or(record, EXPLANATION_FILE)))
+        .or(log)
 }
 
 /// Returns `run.html`, or `fallback` for runs of Maelstrom and of bench-cli 0.1.0, which have no such page.
 fn run_page_or(record: &RunRecord, fallback: &'static str) -> &'static str {
-    let has_page = record.run.engine != EngineKind::Maelstrom && record.measured.bench_version != "0.1.0";
+    let has_page =
+        record.run.engine != EngineKind::Maelstrom && record.measured.bench_version != "0.1.0";
     if has_page { FILE } else { fallback }
 }
 
@@ -124,16 +151,26 @@ mod tests {
     #[test]
     fn links_lead_to_the_files_that_a_run_has() {
         let ours = example(50, 1);
-        let released = ours.clone().with(|record| record.measured.bench_version = "0.1.0".to_owned());
-        let maelstroms = ours.clone().with(|record| record.run.engine = EngineKind::Maelstrom);
+        let released = ours
+            .clone()
+            .with(|record| record.measured.bench_version = "0.1.0".to_owned());
+        let maelstroms = ours
+            .clone()
+            .with(|record| record.run.engine = EngineKind::Maelstrom);
         for (record, messages, explained) in [
             (ours, "run.html", "run.html"),
             (released, "messages.svg", "explanation.html"),
             (maelstroms, "messages.svg", "explanation.html"),
         ] {
             let links = files(&record).into_string();
-            assert!(links.contains(&format!("latest/{messages}\">messages<")), "{links}");
-            assert_eq!(explanation(&record), Some(format!("runs/hub-50ms-r1/store/latest/{explained}")));
+            assert!(
+                links.contains(&format!("latest/{messages}\">messages<")),
+                "{links}"
+            );
+            assert_eq!(
+                explanation(&record),
+                Some(format!("runs/hub-50ms-r1/store/latest/{explained}"))
+            );
         }
     }
 }

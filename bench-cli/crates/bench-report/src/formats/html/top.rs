@@ -14,10 +14,19 @@ use crate::{Picture, SweepReport};
 /// Chooses the plot: that of all series if there are two, and else that of the first, since more panels would be too
 /// small.
 pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
-    let separate =
-        || report.pictures.iter().filter(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")));
+    let separate = || {
+        report
+            .pictures
+            .iter()
+            .filter(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")))
+    };
     let of_one_series = separate().next().filter(|_| separate().count() > 2);
-    of_one_series.or_else(|| report.pictures.iter().find(|picture| picture.name.ends_with(LATENCY_FIT)))
+    of_one_series.or_else(|| {
+        report
+            .pictures
+            .iter()
+            .find(|picture| picture.name.ends_with(LATENCY_FIT))
+    })
 }
 
 /// Returns whether the sweep has no line because of `--answer-only`.

@@ -17,8 +17,14 @@ pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
     for comparison in comparisons {
         let mut sheet = Sheet::new(&comparison.columns());
         sheet.numbers = NUMBERS;
-        sheet.rows = comparison.shown(shown).map(|one| cells(one).to_vec()).collect();
-        let (title, ratios) = (escape(&comparison.title()), super::list(&comparison.ratios()));
+        sheet.rows = comparison
+            .shown(shown)
+            .map(|one| cells(one).to_vec())
+            .collect();
+        let (title, ratios) = (
+            escape(&comparison.title()),
+            super::list(&comparison.ratios()),
+        );
         let (table, legend) = (super::table(&sheet), comparison.legend(shown));
         let _ = write!(text, "### {title}\n\n{ratios}{table}\n{legend}\n\n");
     }
@@ -30,7 +36,10 @@ pub fn markdown(comparisons: &[Comparison<'_>], shown: Shown) -> String {
 impl Overview<'_> {
     /// Formats the overview as Markdown. Omits commands, whose paths mean nothing on another machine.
     pub fn markdown(&self) -> String {
-        let unfinished = self.unfinished.iter().map(|one| format!("**{}**\n\n", escape(&one.sentence())));
+        let unfinished = self
+            .unfinished
+            .iter()
+            .map(|one| format!("**{}**\n\n", escape(&one.sentence())));
         unfinished.collect::<String>() + &sections_markdown(&self.sections())
     }
 }
@@ -59,7 +68,9 @@ pub fn designs(combined: &Combined<'_>, renames: &[Rename]) -> String {
     let rankings = combined.rankings();
     let mut sheet = ranking::joined(&rankings);
     for row in &mut sheet.rows {
-        row[..2].iter_mut().for_each(|cell| *cell = rename::name(renames, cell));
+        row[..2]
+            .iter_mut()
+            .for_each(|cell| *cell = rename::name(renames, cell));
     }
     super::table(&sheet)
 }

@@ -22,8 +22,17 @@ pub fn with_failures(
     let mut text = super::table(&sheet(confirmations));
     let _ = writeln!(text, "\n{LEGEND}\n");
     // Several configurations may be recommended for the same limits.
-    let limits = distinct(confirmations.iter().map(|one| one.recommended.limits.to_string()));
-    let remarks = [limits, warnings.iter().map(sentences::warning).collect(), failed.to_vec()].concat();
+    let limits = distinct(
+        confirmations
+            .iter()
+            .map(|one| one.recommended.limits.to_string()),
+    );
+    let remarks = [
+        limits,
+        warnings.iter().map(sentences::warning).collect(),
+        failed.to_vec(),
+    ]
+    .concat();
     text.push_str(&super::list(&remarks));
     let _ = writeln!(text, "```sh\n{command}\n```");
     text

@@ -12,7 +12,13 @@ pub fn table(sheet: &Sheet) -> String {
         let cells: Vec<String> = cells.iter().map(|cell| escape(cell)).collect();
         format!("| {} |\n", cells.join(" | "))
     };
-    let rule = |column| if sheet.numbers.contains(&column) { "---:|" } else { "---|" };
+    let rule = |column| {
+        if sheet.numbers.contains(&column) {
+            "---:|"
+        } else {
+            "---|"
+        }
+    };
     let rule = (0..sheet.header.len()).map(rule);
     let mut text = line(&sheet.header) + "|" + &rule.collect::<String>() + "\n";
     text.extend(sheet.rows.iter().map(|cells| line(cells)));
@@ -21,8 +27,15 @@ pub fn table(sheet: &Sheet) -> String {
 
 /// Formats `lines` as a bulleted list followed by a blank line, or returns "" if there are none.
 fn list(lines: &[String]) -> String {
-    let lines: String = lines.iter().map(|line| format!("- {}\n", escape(line))).collect();
-    if lines.is_empty() { lines } else { lines + "\n" }
+    let lines: String = lines
+        .iter()
+        .map(|line| format!("- {}\n", escape(line)))
+        .collect();
+    if lines.is_empty() {
+        lines
+    } else {
+        lines + "\n"
+    }
 }
 
 /// Escapes Markdown and HTML syntax in `text`, and replaces control characters with spaces.
@@ -30,7 +43,9 @@ pub fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
         match character {
-            '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '<' | '#' => escaped.extend(['\\', character]),
+            '\\' | '`' | '*' | '_' | '[' | ']' | '|' | '<' | '#' => {
+                escaped.extend(['\\', character])
+            }
             '&' => escaped.push_str("&amp;"),
             control if control.is_control() => escaped.push(' '),
             plain => escaped.push(plain),

@@ -19,18 +19,31 @@ use crate::tables::{self, Part, cells, medians};
 pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
     let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
-    for Part { title, sheet, legend, remarks } in tables::all(conclusions) {
+    for Part {
+        title,
+        sheet,
+        legend,
+        remarks,
+    } in tables::all(conclusions)
+    {
         let _ = writeln!(text, "## {title}\n");
         if !sheet.rows.is_empty() {
             let _ = writeln!(text, "{}\n{}\n", table(&sheet), escape(&legend));
         }
         text.push_str(&list(&remarks));
     }
-    let answers: Vec<Answer> = first.cloned().into_iter().chain(findings::all(conclusions, None)).collect();
+    let answers: Vec<Answer> = first
+        .cloned()
+        .into_iter()
+        .chain(findings::all(conclusions, None))
+        .collect();
     if !answers.is_empty() {
         text.push_str("## Recommendation\n\n");
     }
-    for Answer { question, findings, .. } in answers {
+    for Answer {
+        question, findings, ..
+    } in answers
+    {
         let _ = write!(text, "{}:\n\n{}", escape(&question), list(&findings));
     }
     text.push_str(&failed_runs(conclusions));
@@ -49,15 +62,30 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
 
 fn failed_runs(conclusions: &Conclusions<'_>) -> String {
     let mut text = list(&failures::unreadable(conclusions));
-    for Section { heading, groups, .. } in failures::sections(conclusions) {
+    for Section {
+        heading, groups, ..
+    } in failures::sections(conclusions)
+    {
         let _ = writeln!(text, "{heading}:\n");
-        for FailureGroup { status, reason, runs } in groups {
-            let links: Vec<String> = runs.iter().map(|(name, record)| link(name, record)).collect();
+        for FailureGroup {
+            status,
+            reason,
+            runs,
+        } in groups
+        {
+            let links: Vec<String> = runs
+                .iter()
+                .map(|(name, record)| link(name, record))
+                .collect();
             let _ = writeln!(text, "- {}: {status}: {}", links.join(", "), escape(reason));
         }
         text.push('\n');
     }
-    if text.is_empty() { text } else { format!("## Failed runs\n\n{text}") }
+    if text.is_empty() {
+        text
+    } else {
+        format!("## Failed runs\n\n{text}")
+    }
 }
 
 /// Links `name` to what explains the failure of `record`, if that was kept.
@@ -74,9 +102,12 @@ pub fn medians(conclusions: &Conclusions<'_>) -> String {
     let mut sheet = medians::medians(conclusions, cells::median);
     let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let is_all_ok = rows.all(|row| row.point.ok == row.point.runs + row.other_failures);
-    let omitted =
-        [medians::ABOVE_MODEL, "p95", "p99"].into_iter().chain(is_all_ok.then_some(medians::CORRECT));
-    omitted.chain((series.len() == 1).then_some("series")).for_each(|column| sheet.remove(column));
+    let omitted = [medians::ABOVE_MODEL, "p95", "p99"]
+        .into_iter()
+        .chain(is_all_ok.then_some(medians::CORRECT));
+    omitted
+        .chain((series.len() == 1).then_some("series"))
+        .for_each(|column| sheet.remove(column));
     for title in &mut sheet.header {
         if ["timeout", "median", "max"].contains(&title.as_str()) {
             title.push_str(" (ms)");
@@ -97,7 +128,12 @@ mod tests {
 
     #[test]
     fn a_summary_is_tables_that_a_readme_can_show() {
-        let records = [example(100, 1), failed(100, 2, Status::Crashed), example(200, 1), example(400, 1)];
+        let records = [
+            example(100, 1),
+            failed(100, 2, Status::Crashed),
+            example(200, 1),
+            example(400, 1),
+        ];
         insta::assert_snapshot!(summary(Sweep {
             records: &records,
             spec: None,
@@ -109,7 +145,11 @@ mod tests {
     #[test]
     fn nonlinearity_and_a_busy_machine_are_reported() {
         let bend = |(timeout, repetition): (u64, u32)| {
-            with_max(timeout, repetition, timeout.pow(3) / 20_000 + u64::from(repetition))
+            with_max(
+                timeout,
+                repetition,
+                timeout.pow(3) / 20_000 + u64::from(repetition),
+            )
         };
         let mut records: Vec<RunRecord> = [200, 400, 600, 800]
             .into_iter()
@@ -118,22 +158,42 @@ mod tests {
             .collect();
         records[0].measured.timer_p99 = Some(std::time::Duration::from_millis(5));
         records[0].measured.late = Some(true);
-        let said = summary(Sweep { records: &records, spec: None, axis: None, limits: &[] });
-        for words in ["- Warning: hub: in 1 of 8 runs", "- Warning: hub, max: not linear (at"] {
+        let said = summary(Sweep {
+            records: &records,
+            spec: None,
+            axis: None,
+            limits: &[],
+        });
+        for words in [
+            "- Warning: hub: in 1 of 8 runs",
+            "- Warning: hub, max: not linear (at",
+        ] {
             assert!(said.contains(words), "{words}\n{said}");
         }
     }
 
     #[test]
     fn without_limits_there_are_no_verdicts() {
-        let small = summary(Sweep { records: &[with_nodes(5, 100, 1)], spec: None, axis: None, limits: &[] });
-        assert!(small.contains("| max | correct |\n") && !small.contains("3d"), "{small}");
+        let small = summary(Sweep {
+            records: &[with_nodes(5, 100, 1)],
+            spec: None,
+            axis: None,
+            limits: &[],
+        });
+        assert!(
+            small.contains("| max | correct |\n") && !small.contains("3d"),
+            "{small}"
+        );
     }
 
     #[test]
     fn a_node_cannot_break_the_table_with_its_name() {
-        let said =
-            summary(Sweep { records: &[of_program("a|b<i>*c", 100)], spec: None, axis: None, limits: &[] });
+        let said = summary(Sweep {
+            records: &[of_program("a|b<i>*c", 100)],
+            spec: None,
+            axis: None,
+            limits: &[],
+        });
         assert!(said.contains("| a\\|b\\<i>\\*c |"), "{said}");
     }
 
@@ -143,11 +203,20 @@ mod tests {
             of_program("a.py", timeout)
                 .with(|record| record.metrics_mut().msgs_per_op = Some(900.0 / timeout as f64))
         };
-        let said = summary(Sweep { records: &[100, 200, 400].map(run), spec: None, axis: None, limits: &[] });
+        let said = summary(Sweep {
+            records: &[100, 200, 400].map(run),
+            spec: None,
+            axis: None,
+            limits: &[],
+        });
         assert!(
-            said.contains("## Fits\n") && said.contains("## Pareto front\n\n- All 3 configurations"),
+            said.contains("## Fits\n")
+                && said.contains("## Pareto front\n\n- All 3 configurations"),
             "{said}"
         );
-        assert!(!said.contains("theory") && !said.contains("| front of |"), "{said}");
+        assert!(
+            !said.contains("theory") && !said.contains("| front of |"),
+            "{said}"
+        );
     }
 }

@@ -11,17 +11,29 @@ use crate::tables::medians::CORRECT;
 /// each table row of each curve.
 pub(crate) fn split_parameters(sheet: &mut Sheet, conclusions: &Conclusions<'_>) {
     let series = conclusions.series();
-    let runs = series.iter().flat_map(|one| &one.records).map(|record| &record.run);
+    let runs = series
+        .iter()
+        .flat_map(|one| &one.records)
+        .map(|record| &record.run);
     let mut parameters = Parameter::varying(runs);
-    parameters.retain(|one| matches!(one, Parameter::User(_)) && series.iter().all(|own| own.axis != *one));
+    parameters.retain(|one| {
+        matches!(one, Parameter::User(_)) && series.iter().all(|own| own.axis != *one)
+    });
     let titles = parameters.iter().map(Parameter::words);
     sheet.header.splice(1..1, titles);
-    let runs = conclusions.curves().iter().flat_map(Curve::table_rows).map(|row| &row.runs[0].run);
+    let runs = conclusions
+        .curves()
+        .iter()
+        .flat_map(Curve::table_rows)
+        .map(|row| &row.runs[0].run);
     for (row, run) in sheet.rows.iter_mut().zip(runs) {
         for parameter in &parameters {
             row[0] = row[0].replacen(&format!(", {}", parameter.label(run)), "", 1);
         }
-        row.splice(1..1, parameters.iter().map(|parameter| parameter.shown(run)));
+        row.splice(
+            1..1,
+            parameters.iter().map(|parameter| parameter.shown(run)),
+        );
     }
 }
 
@@ -34,7 +46,9 @@ pub(crate) fn keep_essential(sheet: &mut Sheet, is_forecast: bool) {
         sheet.remove("series");
     }
     if sheet.header.iter().any(|title| title == "max") {
-        ["p95", "p99", "busiest"].into_iter().for_each(|title| sheet.remove(title));
+        ["p95", "p99", "busiest"]
+            .into_iter()
+            .for_each(|title| sheet.remove(title));
     }
 }
 
@@ -63,11 +77,20 @@ pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
 }
 
 fn fits(sheet: &Sheet, width: usize) -> bool {
-    sheet.text(0, usize::MAX).lines().all(|line| line.chars().count() <= width)
+    sheet
+        .text(0, usize::MAX)
+        .lines()
+        .all(|line| line.chars().count() <= width)
 }
 
 /// Returns whether a cell of the column of correct runs, such as `2/3`, counts a failure.
 fn has_failures(sheet: &Sheet) -> bool {
-    let Some(column) = sheet.header.iter().position(|title| title == CORRECT) else { return false };
-    sheet.rows.iter().any(|row| row[column].split_once('/').is_none_or(|(correct, runs)| correct != runs))
+    let Some(column) = sheet.header.iter().position(|title| title == CORRECT) else {
+        return false;
+    };
+    sheet.rows.iter().any(|row| {
+        row[column]
+            .split_once('/')
+            .is_none_or(|(correct, runs)| correct != runs)
+    })
 }

@@ -31,10 +31,16 @@ pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> Strin
 pub(crate) fn table(comparison: &Comparison<'_>, shown: Shown, width: usize) -> String {
     /// A name of this length takes hardly more room than the values below it.
     const SHORT_NAME: usize = 8;
-    let is_short = [comparison.first, comparison.other].iter().all(|name| name.chars().count() <= SHORT_NAME);
+    let is_short = [comparison.first, comparison.other]
+        .iter()
+        .all(|name| name.chars().count() <= SHORT_NAME);
     let fits = |table: &String| is_whole(table, width);
     let keeps_names = is_short || fits(&rows(comparison, shown, usize::MAX, " ("));
-    let unnamed = Comparison { first: "first", other: "other", ..*comparison };
+    let unnamed = Comparison {
+        first: "first",
+        other: "other",
+        ..*comparison
+    };
     let comparison = if keeps_names { comparison } else { &unnamed };
     Some(rows(comparison, shown, width, " ("))
         .filter(fits)
@@ -72,7 +78,13 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize, bracket: &str) 
         "" => names.next().unwrap_or_default(),
         line => format!("{line}\n"),
     };
-    sheet.text(sheet.header.len() - 1, width).lines().map(line).collect::<String>().trim_end().to_owned()
+    sheet
+        .text(sheet.header.len() - 1, width)
+        .lines()
+        .map(line)
+        .collect::<String>()
+        .trim_end()
+        .to_owned()
 }
 
 impl Overview<'_> {
@@ -80,7 +92,10 @@ impl Overview<'_> {
     pub fn text(&self, width: usize) -> String {
         let mut text = String::new();
         for unfinished in self.unfinished {
-            text.push_str(&wrapped(&format!("{} To finish it:", unfinished.sentence()), width));
+            text.push_str(&wrapped(
+                &format!("{} To finish it:", unfinished.sentence()),
+                width,
+            ));
             let _ = writeln!(text, "  {}\n", unfinished.command);
         }
         text + &sections_text(&self.sections(), width)
@@ -92,7 +107,11 @@ pub fn sections_text(sections: &[(String, Vec<String>)], width: usize) -> String
     let mut text = String::new();
     for (heading, lines) in sections {
         text.push_str(&wrapped(&format!("{heading}:"), width));
-        text.extend(lines.iter().map(|line| wrapped(&format!("  {line}"), width)));
+        text.extend(
+            lines
+                .iter()
+                .map(|line| wrapped(&format!("  {line}"), width)),
+        );
         text.push('\n');
     }
     text
@@ -104,7 +123,11 @@ pub fn rankings(combined: &Combined<'_>, width: usize) -> String {
     for ranking in combined.rankings() {
         text.push_str(&wrapped(&format!("{}:", ranking::heading(&ranking)), width));
         let _ = writeln!(text, "{}", ranking::sheet(&ranking).text(1, width));
-        text.extend(ranking::winners(&ranking).iter().map(|line| wrapped(line, width)));
+        text.extend(
+            ranking::winners(&ranking)
+                .iter()
+                .map(|line| wrapped(line, width)),
+        );
         text.push('\n');
     }
     text

@@ -20,18 +20,34 @@ pub enum Detail {
 const MAX_SHORT_REASONS: usize = 2;
 
 /// Formats the failed attempts for `width` columns. The paths of logs begin with `directory`.
-pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize, detail: Detail) -> String {
-    let [max_reasons, max_logs] =
-        if detail == Detail::Short { [MAX_SHORT_REASONS, 1] } else { [usize::MAX; 2] };
+pub fn render(
+    conclusions: &Conclusions<'_>,
+    directory: &Path,
+    width: usize,
+    detail: Detail,
+) -> String {
+    let [max_reasons, max_logs] = if detail == Detail::Short {
+        [MAX_SHORT_REASONS, 1]
+    } else {
+        [usize::MAX; 2]
+    };
     let mut text = String::new();
     for problem in failures::unreadable(conclusions) {
         text.push_str(&wrapped(&format!("warning: {problem}"), width));
     }
-    for Section { heading, groups, is_in_answer } in failures::sections(conclusions) {
+    for Section {
+        heading,
+        groups,
+        is_in_answer,
+    } in failures::sections(conclusions)
+    {
         text.push_str(&wrapped(&format!("{heading}:"), width));
         for group in groups.iter().take(max_reasons) {
-            let reason =
-                if detail == Detail::Short && is_in_answer { group.brief().text() } else { group.text() };
+            let reason = if detail == Detail::Short && is_in_answer {
+                group.brief().text()
+            } else {
+                group.text()
+            };
             text.push_str(&wrapped(&format!("  {reason}"), width));
             let logs = group.runs.iter().map(|(_, record)| &record.measured.log);
             for log in logs.filter(|log| !log.is_empty()).take(max_logs) {
@@ -39,7 +55,11 @@ pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize, det
             }
         }
         if groups.len() > max_reasons {
-            let _ = writeln!(text, "  and {}, with -v", count(groups.len() - max_reasons, "other reason"));
+            let _ = writeln!(
+                text,
+                "  and {}, with -v",
+                count(groups.len() - max_reasons, "other reason")
+            );
         }
     }
     text

@@ -12,11 +12,21 @@ use crate::tables::{self, Part};
 /// joined to `directory`, the sweep's folder.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
     let mut text = String::new();
-    for Part { sheet, legend, remarks, .. } in tables::all(conclusions) {
+    for Part {
+        sheet,
+        legend,
+        remarks,
+        ..
+    } in tables::all(conclusions)
+    {
         if !sheet.rows.is_empty() {
             text.extend([&sheet.text(0, width), "\n", &wrapped(&legend, width)]);
         }
-        text.extend(remarks.iter().map(|remark| wrapped(&format!("- {remark}"), width)));
+        text.extend(
+            remarks
+                .iter()
+                .map(|remark| wrapped(&format!("- {remark}"), width)),
+        );
         text.push('\n');
     }
     text + &failures::render(conclusions, directory, width, Detail::Full)

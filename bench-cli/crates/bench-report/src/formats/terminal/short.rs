@@ -27,8 +27,13 @@ const MAX_WORDS: usize = 190;
 /// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
 /// with `directory`.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
-    let answers = answer::all(conclusions).into_iter().map(|line| wrapped(&line.text(conclusions), width));
-    [measurements(conclusions, directory, width)].into_iter().chain(answers).collect()
+    let answers = answer::all(conclusions)
+        .into_iter()
+        .map(|line| wrapped(&line.text(conclusions), width));
+    [measurements(conclusions, directory, width)]
+        .into_iter()
+        .chain(answers)
+        .collect()
 }
 
 /// Like [`render`], without the recommendations.
@@ -41,12 +46,22 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
     }
     text += &table(shown, width.min(WIDEST));
     let mut remarks = fits(shown);
-    let mut end: String = warnings(shown).iter().map(|line| wrapped(line, width)).collect();
+    let mut end: String = warnings(shown)
+        .iter()
+        .map(|line| wrapped(line, width))
+        .collect();
     end += &failures::render(conclusions, directory, width, Detail::Short);
     // The answer for a source may have two forecasts. The report keeps the lines that find no room beside it.
     if has_source(conclusions) && shown.series().len() == 1 {
-        let kept = if shown.runs().design.batcher { 0 } else { EQUATIONS };
-        let answer: usize = answer::all(conclusions).iter().map(|line| words(&line.text(conclusions))).sum();
+        let kept = if shown.runs().design.batcher {
+            0
+        } else {
+            EQUATIONS
+        };
+        let answer: usize = answer::all(conclusions)
+            .iter()
+            .map(|line| words(&line.text(conclusions)))
+            .sum();
         let room = MAX_WORDS.saturating_sub(words(&text) + words(&end) + answer);
         while remarks.len() > kept && remarks.iter().map(|line| words(line)).sum::<usize>() > room {
             remarks.pop();
@@ -57,7 +72,11 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
 }
 
 fn has_source(conclusions: &Conclusions<'_>) -> bool {
-    conclusions.runs().spec.as_ref().is_some_and(SweepSpec::has_source)
+    conclusions
+        .runs()
+        .spec
+        .as_ref()
+        .is_some_and(SweepSpec::has_source)
 }
 
 fn words(text: &str) -> usize {
@@ -70,7 +89,10 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     sheet.remove(medians::ABOVE_MODEL);
     columns::split_parameters(&mut sheet, conclusions);
     let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
-    sheet.rows = shown.iter().map(|&index| std::mem::take(&mut sheet.rows[index])).collect();
+    sheet.rows = shown
+        .iter()
+        .map(|&index| std::mem::take(&mut sheet.rows[index]))
+        .collect();
     if has_source(conclusions) {
         columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
     }
@@ -78,7 +100,11 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     let rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
         Some(Spread { max: ..=1.0, .. }) => "Times are in ms.".to_owned(),
-        _ if conclusions.records().iter().any(|record| !record.has_verdict()) => {
+        _ if conclusions
+            .records()
+            .iter()
+            .any(|record| !record.has_verdict()) =>
+        {
             "Medians of the rows; times in ms.".to_owned()
         }
         _ => "Medians of the runs; times in ms.".to_owned(),
@@ -87,8 +113,10 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
         caption = format!("{caption} {marks}");
     }
     if shown.len() < all {
-        caption =
-            format!("{} of {all} configurations; all are in summary.md, or with -v\n{caption}", shown.len());
+        caption = format!(
+            "{} of {all} configurations; all are in summary.md, or with -v\n{caption}",
+            shown.len()
+        );
     }
     format!("{}\n{caption}\n", sheet.text(0, width))
 }
@@ -96,26 +124,41 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
 /// Chooses up to [`MAX_ROWS`] rows: the recommended ones, then neighbours whose verdicts differ, since they show where
 /// a limit is crossed, and then any.
 fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
-    let named = conclusions.decisions().flat_map(|(_, decision)| match decision.choice() {
-        Choice::Best(one) | Choice::Undecided(one) => [Some(one), decision.contender()],
-        Choice::Indifferent | Choice::None => [None; 2],
-    });
+    let named = conclusions
+        .decisions()
+        .flat_map(|(_, decision)| match decision.choice() {
+            Choice::Best(one) | Choice::Undecided(one) => [Some(one), decision.contender()],
+            Choice::Indifferent | Choice::None => [None; 2],
+        });
     let named: Vec<_> = named.flatten().map(|one| &one.runs[0].run).collect();
     let curves = conclusions.curves().iter().enumerate();
-    let rows: Vec<(usize, &Row<'_>)> =
-        curves.flat_map(|(index, curve)| curve.table_rows().map(move |row| (index, row))).collect();
+    let rows: Vec<(usize, &Row<'_>)> = curves
+        .flat_map(|(index, curve)| curve.table_rows().map(move |row| (index, row)))
+        .collect();
     let recommended = (0..rows.len()).filter(|&index| {
-        rows[index].1.is_recommended() || rows[index].1.runs.iter().any(|record| named.contains(&&record.run))
+        rows[index].1.is_recommended()
+            || rows[index]
+                .1
+                .runs
+                .iter()
+                .any(|record| named.contains(&&record.run))
     });
     let is_boundary = |&index: &usize| {
         rows[index - 1].0 == rows[index].0 && !have_same_verdicts(rows[index - 1].1, rows[index].1)
     };
-    let boundaries: BTreeSet<usize> =
-        (1..rows.len()).filter(is_boundary).flat_map(|index| [index - 1, index]).collect();
+    let boundaries: BTreeSet<usize> = (1..rows.len())
+        .filter(is_boundary)
+        .flat_map(|index| [index - 1, index])
+        .collect();
     let boundaries = Vec::from_iter(boundaries);
-    let boundaries = evenly_spaced(boundaries.len(), MAX_ROWS).into_iter().map(|index| boundaries[index]);
+    let boundaries = evenly_spaced(boundaries.len(), MAX_ROWS)
+        .into_iter()
+        .map(|index| boundaries[index]);
     let mut kept = BTreeSet::new();
-    for index in recommended.chain(boundaries).chain(evenly_spaced(rows.len(), MAX_ROWS)) {
+    for index in recommended
+        .chain(boundaries)
+        .chain(evenly_spaced(rows.len(), MAX_ROWS))
+    {
         if kept.len() < MAX_ROWS {
             kept.insert(index);
         }
@@ -124,19 +167,32 @@ fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
 }
 
 fn have_same_verdicts(first: &Row<'_>, second: &Row<'_>) -> bool {
-    first.verdicts.iter().map(RowVerdict::verdict).eq(second.verdicts.iter().map(RowVerdict::verdict))
+    first
+        .verdicts
+        .iter()
+        .map(RowVerdict::verdict)
+        .eq(second.verdicts.iter().map(RowVerdict::verdict))
 }
 
 /// Returns the fitted lines, and a sentence on the cause of each series' latency.
 fn fits(conclusions: &Conclusions<'_>) -> Vec<String> {
     let (lines, more) = fitted_lines::lines(conclusions);
     let mut text = Vec::new();
-    for Lines { series, equations, cause } in lines {
+    for Lines {
+        series,
+        equations,
+        cause,
+    } in lines
+    {
         let of = match shared_node(conclusions).and_then(|node| series.strip_prefix(&node)) {
             Some(rest) => rest.to_owned(),
             None => format!(", {series}"),
         };
-        text.extend(equations.iter().map(|equation| format!("fit{of}: {equation}")));
+        text.extend(
+            equations
+                .iter()
+                .map(|equation| format!("fit{of}: {equation}")),
+        );
         text.extend(cause.map(|cause| format!("why{of}: {cause}")));
     }
     text.extend(more);
@@ -145,17 +201,31 @@ fn fits(conclusions: &Conclusions<'_>) -> Vec<String> {
 
 /// Returns the name of the node, if all series have the same.
 fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
-    let mut nodes = conclusions.series().iter().map(|series| series.records[0].series());
-    nodes.next().filter(|first| nodes.all(|node| node == *first))
+    let mut nodes = conclusions
+        .series()
+        .iter()
+        .map(|series| series.records[0].series());
+    nodes
+        .next()
+        .filter(|first| nodes.all(|node| node == *first))
 }
 
 /// Returns the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
 fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
-    let (others, fits): (Vec<&Warning>, Vec<&Warning>) =
-        conclusions.warnings().iter().partition(|warning| warning.subject != Subject::Fit);
-    let expects_lines = conclusions.runs().gaps.abridged.is_none() && !conclusions.runs().grid().is_empty();
-    let why_no_line = fits.first().filter(|_| expects_lines && !fitted_lines::has_lines(conclusions));
-    others.iter().chain(why_no_line).map(|warning| format!("warning: {warning}")).collect()
+    let (others, fits): (Vec<&Warning>, Vec<&Warning>) = conclusions
+        .warnings()
+        .iter()
+        .partition(|warning| warning.subject != Subject::Fit);
+    let expects_lines =
+        conclusions.runs().gaps.abridged.is_none() && !conclusions.runs().grid().is_empty();
+    let why_no_line = fits
+        .first()
+        .filter(|_| expects_lines && !fitted_lines::has_lines(conclusions));
+    others
+        .iter()
+        .chain(why_no_line)
+        .map(|warning| format!("warning: {warning}"))
+        .collect()
 }
 
 #[cfg(test)]
@@ -176,7 +246,12 @@ mod tests {
 
     fn shown_in(records: &[RunRecord], width: usize) -> String {
         let limits = Limits::CHALLENGES;
-        let sweep = Sweep { records, spec: None, axis: None, limits: &limits };
+        let sweep = Sweep {
+            records,
+            spec: None,
+            axis: None,
+            limits: &limits,
+        };
         let text = text(sweep, Path::new("results/x"), width);
         for line in text.lines() {
             assert!(line.chars().count() <= width, "{line}");
@@ -186,14 +261,20 @@ mod tests {
 
     fn assert_fits_a_screen(text: &str) {
         // Leave two of the 24 lines for the list of files and the prompt.
-        assert!(text.lines().count() <= 22, "{} lines:\n{text}", text.lines().count());
+        assert!(
+            text.lines().count() <= 22,
+            "{} lines:\n{text}",
+            text.lines().count()
+        );
     }
 
     #[test]
     fn the_default_sweep_fits_a_screen() {
         let timeouts = [50, 100, 200, 400, 600, 800];
-        let mut records: Vec<RunRecord> =
-            timeouts.iter().flat_map(|&timeout| [1, 2, 3].map(|run| example(timeout, run))).collect();
+        let mut records: Vec<RunRecord> = timeouts
+            .iter()
+            .flat_map(|&timeout| [1, 2, 3].map(|run| example(timeout, run)))
+            .collect();
         records[0] = late(50, 1);
         let text = shown(&records);
         assert_fits_a_screen(&text);
@@ -204,13 +285,17 @@ mod tests {
     #[test]
     fn a_parameter_is_a_column() {
         let run = |fanout| {
-            example(50, 1)
-                .with(|record| record.run.parameters = vec![("fanout".into(), Value::count(fanout))])
+            example(50, 1).with(|record| {
+                record.run.parameters = vec![("fanout".into(), Value::count(fanout))]
+            })
         };
-        let longer =
-            run(2).with(|record| record.run.batch_timeout = record.run.batch_timeout.map(|one| one * 2));
+        let longer = run(2)
+            .with(|record| record.run.batch_timeout = record.run.batch_timeout.map(|one| one * 2));
         let text = shown_in(&[run(2), run(5), longer], 90);
-        assert!(text.split_whitespace().take(2).eq(["series", "fanout"]), "{text}");
+        assert!(
+            text.split_whitespace().take(2).eq(["series", "fanout"]),
+            "{text}"
+        );
     }
 
     /// Returns three runs at each timeout and node count. The most nodes and the timeout of 300 ms need the fewest messages.
@@ -222,18 +307,30 @@ mod tests {
                     Some(messages / 100.0 + [1.0, 1.0, 1.03][run as usize - 1]);
             })
         };
-        let all = node_counts.iter().flat_map(|&nodes| timeouts.iter().map(move |&timeout| (nodes, timeout)));
-        all.flat_map(|(nodes, timeout)| [1, 2, 3].map(|repetition| run(nodes, timeout, repetition))).collect()
+        let all = node_counts
+            .iter()
+            .flat_map(|&nodes| timeouts.iter().map(move |&timeout| (nodes, timeout)));
+        all.flat_map(|(nodes, timeout)| [1, 2, 3].map(|repetition| run(nodes, timeout, repetition)))
+            .collect()
     }
 
     #[test]
     fn the_recommended_row_is_shown_with_the_same_figure() {
-        let text = shown(&grid(&[5], &(1..=38).map(|step| 10 * step).collect::<Vec<_>>()));
+        let text = shown(&grid(
+            &[5],
+            &(1..=38).map(|step| 10 * step).collect::<Vec<_>>(),
+        ));
         assert!(
-            text.contains("3d with 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"),
+            text.contains(
+                "3d with 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"
+            ),
             "{text}"
         );
-        assert!(text.lines().any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])), "{text}");
+        assert!(
+            text.lines()
+                .any(|row| row.split_whitespace().take(3).eq(["hub", "300", "1.05"])),
+            "{text}"
+        );
     }
 
     #[test]
@@ -245,9 +342,11 @@ mod tests {
         });
         records.drain(..3);
         let text = shown(&records);
-        for line in
-            ["3 nodes: no line: ", "4 nodes: median = (0.000 ± 0.014) · timeout", "2 more series in fits.csv"]
-        {
+        for line in [
+            "3 nodes: no line: ",
+            "4 nodes: median = (0.000 ± 0.014) · timeout",
+            "2 more series in fits.csv",
+        ] {
             assert!(text.contains(line), "{line}\n{text}");
         }
     }
@@ -257,18 +356,24 @@ mod tests {
         let mut records: Vec<RunRecord> = Vec::new();
         for strategy in StrategyKind::ALL {
             for timeout in (0..40).map(|step| 25 * step) {
-                let run = |run| of_strategy(strategy, timeout).with(|record| record.run.repetition = run);
+                let run =
+                    |run| of_strategy(strategy, timeout).with(|record| record.run.repetition = run);
                 records.extend([run(1), run(2), run(3)]);
             }
         }
         records.extend([1, 2, 3].map(|run| {
             failed_run(5000, run, Status::Crashed).with(|record| {
-                record.measured.reason =
-                    format!("Node n{run} crashed with exit status 3. {}", "It said so. ".repeat(9));
+                record.measured.reason = format!(
+                    "Node n{run} crashed with exit status 3. {}",
+                    "It said so. ".repeat(9)
+                );
             })
         }));
         let text = shown(&records);
-        assert!(text.contains("12 of 121 configurations; all are in summary.md, or with -v"), "{text}");
+        assert!(
+            text.contains("12 of 121 configurations; all are in summary.md, or with -v"),
+            "{text}"
+        );
         // 3d is met below 400 ms.
         assert!(text.contains(" 375 ") && text.contains(" 400 "), "{text}");
         assert!(text.contains("  and 1 other reason, with -v"), "{text}");

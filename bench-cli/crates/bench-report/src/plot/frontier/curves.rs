@@ -31,23 +31,43 @@ pub(super) struct FrontierCurve<'a> {
 }
 
 impl<'a> FrontierCurve<'a> {
-    pub(super) fn new(series: &'a Series<'_>, look: Look, standings: &[Standing<'_>]) -> FrontierCurve<'a> {
+    pub(super) fn new(
+        series: &'a Series<'_>,
+        look: Look,
+        standings: &[Standing<'_>],
+    ) -> FrontierCurve<'a> {
         let is_drawn = |record: &&RunRecord| {
-            let has_latencies = FrontLatency::ALL.iter().all(|latency| latency.metric().of(record).is_some());
+            let has_latencies = FrontLatency::ALL
+                .iter()
+                .all(|latency| latency.metric().of(record).is_some());
             // A logarithmic axis cannot show 0 messages.
-            let has_messages = Metric::MsgsPerOp.of(record).is_some_and(|messages| messages > 0.0);
+            let has_messages = Metric::MsgsPerOp
+                .of(record)
+                .is_some_and(|messages| messages > 0.0);
             has_latencies && has_messages && series.x(record).is_some()
         };
         let runs = series.records.iter().copied().filter(is_drawn).collect();
-        let own = standings.iter().filter(|standing| standing.series == series.name);
-        let fronts = own.filter_map(|standing| Some((standing.point.x, standing.fronts?))).collect();
-        FrontierCurve { series, look, runs, fronts }
+        let own = standings
+            .iter()
+            .filter(|standing| standing.series == series.name);
+        let fronts = own
+            .filter_map(|standing| Some((standing.point.x, standing.fronts?)))
+            .collect();
+        FrontierCurve {
+            series,
+            look,
+            runs,
+            fronts,
+        }
     }
 
     /// Returns whether any run has a latency below 1 ms.
     pub(super) fn has_zero(&self) -> bool {
-        let is_zero =
-            |latency: FrontLatency| self.runs.iter().any(|run| latency.metric().of(run) < Some(1.0));
+        let is_zero = |latency: FrontLatency| {
+            self.runs
+                .iter()
+                .any(|run| latency.metric().of(run) < Some(1.0))
+        };
         FrontLatency::ALL.into_iter().any(is_zero)
     }
 
@@ -55,9 +75,13 @@ impl<'a> FrontierCurve<'a> {
     fn front(&self, which: FrontLatency) -> impl Iterator<Item = (&'a RunRecord, Point)> {
         let is_on = move |run: &RunRecord| {
             let x = self.series.x(run);
-            self.fronts.iter().any(|(at, fronts)| Some(*at) == x && fronts.of(which))
+            self.fronts
+                .iter()
+                .any(|(at, fronts)| Some(*at) == x && fronts.of(which))
         };
-        self.medians(which).into_iter().filter(move |(run, _)| is_on(run))
+        self.medians(which)
+            .into_iter()
+            .filter(move |(run, _)| is_on(run))
     }
 
     /// Returns each configuration's first run and its median `(latency, messages)`, in order of the sweep's x
@@ -68,7 +92,10 @@ impl<'a> FrontierCurve<'a> {
             let (latencies, messages) = runs.iter().map(|run| which.at(run)).unzip();
             Some((runs[0], (median(latencies)?, median(messages)?)))
         };
-        self.runs.chunk_by(|a, b| self.series.x(a) == self.series.x(b)).filter_map(configuration).collect()
+        self.runs
+            .chunk_by(|a, b| self.series.x(a) == self.series.x(b))
+            .filter_map(configuration)
+            .collect()
     }
 
     fn median_points(&self, which: FrontLatency) -> Vec<Point> {
@@ -78,9 +105,14 @@ impl<'a> FrontierCurve<'a> {
 
 /// Draws the medians of other panels' series in grey, as background.
 pub(super) fn draw_pale(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>]) {
-    let medians: Vec<Point> = curves.iter().flat_map(|curve| curve.median_points(panel.which)).collect();
+    let medians: Vec<Point> = curves
+        .iter()
+        .flat_map(|curve| curve.median_points(panel.which))
+        .collect();
     let medians = panel.chart.thin(&medians, panel.max_points);
-    panel.chart.markers(medians, Look::solid(style::PALE), RUN_RADIUS);
+    panel
+        .chart
+        .markers(medians, Look::solid(style::PALE), RUN_RADIUS);
 }
 
 /// Returns each recommended configuration of `curves`, with its median.
@@ -92,7 +124,9 @@ pub(super) fn stars<'r>(
     let mut stars = Vec::new();
     for curve in curves {
         for (record, at) in curve.medians(which) {
-            stars.extend(Recommended::at(all, curve.series, curve.series.x(record)).map(|one| (one, at)));
+            stars.extend(
+                Recommended::at(all, curve.series, curve.series.x(record)).map(|one| (one, at)),
+            );
         }
     }
     stars
@@ -123,7 +157,11 @@ pub(super) fn label(
 }
 
 /// Draws every curve, and marks it as an obstacle that labels must not cover.
-pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], recommended: &[Recommended]) {
+pub(super) fn draw(
+    panel: &mut FrontierPanel<'_>,
+    curves: &[FrontierCurve<'_>],
+    recommended: &[Recommended],
+) {
     let (chart, which, max_points) = (&mut panel.chart, panel.which, panel.max_points);
     for curve in curves {
         let line = curve.median_points(which);
@@ -131,11 +169,20 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], 
         chart.avoid_line(&line);
     }
     for curve in curves {
-        let points: Vec<_> =
-            curve.runs.iter().map(|&record| RunPoint { at: which.at(record), record }).collect();
-        for at in
-            runs::draw(chart, (curve.look, RUN_RADIUS, max_points), &points, |run| note(curve.series, run))
-        {
+        let points: Vec<_> = curve
+            .runs
+            .iter()
+            .map(|&record| RunPoint {
+                at: which.at(record),
+                record,
+            })
+            .collect();
+        for at in runs::draw(
+            chart,
+            (curve.look, RUN_RADIUS, max_points),
+            &points,
+            |run| note(curve.series, run),
+        ) {
             chart.avoid(at, 3.0);
         }
     }
@@ -143,14 +190,19 @@ pub(super) fn draw(panel: &mut FrontierPanel<'_>, curves: &[FrontierCurve<'_>], 
         let medians = chart.thin(&curve.median_points(which), max_points);
         chart.markers(medians.iter().copied(), curve.look, RADIUS);
         medians.into_iter().for_each(|at| chart.avoid(at, 6.0));
-        let has_star =
-            |run: &RunRecord| Recommended::at(recommended, curve.series, curve.series.x(run)).is_some();
-        let (stars, front): (Vec<_>, Vec<_>) = curve.front(which).partition(|(run, _)| has_star(run));
+        let has_star = |run: &RunRecord| {
+            Recommended::at(recommended, curve.series, curve.series.x(run)).is_some()
+        };
+        let (stars, front): (Vec<_>, Vec<_>) =
+            curve.front(which).partition(|(run, _)| has_star(run));
         for (_, at) in stars {
             chart.draw([shapes::wide_ring(at)]);
             chart.avoid(at, 12.0);
         }
-        let front = chart.thin(&front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), max_points);
+        let front = chart.thin(
+            &front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(),
+            max_points,
+        );
         chart.draw(front.iter().copied().map(shapes::ring));
         front.into_iter().for_each(|at| chart.avoid(at, 8.0));
     }
@@ -164,12 +216,16 @@ mod tests {
 
     #[test]
     fn large_points_are_the_medians_of_the_tables() {
-        let run =
-            |msgs, max| with_max(100, 1, max).with(|record| record.metrics_mut().msgs_per_op = Some(msgs));
+        let run = |msgs, max| {
+            with_max(100, 1, max).with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
+        };
         let records = [run(1.0, 300), run(2.0, 310), run(9.0, 900)];
         let series = Series::group(&records);
         let look = style::of_series(&series)[0];
         let medians = FrontierCurve::new(&series[0], look, &[]).medians(FrontLatency::Max);
-        assert_eq!(medians.into_iter().map(|(_, at)| at).collect::<Vec<_>>(), [(310.0, 2.0)]);
+        assert_eq!(
+            medians.into_iter().map(|(_, at)| at).collect::<Vec<_>>(),
+            [(310.0, 2.0)]
+        );
     }
 }

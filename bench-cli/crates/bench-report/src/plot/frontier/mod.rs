@@ -47,7 +47,10 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
     let max_points = runs::points_per_group(4 * scene.curves.len() + 2 * scene.rows.len());
     let subtitle = scene.subtitle(series);
     let mut subtitle: Vec<&str> = subtitle.iter().map(String::as_str).collect();
-    subtitle.push(runs::thinning_notice(scene.curves.iter().map(|curve| curve.runs.len()), max_points));
+    subtitle.push(runs::thinning_notice(
+        scene.curves.iter().map(|curve| curve.runs.len()),
+        max_points,
+    ));
     let layout = Layout {
         page,
         title: "Messages against latency",
@@ -55,14 +58,27 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         footer: layout::settings(series),
     };
     let width = layout::width(page, layout::COLUMN);
-    let chart = (width - axes::LEFT, layout::height(page, width - axes::LEFT, CHART_HEIGHT));
+    let chart = (
+        width - axes::LEFT,
+        layout::height(page, width - axes::LEFT, CHART_HEIGHT),
+    );
     // The charts are stacked, so that they fit the column of a post or a paper.
     let rows = FrontLatency::ALL.len() as i32;
-    let legends: Vec<Legend> =
-        scene.rows.iter().map(|row| Legend::row(scene.legend(row.clone()), width)).collect();
+    let legends: Vec<Legend> = scene
+        .rows
+        .iter()
+        .map(|row| Legend::row(scene.legend(row.clone()), width))
+        .collect();
     let panel_height = CHART_TITLE + chart.1 + axes::BELOW;
-    let height = legends.iter().map(|legend| legend.height() + rows * panel_height).sum();
-    ensure!(height < 20_000, "{} series are too many for one plot", series.len());
+    let height = legends
+        .iter()
+        .map(|legend| legend.height() + rows * panel_height)
+        .sum();
+    ensure!(
+        height < 20_000,
+        "{} series are too many for one plot",
+        series.len()
+    );
     Ok(layout.draw((width, height), |canvas, mut top| {
         for (series, legend) in scene.rows.iter().zip(&legends) {
             legend.draw(canvas, (MARGIN, top));
@@ -72,7 +88,14 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
                 let top = top + CHART_TITLE + row * panel_height;
                 layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
                 let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
-                scene.draw_panel(&mut FrontierPanel { chart, which, max_points }, series.clone());
+                scene.draw_panel(
+                    &mut FrontierPanel {
+                        chart,
+                        which,
+                        max_points,
+                    },
+                    series.clone(),
+                );
             }
             top += rows * panel_height;
         }
@@ -101,7 +124,11 @@ impl PanelLatency for FrontLatency {
     }
 
     fn limit(self, limits: &Limits) -> Option<f64> {
-        limits.bounds().into_iter().find(|(metric, _)| *metric == self.metric()).map(|(_, limit)| limit)
+        limits
+            .bounds()
+            .into_iter()
+            .find(|(metric, _)| *metric == self.metric())
+            .map(|(_, limit)| limit)
     }
 
     fn title(self) -> &'static str {
@@ -134,11 +161,21 @@ struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    fn new(Content { series, limits, recommended, page }: Content<'a>) -> anyhow::Result<Scene<'a>> {
+    fn new(
+        Content {
+            series,
+            limits,
+            recommended,
+            page,
+        }: Content<'a>,
+    ) -> anyhow::Result<Scene<'a>> {
         let mut standings = pareto::standings_of_medians(series);
         let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
         // If every configuration is on the front, rings add no information.
-        let is_informative = standings.iter().filter_map(|standing| standing.fronts).any(is_dominated);
+        let is_informative = standings
+            .iter()
+            .filter_map(|standing| standing.fronts)
+            .any(is_dominated);
         standings.retain(|_| is_informative);
         let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
         let mut rows = Vec::new();
@@ -148,28 +185,52 @@ impl<'a> Scene<'a> {
             curves.extend(looks.map(|(series, look)| FrontierCurve::new(series, look, &standings)));
             rows.push(start..curves.len());
         }
-        ensure!(curves.iter().any(|curve| !curve.runs.is_empty()), nothing_to_draw(series));
+        ensure!(
+            curves.iter().any(|curve| !curve.runs.is_empty()),
+            nothing_to_draw(series)
+        );
         let has_others = page.has_others && !Series::challenges(series).is_empty();
         let published = if has_others { best_known() } else { Vec::new() };
         let front = match pareto::fronts(series) {
             0 | 1 => "Pareto front of the medians",
             _ => "Pareto front of the medians, for each network, workload and set of faults",
         };
-        Ok(Scene { curves, rows, limits, recommended, published, front })
+        Ok(Scene {
+            curves,
+            rows,
+            limits,
+            recommended,
+            published,
+            front,
+        })
     }
 
     /// Returns the lines that explain how to read the plot.
     fn subtitle(&self, series: &[Series<'_>]) -> Vec<String> {
         let joined = series.iter().filter(|series| !series.is_unbatched());
         let words = distinct(joined.map(|series| series.axis.words())).join(" or ");
-        let order = if words.is_empty() { String::new() } else { format!(", joined in order of {words}") };
-        let mut lines =
-            vec![format!("Lower left is better. Small points are runs; large points are medians{order}.")];
-        let limits_both = |limits| FrontLatency::ALL.iter().all(|latency| latency.limit(limits).is_some());
+        let order = if words.is_empty() {
+            String::new()
+        } else {
+            format!(", joined in order of {words}")
+        };
+        let mut lines = vec![format!(
+            "Lower left is better. Small points are runs; large points are medians{order}."
+        )];
+        let limits_both = |limits| {
+            FrontLatency::ALL
+                .iter()
+                .all(|latency| latency.limit(limits).is_some())
+        };
         if self.limits.iter().any(limits_both) {
-            lines.push("To pass, a configuration must lie in the shaded area of both charts.".to_owned());
+            lines.push(
+                "To pass, a configuration must lie in the shaded area of both charts.".to_owned(),
+            );
         }
-        let undecided = pareto::standings(series).iter().filter(|one| one.is_kept_by_noise).count();
+        let undecided = pareto::standings(series)
+            .iter()
+            .filter(|one| one.is_kept_by_noise)
+            .count();
         if undecided > 0 {
             lines.push(format!(
                 "{} without a ring {} not significantly behind the front; more runs may decide.",
@@ -188,18 +249,31 @@ impl<'a> Scene<'a> {
 
     /// Returns the legend entries for a row of panels.
     fn legend(&self, row: Range<usize>) -> Vec<Entry> {
-        let curves =
-            self.curves[row].iter().map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
+        let curves = self.curves[row]
+            .iter()
+            .map(|curve| Entry::new(Symbol::Series(curve.look), &curve.series.name));
         let front = self.curves.iter().any(|curve| !curve.fronts.is_empty());
         let front = front.then(|| Entry::new(Symbol::Front, self.front));
-        let others =
-            (!self.published.is_empty()).then(|| Entry::new(Symbol::Others, "other people's solutions"));
-        let recommended = Recommended::entry(self.recommended, self.curves.iter().map(|curve| curve.series));
-        curves.chain(recommended).chain(front).chain(others).collect()
+        let others = (!self.published.is_empty())
+            .then(|| Entry::new(Symbol::Others, "other people's solutions"));
+        let recommended = Recommended::entry(
+            self.recommended,
+            self.curves.iter().map(|curve| curve.series),
+        );
+        curves
+            .chain(recommended)
+            .chain(front)
+            .chain(others)
+            .collect()
     }
 
     /// Returns axes that cover every run, published result and latency limit.
-    fn axes(&self, which: FrontLatency, (left, top): (i32, i32), (width, height): (i32, i32)) -> Axes {
+    fn axes(
+        &self,
+        which: FrontLatency,
+        (left, top): (i32, i32),
+        (width, height): (i32, i32),
+    ) -> Axes {
         let runs = || self.curves.iter().flat_map(|curve| &curve.runs);
         let latencies = runs()
             .map(|run| which.at(run).0)
@@ -208,14 +282,19 @@ impl<'a> Scene<'a> {
         // Message counts do not depend on `which`, so both panels get the same y axis.
         let messages = runs().map(|run| which.at(run).1);
         let messages = messages.chain(self.published.iter().map(|one| one.msgs_per_op));
-        let messages = messages
-            .chain(self.limits.iter().filter_map(|limits| limits.msgs_per_op).filter(|&limit| limit > 0.0));
+        let messages = messages.chain(
+            self.limits
+                .iter()
+                .filter_map(|limits| limits.msgs_per_op)
+                .filter(|&limit| limit > 0.0),
+        );
         Axes {
             left,
             top,
             width,
             height,
-            x: Axis::logarithmic(latencies).titled(format!("{} latency (ms)", which.title().to_lowercase())),
+            x: Axis::logarithmic(latencies)
+                .titled(format!("{} latency (ms)", which.title().to_lowercase())),
             y: Axis::logarithmic(messages).titled(axes::MESSAGES),
         }
     }
@@ -225,7 +304,9 @@ impl<'a> Scene<'a> {
         let stars = curves::stars(panel.which, own, self.recommended);
         recommended::reserve(&mut panel.chart, &stars);
         // Draw all lines and points first, so that the labels can be placed around them.
-        self.limits.iter().for_each(|limits| draw_limits(panel, limits));
+        self.limits
+            .iter()
+            .for_each(|limits| draw_limits(panel, limits));
         curves::draw_pale(panel, &self.curves[..row.start]);
         curves::draw_pale(panel, &self.curves[row.end..]);
         draw_published(panel, &self.published);
@@ -255,7 +336,9 @@ fn draw_limits(panel: &mut FrontierPanel<'_>, limits: &Limits) {
     chart.line(&edge, Look::solid(MUTED), 1.0);
     chart.avoid_line(&edge);
     let corner = chart.position(corner);
-    chart.labels.write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
+    chart
+        .labels
+        .write_in_corner(chart.canvas, corner, &format!("{} passes", limits.short()));
 }
 
 /// Draws a cross with a tooltip for each published result, and prevents labels from covering it.
@@ -265,9 +348,22 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
         panel.chart.draw([shapes::cross(at)]);
         panel.chart.avoid(at, 6.0);
         let Published {
-            name, language, by, engine, msgs_per_op, median_ms, max_ms, protocol, source, ..
+            name,
+            language,
+            by,
+            engine,
+            msgs_per_op,
+            median_ms,
+            max_ms,
+            protocol,
+            source,
+            ..
         } = one;
-        let by = if by == "us" { "measured side by side" } else { "published by its author" };
+        let by = if by == "us" {
+            "measured side by side"
+        } else {
+            "published by its author"
+        };
         let text = format!(
             "{name} ({language}): {protocol}\nmedian {median_ms}, max {max_ms} ms\n{msgs_per_op} msgs/op, {by}, {engine}\n{source}"
         );
@@ -279,12 +375,17 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
 fn label_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
     let which = panel.which;
     let at = |one: &Published| (which.published(one), one.msgs_per_op);
-    let beats = |one: (f64, f64), other: (f64, f64)| one != other && one.0 <= other.0 && one.1 <= other.1;
-    let mut best: Vec<&Published> =
-        published.iter().filter(|one| !published.iter().any(|other| beats(at(other), at(one)))).collect();
+    let beats =
+        |one: (f64, f64), other: (f64, f64)| one != other && one.0 <= other.0 && one.1 <= other.1;
+    let mut best: Vec<&Published> = published
+        .iter()
+        .filter(|one| !published.iter().any(|other| beats(at(other), at(one))))
+        .collect();
     best.sort_by(|one, other| one.msgs_per_op.total_cmp(&other.msgs_per_op));
     for one in best.into_iter().take(MAX_NAMES) {
-        panel.chart.label(at(one), f64::INFINITY, &one.name, 11, MUTED);
+        panel
+            .chart
+            .label(at(one), f64::INFINITY, &one.name, 11, MUTED);
     }
 }
 
@@ -300,15 +401,25 @@ mod tests {
     /// Draws the plot with the default limits, those of the challenges.
     fn draw(series: &[Series<'_>], page: Page) -> anyhow::Result<String> {
         let limits: Vec<Limits> = Series::challenges(series).to_vec();
-        super::draw(Content { limits: &limits, page, ..Content::of(series) })
+        super::draw(Content {
+            limits: &limits,
+            page,
+            ..Content::of(series)
+        })
     }
 
     #[test]
     fn limits_of_ones_own_have_their_area() {
         let records: Vec<RunRecord> = (1..8).map(|step| with_nodes(5, step * 50, 1)).collect();
-        let limits = Limits { max: Some(std::time::Duration::from_millis(150)), ..Limits::default() };
-        let svg =
-            super::draw(Content { limits: &[limits], ..Content::of(&Series::group(&records)) }).unwrap();
+        let limits = Limits {
+            max: Some(std::time::Duration::from_millis(150)),
+            ..Limits::default()
+        };
+        let svg = super::draw(Content {
+            limits: &[limits],
+            ..Content::of(&Series::group(&records))
+        })
+        .unwrap();
         // Only the chart of the maximum latency shows this limit.
         assert_eq!(svg.matches("max &lt; 150 ms passes").count(), 1, "{svg}");
     }
@@ -344,12 +455,13 @@ mod tests {
     #[test]
     fn runs_with_faults_are_compared_with_no_challenge() {
         let uniform = |timeout| {
-            example(timeout, 1)
-                .with(|record| record.run.settings.latency.distribution = LatencyDistribution::Uniform)
+            example(timeout, 1).with(|record| {
+                record.run.settings.latency.distribution = LatencyDistribution::Uniform
+            })
         };
         for faulty in [with_partitions, with_loss, uniform] {
-            let slower =
-                faulty(400).with(|record| record.stable_mut().max = std::time::Duration::from_millis(600));
+            let slower = faulty(400)
+                .with(|record| record.stable_mut().max = std::time::Duration::from_millis(600));
             let svg = draw(&Series::group(&[faulty(50), slower]), Page::SCREEN).unwrap();
             for word in ["3d passes", "DnMllr"] {
                 assert!(!svg.contains(word), "{word}");
@@ -371,7 +483,8 @@ mod tests {
     /// Two noisy runs do not prove that 100 ms is worse than 50 ms, but a reader sees that its median is.
     #[test]
     fn a_configuration_behind_the_front_has_no_ring() {
-        let run = |(timeout, repetition, max)| bench_sweep::examples::with_max(timeout, repetition, max);
+        let run =
+            |(timeout, repetition, max)| bench_sweep::examples::with_max(timeout, repetition, max);
         let mut records = [(50, 1, 500), (50, 2, 900), (100, 1, 600), (100, 2, 1000)].map(run);
         for record in &mut records {
             record.metrics_mut().msgs_per_op = Some(3.0);
@@ -379,10 +492,15 @@ mod tests {
         }
         let series = Series::group(&records);
         let scene = Scene::new(Content::of(&series)).unwrap();
-        let rings: Vec<_> = scene.curves[0].fronts.iter().map(|(x, fronts)| (*x, fronts.name())).collect();
+        let rings: Vec<_> = scene.curves[0]
+            .fronts
+            .iter()
+            .map(|(x, fronts)| (*x, fronts.name()))
+            .collect();
         assert_eq!(rings, [(50.0, "both"), (100.0, "neither")]);
         assert!(
-            scene.subtitle(&series)[1].starts_with("1 configuration without a ring is not significantly")
+            scene.subtitle(&series)[1]
+                .starts_with("1 configuration without a ring is not significantly")
         );
     }
 }

@@ -17,7 +17,9 @@ use crate::plot::style::INK;
 
 fn write_at(places: &[(i32, i32)]) -> String {
     Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
-        places.iter().for_each(|place| canvas.write(*place, "3d: max < 600 ms", regular(15), INK));
+        places
+            .iter()
+            .for_each(|place| canvas.write(*place, "3d: max < 600 ms", regular(15), INK));
     })
 }
 
@@ -63,21 +65,30 @@ impl Design {
         if timeouts.is_empty() {
             timeouts.push(None);
         }
-        timeouts.into_iter().flat_map(|ms| (1..=3).map(move |repetition| self.row(ms, repetition))).collect()
+        timeouts
+            .into_iter()
+            .flat_map(|ms| (1..=3).map(move |repetition| self.row(ms, repetition)))
+            .collect()
     }
 
     fn row(&self, timeout_ms: Option<u64>, repetition: u32) -> RunRecord {
         let ms = timeout_ms.unwrap_or(0);
         let messages = self.messages * 50.0 / (ms + 50) as f64;
-        let median = Duration::from_millis(self.base_ms + self.slope * ms / 2 + u64::from(repetition));
+        let median =
+            Duration::from_millis(self.base_ms + self.slope * ms / 2 + u64::from(repetition));
         let max = median * 3 / 2;
         with_bytes(ms, repetition, 80.0 * messages).with(|record| {
             record.run.node = Node::Program("glomers".into());
             record.run.strategy = None;
             record.run.batch_timeout = timeout_ms.map(Duration::from_millis);
             record.metrics_mut().msgs_per_op = Some(messages);
-            *record.stable_mut() =
-                StableLatencies { p0: Duration::ZERO, p50: median, p95: max, p99: max, max };
+            *record.stable_mut() = StableLatencies {
+                p0: Duration::ZERO,
+                p50: median,
+                p95: max,
+                p99: max,
+                max,
+            };
         })
     }
 }
@@ -85,21 +96,30 @@ impl Design {
 fn designs() -> impl Strategy<Value = Design> {
     let timeouts = proptest::sample::subsequence(vec![50, 100, 150, 300, 500, 800], 0..=6);
     let name = prop_oneof![4 => "[a-z]{3,10}", 1 => "([a-z]{3,10} ){8}x"];
-    (name, prop_oneof![Just(Vec::new()), timeouts], 50..700_u64, 1..12_u64, 1.0..90.0).prop_map(
-        |(name, timeouts_ms, base_ms, slope, messages)| Design {
+    (
+        name,
+        prop_oneof![Just(Vec::new()), timeouts],
+        50..700_u64,
+        1..12_u64,
+        1.0..90.0,
+    )
+        .prop_map(|(name, timeouts_ms, base_ms, slope, messages)| Design {
             name,
             timeouts_ms,
             base_ms,
             slope,
             messages,
-        },
-    )
+        })
 }
 
 fn limits() -> impl Strategy<Value = Vec<Limits>> {
     let custom = (1.0..60.0_f64, 200..3000_u64).prop_map(|(messages, max_ms)| {
         let max = Some(Duration::from_millis(max_ms));
-        vec![Limits { msgs_per_op: Some(messages.round()), max, ..Limits::default() }]
+        vec![Limits {
+            msgs_per_op: Some(messages.round()),
+            max,
+            ..Limits::default()
+        }]
     });
     prop_oneof![3 => proptest::sample::subsequence(Limits::CHALLENGES.to_vec(), 0..=2), 1 => custom]
 }
@@ -108,9 +128,21 @@ fn limits() -> impl Strategy<Value = Vec<Limits>> {
 fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
     let sweeps: Vec<(String, SweepRuns)> = (1..)
         .zip(designs)
-        .map(|(number, design)| (format!("{}{number}", design.name), SweepRuns::from_rows(&design.rows())))
+        .map(|(number, design)| {
+            (
+                format!("{}{number}", design.name),
+                SweepRuns::from_rows(&design.rows()),
+            )
+        })
         .collect();
-    let parts: Vec<Part<'_>> = sweeps.iter().map(|(label, runs)| Part { label, runs, axis: None }).collect();
+    let parts: Vec<Part<'_>> = sweeps
+        .iter()
+        .map(|(label, runs)| Part {
+            label,
+            runs,
+            axis: None,
+        })
+        .collect();
     let combined = Combined::new(&parts, View::new(limits));
     let figures = Figures::from_combined(&combined, page, &[]).unwrap();
     assert!(!figures.draw_all(|_, _| {}).is_empty());
@@ -126,14 +158,25 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_room_around_the_limits()
         slope,
         messages: 18.0,
     };
-    let designs = [design("naive", &[], 1), design("grid", &[50, 800], 11), design("star", &[50, 800], 1)];
+    let designs = [
+        design("naive", &[], 1),
+        design("grid", &[50, 800], 11),
+        design("star", &[50, 800], 1),
+    ];
     let svg = draw(&designs, &Limits::CHALLENGES, Page::SCREEN);
-    for text in
-        [">naive1<", ">star3<", ">Latency and cost against batch timeout<", "latency (ms), log scale<"]
-    {
+    for text in [
+        ">naive1<",
+        ">star3<",
+        ">Latency and cost against batch timeout<",
+        "latency (ms), log scale<",
+    ] {
         assert!(svg.contains(text), "{text}");
     }
-    for label in [">3d: median &lt; 400 ms<", ">3d: max &lt; 600 ms<", ">no batching: 432 ms<"] {
+    for label in [
+        ">3d: median &lt; 400 ms<",
+        ">3d: max &lt; 600 ms<",
+        ">no batching: 432 ms<",
+    ] {
         assert!(svg.contains(label), "{label}");
     }
 }

@@ -32,27 +32,57 @@ pub(super) fn draw(title: &str, y: Axis, curves: &[TimeCurve], operations: &Time
         true => Symbol::Series(curve.look),
         false => Symbol::Points(curve.look),
     };
-    let entries = curves.iter().map(|curve| Entry::new(symbol(curve), &curve.name));
+    let entries = curves
+        .iter()
+        .map(|curve| Entry::new(symbol(curve), &curve.name));
     let legend = Legend::row(entries.chain(faults), CHART.0);
-    let layout = Layout { page: Page::SCREEN, title, subtitle: &[], footer: String::new() };
-    layout.draw((axes::LEFT + CHART.0, legend.height() + CHART.1 + axes::BELOW), |canvas, top| {
-        legend.draw(canvas, (MARGIN, top));
-        let (left, top) = (MARGIN + axes::LEFT, top + legend.height());
-        let x = Axis::linear(operations.end).titled("time (s)");
-        let axes = Axes { left, top, width: CHART.0, height: CHART.1, x, y };
-        let mut chart = Chart::new(canvas, axes);
-        for (row, fault) in (0..).zip(&operations.faults) {
-            let top = f64::from(top) + FAULT_ROW_HEIGHT * f64::from(row);
-            for &(from, to) in &fault.intervals {
-                let [from, to] = [from, to].map(|at| chart.position((at, 0.0)).0);
-                chart.canvas.shade([(from, top + 2.0), (to, top + FAULT_ROW_HEIGHT)], fault.colour, 0.6);
+    let layout = Layout {
+        page: Page::SCREEN,
+        title,
+        subtitle: &[],
+        footer: String::new(),
+    };
+    layout.draw(
+        (
+            axes::LEFT + CHART.0,
+            legend.height() + CHART.1 + axes::BELOW,
+        ),
+        |canvas, top| {
+            legend.draw(canvas, (MARGIN, top));
+            let (left, top) = (MARGIN + axes::LEFT, top + legend.height());
+            let x = Axis::linear(operations.end).titled("time (s)");
+            let axes = Axes {
+                left,
+                top,
+                width: CHART.0,
+                height: CHART.1,
+                x,
+                y,
+            };
+            let mut chart = Chart::new(canvas, axes);
+            for (row, fault) in (0..).zip(&operations.faults) {
+                let top = f64::from(top) + FAULT_ROW_HEIGHT * f64::from(row);
+                for &(from, to) in &fault.intervals {
+                    let [from, to] = [from, to].map(|at| chart.position((at, 0.0)).0);
+                    chart.canvas.shade(
+                        [(from, top + 2.0), (to, top + FAULT_ROW_HEIGHT)],
+                        fault.colour,
+                        0.6,
+                    );
+                }
             }
-        }
-        for TimeCurve { look, points, is_joined, .. } in curves {
-            if *is_joined {
-                chart.line(points, *look, 1.5);
+            for TimeCurve {
+                look,
+                points,
+                is_joined,
+                ..
+            } in curves
+            {
+                if *is_joined {
+                    chart.line(points, *look, 1.5);
+                }
+                chart.markers(points.iter().copied(), *look, 2.0);
             }
-            chart.markers(points.iter().copied(), *look, 2.0);
-        }
-    })
+        },
+    )
 }

@@ -37,53 +37,96 @@ pub fn write(history: &History, title: &str, store: &Path) -> anyhow::Result<()>
     thread::scope(|scope| {
         let plots = [
             scope.spawn(|| draw("latency-raw.png", latency_raw(&operations, title))),
-            scope.spawn(|| draw("latency-quantiles.png", latency_quantiles(&operations, title))),
+            scope.spawn(|| {
+                draw(
+                    "latency-quantiles.png",
+                    latency_quantiles(&operations, title),
+                )
+            }),
             scope.spawn(|| draw("rate.png", rate(&operations, title))),
         ];
-        plots.into_iter().try_for_each(|plot| plot.join().expect("drawing does not panic"))
+        plots
+            .into_iter()
+            .try_for_each(|plot| plot.join().expect("drawing does not panic"))
     })
 }
 
 fn latency_axis(operations: &Timeline) -> Axis {
-    let latencies = operations.completed().map(|(_, latency)| latency.max(MIN_LATENCY));
+    let latencies = operations
+        .completed()
+        .map(|(_, latency)| latency.max(MIN_LATENCY));
     Axis::logarithmic(latencies).titled("latency (ms)")
 }
 
 /// Plots each operation's latency against its invocation time.
 fn latency_raw(operations: &Timeline, title: &str) -> String {
     let point = |operation: &&TimedOperation| Some((operation.invoked, operation.latency()?));
-    let curves = by_outcome(operations, false, |group| group.iter().filter_map(point).collect());
-    chart::draw(&format!("{title} latency (raw)"), latency_axis(operations), &curves, operations)
+    let curves = by_outcome(operations, false, |group| {
+        group.iter().filter_map(point).collect()
+    });
+    chart::draw(
+        &format!("{title} latency (raw)"),
+        latency_axis(operations),
+        &curves,
+        operations,
+    )
 }
 
 /// Plots latency quantiles per time window.
 fn latency_quantiles(operations: &Timeline, title: &str) -> String {
     let mut by_function: BTreeMap<Function, Points> = BTreeMap::new();
     for (operation, latency) in operations.completed() {
-        by_function.entry(operation.function).or_default().push((operation.invoked, latency));
+        by_function
+            .entry(operation.function)
+            .or_default()
+            .push((operation.invoked, latency));
     }
     let mut curves = Vec::new();
     for (function, points) in by_function {
         let windows = windows(&points, operations.window());
-        curves.extend([0.5, 0.95, 0.99, 1.0].into_iter().zip(Quantile::ALL).map(|(share, name)| TimeCurve {
-            name: format!("{} {share}", function.name()),
-            look: Look { marker: marker(function), ..style::of(name) },
-            points: windows.iter().filter_map(|(at, values)| Some((*at, quantile(values, share)?))).collect(),
-            is_joined: true,
-        }));
+        curves.extend([0.5, 0.95, 0.99, 1.0].into_iter().zip(Quantile::ALL).map(
+            |(share, name)| {
+                TimeCurve {
+                    name: format!("{} {share}", function.name()),
+                    look: Look {
+                        marker: marker(function),
+                        ..style::of(name)
+                    },
+                    points: windows
+                        .iter()
+                        .filter_map(|(at, values)| Some((*at, quantile(values, share)?)))
+                        .collect(),
+                    is_joined: true,
+                }
+            },
+        ));
     }
-    chart::draw(&format!("{title} latency (quantiles)"), latency_axis(operations), &curves, operations)
+    chart::draw(
+        &format!("{title} latency (quantiles)"),
+        latency_axis(operations),
+        &curves,
+        operations,
+    )
 }
 
 /// Plots completed operations per second for each time window.
 fn rate(operations: &Timeline, title: &str) -> String {
     let window = operations.window();
     let curves = by_outcome(operations, true, |group| {
-        let completions = group.iter().filter_map(|operation| Some((operation.completed?, 0.0)));
+        let completions = group
+            .iter()
+            .filter_map(|operation| Some((operation.completed?, 0.0)));
         let windows = windows(&completions.collect::<Points>(), window);
-        windows.into_iter().map(|(at, values)| (at, values.len() as f64 / window)).collect()
+        windows
+            .into_iter()
+            .map(|(at, values)| (at, values.len() as f64 / window))
+            .collect()
     });
-    let highest = curves.iter().flat_map(|curve| &curve.points).map(|&(_, rate)| rate).fold(1.0, f64::max);
+    let highest = curves
+        .iter()
+        .flat_map(|curve| &curve.points)
+        .map(|&(_, rate)| rate)
+        .fold(1.0, f64::max);
     let y = Axis::linear(highest).titled("operations per second");
     chart::draw(&format!("{title} rate"), y, &curves, operations)
 }
@@ -96,7 +139,10 @@ fn by_outcome(
 ) -> Vec<TimeCurve> {
     let mut groups: BTreeMap<(Function, OpType), Vec<&TimedOperation>> = BTreeMap::new();
     for operation in &operations.clients {
-        groups.entry((operation.function, operation.outcome)).or_default().push(operation);
+        groups
+            .entry((operation.function, operation.outcome))
+            .or_default()
+            .push(operation);
     }
     let curve = |((function, outcome), group): ((Function, OpType), Vec<&TimedOperation>)| {
         let colour = match outcome {
@@ -104,9 +150,18 @@ fn by_outcome(
             OpType::Fail => Colour(0xff, 0x1e, 0x90),
             OpType::Info | OpType::Invoke => Colour(0xff, 0xa4, 0x00),
         };
-        let look = Look { colour, marker: marker(function), dash: None };
+        let look = Look {
+            colour,
+            marker: marker(function),
+            dash: None,
+        };
         let name = format!("{} {}", function.name(), outcome.name());
-        TimeCurve { name, look, points: points(&group), is_joined }
+        TimeCurve {
+            name,
+            look,
+            points: points(&group),
+            is_joined,
+        }
     };
     groups.into_iter().map(curve).collect()
 }
@@ -118,8 +173,13 @@ fn windows(points: &[(f64, f64)], length: f64) -> Vec<(f64, Vec<f64>)> {
     for &(at, value) in points {
         windows.entry((at / length) as u64).or_default().push(value);
     }
-    windows.values_mut().for_each(|values| values.sort_unstable_by(f64::total_cmp));
-    windows.into_iter().map(|(number, values)| ((number as f64 + 0.5) * length, values)).collect()
+    windows
+        .values_mut()
+        .for_each(|values| values.sort_unstable_by(f64::total_cmp));
+    windows
+        .into_iter()
+        .map(|(number, values)| ((number as f64 + 0.5) * length, values))
+        .collect()
 }
 
 const fn marker(function: Function) -> Marker {

@@ -57,29 +57,45 @@ pub(super) struct Timeline {
 impl Timeline {
     pub(super) fn from_history(history: &History) -> Timeline {
         let seconds = |time: u64| time as f64 / SECOND;
-        let end = history.events().last().map_or(0.0, |event| seconds(event.time));
-        let clients = history.operations().map(|(invocation, completion)| TimedOperation {
-            function: invocation.function,
-            outcome: completion.unwrap_or(invocation).kind,
-            invoked: seconds(invocation.time),
-            completed: completion.map(|event| seconds(event.time)),
-        });
+        let end = history
+            .events()
+            .last()
+            .map_or(0.0, |event| seconds(event.time));
+        let clients = history
+            .operations()
+            .map(|(invocation, completion)| TimedOperation {
+                function: invocation.function,
+                outcome: completion.unwrap_or(invocation).kind,
+                invoked: seconds(invocation.time),
+                completed: completion.map(|event| seconds(event.time)),
+            });
         let all = timeline::periods(history);
         let faults = FAULTS.into_iter().map(|(fault, colour)| {
             let own = all.iter().filter(|period| period.fault == fault);
-            let mut intervals: Vec<(f64, f64)> =
-                own.map(|period| (seconds(period.began), seconds(period.ended).min(end))).collect();
+            let mut intervals: Vec<(f64, f64)> = own
+                .map(|period| (seconds(period.began), seconds(period.ended).min(end)))
+                .collect();
             // Among faults that end together, keep the first: it began earliest, so it covers the others.
             intervals.dedup_by_key(|(_, to)| *to);
-            FaultRow { name: fault.name(), colour, intervals }
+            FaultRow {
+                name: fault.name(),
+                colour,
+                intervals,
+            }
         });
         let faults = faults.filter(|row| !row.intervals.is_empty()).collect();
-        Timeline { clients: clients.collect(), faults, end }
+        Timeline {
+            clients: clients.collect(),
+            faults,
+            end,
+        }
     }
 
     /// Returns the completed operations with their latencies in milliseconds.
     pub(super) fn completed(&self) -> impl Iterator<Item = (&TimedOperation, f64)> {
-        self.clients.iter().filter_map(|operation| Some((operation, operation.latency()?)))
+        self.clients
+            .iter()
+            .filter_map(|operation| Some((operation, operation.latency()?)))
     }
 
     /// Returns the length of the aggregation windows in whole seconds, at least 1.

@@ -6,19 +6,27 @@ use super::*;
 use bench_harness::history::file::read_edn;
 
 fn recorded(run: &str) -> History {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom").join(run);
-    read_edn(&fs::read_to_string(path.join("history.edn")).expect("a recorded history")).expect("a history")
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../../tests/fixtures/maelstrom")
+        .join(run);
+    read_edn(&fs::read_to_string(path.join("history.edn")).expect("a recorded history"))
+        .expect("a history")
 }
 
 #[test]
 fn faults_are_shaded_while_they_last() {
     let operations = Timeline::from_history(&recorded("partition"));
-    let [fault] = operations.faults.as_slice() else { panic!("{:?}", operations.faults) };
+    let [fault] = operations.faults.as_slice() else {
+        panic!("{:?}", operations.faults)
+    };
     assert_eq!(fault.name, "partition");
     assert!(!fault.intervals.is_empty() && fault.intervals.iter().all(|(from, to)| from < to));
     assert!(fault.intervals.is_sorted_by(|one, other| one.1 <= other.0));
     let svg = rate(&operations, "broadcast");
-    assert_eq!(svg.matches("fill-opacity=\"0.6\"").count(), fault.intervals.len());
+    assert_eq!(
+        svg.matches("fill-opacity=\"0.6\"").count(),
+        fault.intervals.len()
+    );
     assert!(svg.contains("#E9DCA0") && svg.contains(">partition</text>"));
     assert!(Timeline::from_history(&recorded("pass")).faults.is_empty());
 }
@@ -42,14 +50,22 @@ fn each_outcome_has_its_points() {
 fn quantiles_are_those_of_jepsen() {
     let values: Vec<f64> = (1..=100).map(f64::from).collect();
     let of = |share| quantile(&values, share).unwrap();
-    assert_eq!([of(0.0), of(0.5), of(0.99), of(1.0)], [1.0, 51.0, 100.0, 100.0]);
+    assert_eq!(
+        [of(0.0), of(0.5), of(0.99), of(1.0)],
+        [1.0, 51.0, 100.0, 100.0]
+    );
     let windows = windows(&[(0.1, 5.0), (0.9, 3.0), (2.5, 1.0)], 1.0);
     assert_eq!(windows, [(0.5, vec![3.0, 5.0]), (2.5, vec![1.0])]);
 }
 
 #[test]
 fn all_plots_are_written_whatever_the_history() {
-    for history in [History::default(), recorded("crash"), recorded("rate0"), recorded("pass")] {
+    for history in [
+        History::default(),
+        recorded("crash"),
+        recorded("rate0"),
+        recorded("pass"),
+    ] {
         let store = tempfile::tempdir().expect("a folder");
         write(&history, "broadcast", store.path()).expect("plots");
         for name in ["latency-raw.png", "latency-quantiles.png", "rate.png"] {

@@ -27,25 +27,43 @@ mod platform {
     /// Leases up to `count` cores that no other thread has leased. If there are none, shares the core with
     /// the fewest leases.
     pub fn lease(count: usize) -> Vec<Core> {
-        let Ok(allowed) = sched_getaffinity(None) else { return Vec::new() };
-        let mut allowed: Vec<usize> = (0..CpuSet::MAX_CPU).filter(|&core| allowed.is_set(core)).collect();
+        let Ok(allowed) = sched_getaffinity(None) else {
+            return Vec::new();
+        };
+        let mut allowed: Vec<usize> = (0..CpuSet::MAX_CPU)
+            .filter(|&core| allowed.is_set(core))
+            .collect();
         // Try the current core first, since the scheduler chose it knowing the load from other programs.
         let current = sched_getcpu();
-        let first = allowed.iter().position(|&core| core == current).unwrap_or(0);
+        let first = allowed
+            .iter()
+            .position(|&core| core == current)
+            .unwrap_or(0);
         allowed.rotate_left(first);
-        let free = |tenant: usize| allowed.iter().filter_map(move |&number| try_lease(number, tenant));
+        let free = |tenant: usize| {
+            allowed
+                .iter()
+                .filter_map(move |&number| try_lease(number, tenant))
+        };
         let mut cores: Vec<Core> = free(0).take(count).collect();
         if cores.is_empty() {
             let shared = (1..MAX_TENANTS).find_map(|tenant| free(tenant).next());
-            cores.push(shared.unwrap_or(Core { number: current, _lease: None }));
+            cores.push(shared.unwrap_or(Core {
+                number: current,
+                _lease: None,
+            }));
         }
         cores.reverse();
         cores
     }
 
     fn try_lease(number: usize, tenant: usize) -> Option<Core> {
-        let name = SocketAddr::from_abstract_name(format!("bench-cli/core/{number}/{tenant}")).ok()?;
-        Some(Core { number, _lease: Some(UnixDatagram::bind_addr(&name).ok()?) })
+        let name =
+            SocketAddr::from_abstract_name(format!("bench-cli/core/{number}/{tenant}")).ok()?;
+        Some(Core {
+            number,
+            _lease: Some(UnixDatagram::bind_addr(&name).ok()?),
+        })
     }
 
     /// A guard that pins the current thread, and the programs that it starts, to one core until it is
@@ -65,7 +83,10 @@ mod platform {
                 only.set(core.number);
                 let _ = sched_setaffinity(None, &only);
             }
-            Pinned { _core: core, previous }
+            Pinned {
+                _core: core,
+                previous,
+            }
         }
     }
 
@@ -85,7 +106,9 @@ mod platform {
         fn a_core_has_one_lease_per_tenant() {
             let unused = CpuSet::MAX_CPU + std::process::id() as usize;
             let first = try_lease(unused, 0);
-            assert!(first.is_some() && try_lease(unused, 0).is_none() && try_lease(unused, 1).is_some());
+            assert!(
+                first.is_some() && try_lease(unused, 0).is_none() && try_lease(unused, 1).is_some()
+            );
         }
 
         #[test]

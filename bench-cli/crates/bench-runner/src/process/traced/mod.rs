@@ -93,11 +93,16 @@ impl SimulatedProcess {
     /// Lets the program run up to `until` in the background. `messages` are all that it receives before that,
     /// apart from those that it already has.
     pub(crate) fn run_ahead(&mut self, messages: Vec<(Time, Vec<u8>)>, until: Time) {
-        let first = messages.first().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake);
+        let first = messages
+            .first()
+            .map_or(Time::NEVER, |(at, _)| *at)
+            .min(self.next_wake);
         if first <= until {
             self.delivered_early += messages.len();
             self.act(first, move |program| {
-                messages.into_iter().for_each(|(at, line)| program.deliver(at, line));
+                messages
+                    .into_iter()
+                    .for_each(|(at, line)| program.deliver(at, line));
                 program.run_ahead(until)
             });
         }
@@ -126,7 +131,10 @@ impl SimulatedProcess {
     /// Returns the next time at which the program may wake or its output becomes readable, or
     /// [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
-        self.events.front().map_or(Time::NEVER, |(at, _)| *at).min(self.next_wake)
+        self.events
+            .front()
+            .map_or(Time::NEVER, |(at, _)| *at)
+            .min(self.next_wake)
     }
 
     /// Runs the program up to `now`. Returns whether it has written output, consumed input or exited.
@@ -145,7 +153,11 @@ impl SimulatedProcess {
 
     /// Makes the exit of a program visible at once, if it happened by `now`. For the end of a run.
     pub(crate) fn reveal_exit(&mut self, now: Time) {
-        if self.events.iter().any(|(_, event)| matches!(event, Event::Exit(at, _) if *at <= now)) {
+        if self
+            .events
+            .iter()
+            .any(|(_, event)| matches!(event, Event::Exit(at, _) if *at <= now))
+        {
             self.apply_events(self.events.len());
         }
     }
@@ -153,7 +165,9 @@ impl SimulatedProcess {
     /// Makes readable at once what the program has written to stderr by `now`.
     pub(crate) fn reveal_stderr(&mut self, now: Time) {
         self.events.retain(|(_, event)| match event {
-            Event::Output(output) if output.stream == Stream::Stderr && output.at <= now.as_nanos() => {
+            Event::Output(output)
+                if output.stream == Stream::Stderr && output.at <= now.as_nanos() =>
+            {
                 self.readable[Stream::Stderr as usize].extend(&output.bytes);
                 false
             }
@@ -164,7 +178,8 @@ impl SimulatedProcess {
     fn apply_events(&mut self, count: usize) {
         for (_, event) in self.events.drain(..count) {
             match event {
-                Event::Output(output) if output.stream == Stream::Stdout && self.is_stdout_ignored => {}
+                Event::Output(output)
+                    if output.stream == Stream::Stdout && self.is_stdout_ignored => {}
                 Event::Output(output) => self.readable[output.stream as usize].extend(output.bytes),
                 Event::Unread(bytes) => self.unread = bytes,
                 Event::Exit(_, status) => self.status = Some(status),
@@ -227,7 +242,9 @@ impl SimulatedProcess {
     }
 
     pub(crate) fn set_wall_clock_offset(&mut self, now: Time, nanos: i64) -> Result<(), Error> {
-        self.act(now, move |program| program.set_wall_clock_offset(now, nanos));
+        self.act(now, move |program| {
+            program.set_wall_clock_offset(now, nanos)
+        });
         self.collect()
     }
 

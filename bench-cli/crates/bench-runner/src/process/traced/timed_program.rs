@@ -16,7 +16,8 @@ use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::settings::Noise;
 use node::Time;
 use simtime::{
-    Coverage, Error, Input, Lookahead, Machine, Options, Output, Program, Progress, Stack, Stall, StallEvent,
+    Coverage, Error, Input, Lookahead, Machine, Options, Output, Program, Progress, Stack, Stall,
+    StallEvent,
 };
 
 use crate::process::startup;
@@ -93,7 +94,10 @@ pub(crate) struct StallLog(Arc<Mutex<Vec<(NodeId, StallEvent)>>>);
 
 impl StallLog {
     fn add(&self, node: NodeId, stall: StallEvent) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push((node, stall));
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .push((node, stall));
     }
 
     pub(crate) fn take(&self) -> Vec<(NodeId, StallEvent)> {
@@ -139,8 +143,16 @@ impl TimedProgram {
         });
         let (now, index) = (at.as_nanos(), node.index());
         let startup_time = Some(startup_time as _);
-        let options =
-            Options { now, seed, counts_outputs, machine, index, startup_time, has_stalls, coverage };
+        let options = Options {
+            now,
+            seed,
+            counts_outputs,
+            machine,
+            index,
+            startup_time,
+            has_stalls,
+            coverage,
+        };
         let delays = HostDelays::of(noise);
         let program = Program::with_options(command, options)?;
         let ready_at = program.next_deadline().map_or(at, Time::from_nanos);
@@ -169,8 +181,15 @@ impl TimedProgram {
 
     /// Queues a message that is delivered at `at`. Messages must come in time order.
     pub(super) fn deliver(&mut self, at: Time, text: Vec<u8>) {
-        let readable_at = self.stages.stdin.after(at.max(self.ready_at), &mut self.input_rng);
-        let wakes_at = self.stages.wakeup.after(readable_at, &mut self.input_rng).max(self.next_input);
+        let readable_at = self
+            .stages
+            .stdin
+            .after(at.max(self.ready_at), &mut self.input_rng);
+        let wakes_at = self
+            .stages
+            .wakeup
+            .after(readable_at, &mut self.input_rng)
+            .max(self.next_input);
         self.inbox.push_back((wakes_at, text));
         self.next_input = wakes_at + HANDLING_TIME;
         self.report_unread(at);
@@ -196,16 +215,24 @@ impl TimedProgram {
 
     pub(super) fn take_activity(&mut self) -> Activity {
         self.output_bytes = 0;
-        Activity { events: std::mem::take(&mut self.events), next_wake: self.next_wake() }
+        Activity {
+            events: std::mem::take(&mut self.events),
+            next_wake: self.next_wake(),
+        }
     }
 
     /// Writes all messages that queued up during a pause at once. As with a real pipe, a program can tell from such
     /// a burst that the messages are old. Returns whether there were any.
     fn write_backlog(&mut self) -> bool {
-        let has_waited = self.inbox.front().is_some_and(|(at, _)| *at + BACKLOG_AGE < self.now);
+        let has_waited = self
+            .inbox
+            .front()
+            .is_some_and(|(at, _)| *at + BACKLOG_AGE < self.now);
         if has_waited {
             let due = self.inbox.partition_point(|(at, _)| *at <= self.now);
-            self.inbox.drain(..due).for_each(|(_, text)| self.program.write(&text));
+            self.inbox
+                .drain(..due)
+                .for_each(|(_, text)| self.program.write(&text));
         }
         has_waited
     }
@@ -236,7 +263,9 @@ impl TimedProgram {
     }
 
     pub(super) fn add_stalls(&mut self, stalls: Vec<(usize, Stall)>) {
-        stalls.into_iter().for_each(|(index, stall)| self.program.add_stall(index, stall));
+        stalls
+            .into_iter()
+            .for_each(|(index, stall)| self.program.add_stall(index, stall));
     }
 
     /// Offsets the wall clock at `at`, and wakes the program, since its timers may have moved.
@@ -257,23 +286,41 @@ impl TimedProgram {
     /// Runs the program at [`TimedProgram::next_wake`]. It may go on with what is due by `until`.
     fn wake(&mut self, until: Time) -> Result<(), Error> {
         self.now = self.now.max(self.next_wake());
-        self.use_timer_delays(usize::from(self.timer.is_some_and(|(deadline, _)| deadline <= self.now)));
+        self.use_timer_delays(usize::from(
+            self.timer.is_some_and(|(deadline, _)| deadline <= self.now),
+        ));
         let (has_backlog, now) = (self.write_backlog(), self.now);
         // Overdue messages come one by one, each after the one before has been handled.
-        let is_overdue = self.inbox.get(1).is_some_and(|(at, _)| *at < now + HANDLING_TIME);
+        let is_overdue = self
+            .inbox
+            .get(1)
+            .is_some_and(|(at, _)| *at < now + HANDLING_TIME);
         let ahead = Lookahead {
-            inputs: self.inbox.iter().map(|(at, text)| Input { at: at.as_nanos(), bytes: text }),
+            inputs: self.inbox.iter().map(|(at, text)| Input {
+                at: at.as_nanos(),
+                bytes: text,
+            }),
             until: if is_overdue { 0 } else { until.as_nanos() },
             timer_delays: &self.timer_delays,
         };
-        let Progress { now: last_wake, inputs, timers, outputs } =
-            self.program.run_ahead(now.as_nanos(), ahead)?;
+        let Progress {
+            now: last_wake,
+            inputs,
+            timers,
+            outputs,
+        } = self.program.run_ahead(now.as_nanos(), ahead)?;
         self.now = now.max(Time::from_nanos(last_wake));
         self.use_timer_delays(timers);
-        let last_input =
-            self.inbox.drain(..inputs.min(self.inbox.len())).next_back().map(|(at, _)| at.max(now));
+        let last_input = self
+            .inbox
+            .drain(..inputs.min(self.inbox.len()))
+            .next_back()
+            .map(|(at, _)| at.max(now));
         for output in outputs {
-            let at = self.stages.stdout.after(Time::from_nanos(output.at), &mut self.output_rng);
+            let at = self
+                .stages
+                .stdout
+                .after(Time::from_nanos(output.at), &mut self.output_rng);
             self.output_bytes += output.bytes.len();
             self.report(at, Event::Output(output));
         }
@@ -281,7 +328,10 @@ impl TimedProgram {
         if let Some(status) = self.program.status() {
             self.report(self.now, Event::Exit(self.now, status));
         }
-        self.program.take_stall_events().into_iter().for_each(|stall| self.stall_log.add(self.node, stall));
+        self.program
+            .take_stall_events()
+            .into_iter()
+            .for_each(|stall| self.stall_log.add(self.node, stall));
         let deadline = self.program.next_deadline().map(Time::from_nanos);
         let delay = Duration::from_nanos(self.timer_delays[0]);
         self.timer = deadline.map(|deadline| (deadline, deadline.max(self.now) + delay));
@@ -292,8 +342,11 @@ impl TimedProgram {
     }
 
     fn use_timer_delays(&mut self, count: usize) {
-        self.timer_delays.drain(..count.min(self.timer_delays.len()));
-        self.timer_delays.resize_with(TIMER_DELAYS, || self.delays.timer.nanos(&mut self.timer_rng));
+        self.timer_delays
+            .drain(..count.min(self.timer_delays.len()));
+        self.timer_delays.resize_with(TIMER_DELAYS, || {
+            self.delays.timer.nanos(&mut self.timer_rng)
+        });
     }
 
     fn report(&mut self, at: Time, event: Event) {

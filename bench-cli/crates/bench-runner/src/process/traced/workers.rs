@@ -47,8 +47,14 @@ impl Executor {
     /// Executes the oldest job for the program with ID `preferred`, or else the oldest job for any program.
     /// Returns false if the queue is empty.
     fn step(&mut self, preferred: usize) -> bool {
-        let index = self.queue.iter().position(|(id, _)| *id == preferred).unwrap_or(0);
-        let Some((id, job)) = self.queue.remove(index) else { return false };
+        let index = self
+            .queue
+            .iter()
+            .position(|(id, _)| *id == preferred)
+            .unwrap_or(0);
+        let Some((id, job)) = self.queue.remove(index) else {
+            return false;
+        };
         // Errors from sending a reply are ignored, since they occur only after the run has ended.
         match job {
             Job::Start(arguments, replies) => match TimedProgram::start(arguments.0, arguments.1) {
@@ -97,7 +103,11 @@ impl Workers {
         if self.pinned.is_none() {
             let has_siblings = orphans::is_marked() || parallel::is_worker_thread();
             let is_serial = has_siblings || start.machine.schedule() == Schedule::Lockstep;
-            let max_threads = if is_serial { 1 } else { parallel::cores().get().min(start.competitors) };
+            let max_threads = if is_serial {
+                1
+            } else {
+                parallel::cores().get().min(start.competitors)
+            };
             self.spare_cores = affinity::lease(max_threads);
             self.pinned = Some(Pinned::new(self.spare_cores.pop()));
         }
@@ -105,7 +115,13 @@ impl Workers {
         self.started += 1;
         let remote = self.assign(id)?;
         let (sender, replies) = channel();
-        let mut worker = Worker { id, local: Rc::clone(&self.local), remote, replies, pending: 1 };
+        let mut worker = Worker {
+            id,
+            local: Rc::clone(&self.local),
+            remote,
+            replies,
+            pending: 1,
+        };
         worker.submit(Job::Start(Box::new((command, start)), sender));
         worker.next_reply().transpose().map(|_| worker)
     }
@@ -127,7 +143,8 @@ impl Workers {
             None => slot % (others + 1) - 1,
         };
         if index == self.remotes.len() {
-            self.remotes.push(spawn(self.spare_cores.pop()).map_err(Error::Start)?);
+            self.remotes
+                .push(spawn(self.spare_cores.pop()).map_err(Error::Start)?);
         }
         Ok(Some(self.remotes[index].0.clone()))
     }
@@ -135,7 +152,10 @@ impl Workers {
 
 fn spawn(core: Option<Core>) -> std::io::Result<(Remote, JoinHandle<()>)> {
     let (jobs, received) = channel();
-    let remote = Remote { jobs, awaited: Arc::default() };
+    let remote = Remote {
+        jobs,
+        awaited: Arc::default(),
+    };
     let awaited = Arc::clone(&remote.awaited);
     let execute = move || {
         let _pinned = Pinned::new(core);
@@ -150,7 +170,12 @@ fn spawn(core: Option<Core>) -> std::io::Result<(Remote, JoinHandle<()>)> {
             }
         }
     };
-    Ok((remote, std::thread::Builder::new().name("nodes".to_owned()).spawn(execute)?))
+    Ok((
+        remote,
+        std::thread::Builder::new()
+            .name("nodes".to_owned())
+            .spawn(execute)?,
+    ))
 }
 
 impl Drop for Workers {
@@ -190,7 +215,11 @@ impl Worker {
     /// Waits for the result of the oldest action. Returns `None` if all results have been taken.
     pub(super) fn next_reply(&mut self) -> Option<Reply> {
         self.pending = self.pending.checked_sub(1)?;
-        let ended = || Err(Error::NotSimulated("the thread that executes it has ended".to_owned()));
+        let ended = || {
+            Err(Error::NotSimulated(
+                "the thread that executes it has ended".to_owned(),
+            ))
+        };
         Some(self.receive().unwrap_or_else(ended))
     }
 

@@ -24,7 +24,11 @@ impl Testbed {
     fn lasting_paths(&self, spec: &TestConfig) -> Vec<(PathBuf, PathUse)> {
         let store = std::path::absolute(spec.directory.join("store")).ok();
         let own = self.directory.is_new().then(|| self.directory.path());
-        let is_new = |path: &Path| own.into_iter().chain(store.as_deref()).any(|new| path.starts_with(new));
+        let is_new = |path: &Path| {
+            own.into_iter()
+                .chain(store.as_deref())
+                .any(|new| path.starts_with(new))
+        };
         let mut paths = self.machine.used_paths();
         paths.retain(|(path, _)| !is_new(path) && !is_in_runtime_cache(path));
         paths
@@ -35,18 +39,35 @@ impl Testbed {
         if paths.iter().any(|(_, used)| used.is_written) {
             std::thread::sleep(FILE_CLOCK_TICK);
         }
-        let paths = paths.into_iter().filter(|(_, used)| used.is_written && used.is_read);
-        let mut written = self.record.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let paths = paths
+            .into_iter()
+            .filter(|(_, used)| used.is_written && used.is_read);
+        let mut written = self
+            .record
+            .written
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let room = MAX_REMEMBERED.saturating_sub(written.len());
         written.extend(paths.map(|(path, _)| path).take(room));
     }
 
     /// Returns a paragraph for the explanation of a failure, if a file of an earlier run may have caused it.
     pub(in crate::runner) fn leftover_warning(&self, spec: &TestConfig) -> Option<String> {
-        let written = self.record.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let written = self
+            .record
+            .written
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
         let (subject, paths): (String, Vec<PathBuf>) = if spec.clock == ClockKind::Real {
             // In real time, it is unknown what the nodes open.
-            ("The nodes may have".to_owned(), written.iter().filter(|path| path.exists()).cloned().collect())
+            (
+                "The nodes may have".to_owned(),
+                written
+                    .iter()
+                    .filter(|path| path.exists())
+                    .cloned()
+                    .collect(),
+            )
         } else {
             let mut found = self.lasting_paths(spec);
             // Runs of other processes leave no record. But a file that the node writes now, it wrote then too.
@@ -55,11 +76,17 @@ impl Testbed {
                     && (used.is_written || written.contains(path) || is_replaced(path, used))
             });
             let finder = spec.names.get(found.first()?.1.finder?)?;
-            (finder.clone(), found.into_iter().map(|(path, _)| path).collect())
+            (
+                finder.clone(),
+                found.into_iter().map(|(path, _)| path).collect(),
+            )
         };
         let first = paths.first()?.display();
-        let others =
-            if paths.len() > 1 { format!(" (one of {} such files)", paths.len()) } else { String::new() };
+        let others = if paths.len() > 1 {
+            format!(" (one of {} such files)", paths.len())
+        } else {
+            String::new()
+        };
         let advice = if self.directory.is_new() {
             "Keep files in the working directory, which is new in each run"
         } else {
@@ -76,5 +103,9 @@ impl Testbed {
 fn is_replaced(path: &Path, used: &PathUse) -> bool {
     let version = |file: &std::fs::Metadata| (file.ino(), file.modified().ok());
     let before = used.before.as_ref().filter(|before| before.is_file());
-    before.is_some_and(|before| !path.metadata().is_ok_and(|now| version(&now) == version(before)))
+    before.is_some_and(|before| {
+        !path
+            .metadata()
+            .is_ok_and(|now| version(&now) == version(before))
+    })
 }

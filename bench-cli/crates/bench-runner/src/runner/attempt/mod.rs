@@ -42,7 +42,13 @@ impl NodeRecord {
         static RECORDS: Mutex<BTreeMap<Key, Arc<NodeRecord>>> = Mutex::new(BTreeMap::new());
         let modified = node.bin.metadata().and_then(|file| file.modified()).ok();
         let key = (node.bin.clone(), modified, node.args.clone());
-        Arc::clone(RECORDS.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default())
+        Arc::clone(
+            RECORDS
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .entry(key)
+                .or_default(),
+        )
     }
 }
 
@@ -66,11 +72,25 @@ pub(super) struct Testbed {
 
 /// Calls `attempt` with a new testbed, until an attempt need not be [discarded](Testbed::is_discarded).
 pub(super) fn until_exact<T>(spec: &TestConfig, attempt: impl FnMut(&Testbed) -> T) -> T {
-    let has_no_shortcuts = matches!(NodeRecord::of(&spec.node).shortcut_crash.get(), Some(Some(_)));
-    repeat(spec, Precautions { has_no_shortcuts, ..Precautions::default() }, attempt)
+    let has_no_shortcuts = matches!(
+        NodeRecord::of(&spec.node).shortcut_crash.get(),
+        Some(Some(_))
+    );
+    repeat(
+        spec,
+        Precautions {
+            has_no_shortcuts,
+            ..Precautions::default()
+        },
+        attempt,
+    )
 }
 
-fn repeat<T>(spec: &TestConfig, mut precautions: Precautions, mut attempt: impl FnMut(&Testbed) -> T) -> T {
+fn repeat<T>(
+    spec: &TestConfig,
+    mut precautions: Precautions,
+    mut attempt: impl FnMut(&Testbed) -> T,
+) -> T {
     loop {
         let testbed = Testbed::new(spec, precautions);
         let outcome = attempt(&testbed);
@@ -84,7 +104,11 @@ fn repeat<T>(spec: &TestConfig, mut precautions: Precautions, mut attempt: impl 
 
 impl Testbed {
     fn new(spec: &TestConfig, precautions: Precautions) -> Testbed {
-        let schedule = if precautions.is_lockstep { Schedule::Lockstep } else { Schedule::Parallel };
+        let schedule = if precautions.is_lockstep {
+            Schedule::Lockstep
+        } else {
+            Schedule::Parallel
+        };
         let machine = Machine::new(schedule, crate::signals::has_arrived);
         machine.set_start_date(StartDate::of(&spec.node).unix_seconds());
         machine.disable(precautions.is_stdin_blocking.then_some(Shortcut::GoStdin));
@@ -101,7 +125,8 @@ impl Testbed {
     fn needed_precautions(&self) -> Precautions {
         Precautions {
             is_lockstep: self.precautions.is_lockstep || self.machine.needs_lockstep(),
-            is_stdin_blocking: self.precautions.is_stdin_blocking || self.machine.is_go_stdin_noticed(),
+            is_stdin_blocking: self.precautions.is_stdin_blocking
+                || self.machine.is_go_stdin_noticed(),
             has_no_shortcuts: self.precautions.has_no_shortcuts || self.has_shortcut_crash.get(),
         }
     }
@@ -139,10 +164,14 @@ impl Testbed {
         let target = store.file(FILES_FOLDER);
         match self.directory.keep(&target) {
             Ok(false) => Ok(()),
-            Ok(true) => log.line(&format!("The files that the nodes wrote are in {}", target.display())),
-            Err(error) => {
-                log.line(&format!("Not all files of the nodes are in {}: {error}", target.display()))
-            }
+            Ok(true) => log.line(&format!(
+                "The files that the nodes wrote are in {}",
+                target.display()
+            )),
+            Err(error) => log.line(&format!(
+                "Not all files of the nodes are in {}: {error}",
+                target.display()
+            )),
         }
     }
 }

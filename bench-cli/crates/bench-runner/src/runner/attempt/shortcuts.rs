@@ -46,19 +46,26 @@ impl Testbed {
         history: &History,
         findings: &Findings,
     ) -> Result<(), RunError> {
-        let crash = findings.iter().find(|finding| matches!(finding.cause, Cause::Crash | Cause::SetUp));
-        let is_in_doubt =
-            self.machine.has_changed_runtime() && !self.is_discarded() && !findings.has(&Cause::DataRace);
-        let Some(crash) = crash.filter(|_| is_in_doubt) else { return Ok(()) };
+        let crash = findings
+            .iter()
+            .find(|finding| matches!(finding.cause, Cause::Crash | Cause::SetUp));
+        let is_in_doubt = self.machine.has_changed_runtime()
+            && !self.is_discarded()
+            && !findings.has(&Cause::DataRace);
+        let Some(crash) = crash.filter(|_| is_in_doubt) else {
+            return Ok(());
+        };
         if self.record.shortcut_crash.get().is_none() {
-            let elapsed = Duration::from_nanos(history.events().last().map_or(0, |event| event.time));
+            let elapsed =
+                Duration::from_nanos(history.events().last().map_or(0, |event| event.time));
             let mut spec = spec.clone();
             spec.settings.time_limit = spec.settings.time_limit.min(2 * elapsed + MARGIN);
             let headline = are_to_blame(spec, control)?.then(|| crash.sentence.clone());
             // A concurrent run may have set it first.
             let _ = self.record.shortcut_crash.set(headline);
         }
-        self.has_shortcut_crash.set(matches!(self.record.shortcut_crash.get(), Some(Some(_))));
+        self.has_shortcut_crash
+            .set(matches!(self.record.shortcut_crash.get(), Some(Some(_))));
         Ok(())
     }
 }
@@ -76,31 +83,63 @@ fn are_to_blame(mut spec: TestConfig, control: &RunControl) -> Result<bool, RunE
 }
 
 /// Executes a run silently, without its faults, stalls and plan.
-fn run_calmly(spec: &TestConfig, control: &RunControl, has_no_shortcuts: bool) -> Result<Progress, RunError> {
+fn run_calmly(
+    spec: &TestConfig,
+    control: &RunControl,
+    has_no_shortcuts: bool,
+) -> Result<Progress, RunError> {
     let folder = temporary_folder()?;
-    let verbosity = Verbosity { silent: true, ..Verbosity::default() };
-    let spec = TestConfig { verbosity, directory: folder.path().to_owned(), ..spec.clone() };
-    repeat(&spec, Precautions { has_no_shortcuts, ..Precautions::default() }, |testbed| {
-        let store = Store::create_unlinked(&spec.directory, spec.settings.workload)?;
-        // The node may need the DATA_DIR that comes with kills.
-        let mut calm = TestConfig { output_kill: None, ..with_data_folder(&spec, control, &store)? };
-        (calm.settings.nemesis, calm.settings.message_faults) =
-            (Nemesis::default(), MessageFaults::default());
-        let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
-        let mut recording = Recording::default();
-        let outcome =
-            driver::drive(&calm, &RunControl::default(), &store, &mut log, &mut recording, None, testbed);
-        orphans::end_run(store.path());
-        match outcome {
-            Err(RunError::Node { .. } | RunError::SetUp { .. }) => {
-                Ok(if recording.history.events().is_empty() {
-                    Progress::CrashedInSetUp
-                } else {
-                    Progress::Crashed
-                })
+    let verbosity = Verbosity {
+        silent: true,
+        ..Verbosity::default()
+    };
+    let spec = TestConfig {
+        verbosity,
+        directory: folder.path().to_owned(),
+        ..spec.clone()
+    };
+    repeat(
+        &spec,
+        Precautions {
+            has_no_shortcuts,
+            ..Precautions::default()
+        },
+        |testbed| {
+            let store = Store::create_unlinked(&spec.directory, spec.settings.workload)?;
+            // The node may need the DATA_DIR that comes with kills.
+            let mut calm = TestConfig {
+                output_kill: None,
+                ..with_data_folder(&spec, control, &store)?
+            };
+            (calm.settings.nemesis, calm.settings.message_faults) =
+                (Nemesis::default(), MessageFaults::default());
+            let mut log = Log::create(&store.file("jepsen.log"), verbosity)?;
+            let mut recording = Recording::default();
+            let outcome = driver::drive(
+                &calm,
+                &RunControl::default(),
+                &store,
+                &mut log,
+                &mut recording,
+                None,
+                testbed,
+            );
+            orphans::end_run(store.path());
+            match outcome {
+                Err(RunError::Node { .. } | RunError::SetUp { .. }) => {
+                    Ok(if recording.history.events().is_empty() {
+                        Progress::CrashedInSetUp
+                    } else {
+                        Progress::Crashed
+                    })
+                }
+                Err(
+                    error @ (RunError::Interrupted(_) | RunError::Io(_) | RunError::Launch { .. }),
+                ) => Err(error),
+                Ok(_) | Err(RunError::Limit { .. } | RunError::NotSimulated(_)) => {
+                    Ok(Progress::Survived)
+                }
             }
-            Err(error @ (RunError::Interrupted(_) | RunError::Io(_) | RunError::Launch { .. })) => Err(error),
-            Ok(_) | Err(RunError::Limit { .. } | RunError::NotSimulated(_)) => Ok(Progress::Survived),
-        }
-    })
+        },
+    )
 }

@@ -19,13 +19,24 @@ impl Driver<'_> {
     pub(super) fn deliver(&mut self, now: Time) -> Result<(), RunError> {
         self.serve(now)?;
         while let Some(delivery) = self.run.poll_delivery(now) {
-            let Delivery { id, src, dest, payload, sent, due } = delivery;
+            let Delivery {
+                id,
+                src,
+                dest,
+                payload,
+                sent,
+                due,
+            } = delivery;
             if due > sent {
                 self.lateness.push(self.now().saturating_since(due));
             }
-            let line = |names: &AddressBook| message::line(id, &names.name(src), names.of(dest), &payload);
+            let line =
+                |names: &AddressBook| message::line(id, &names.name(src), names.of(dest), &payload);
             if self.log.verbosity.receives {
-                self.log.line(&format!(":recv {}", shortened(line(&self.names).trim_end())))?;
+                self.log.line(&format!(
+                    ":recv {}",
+                    shortened(line(&self.names).trim_end())
+                ))?;
             }
             self.run_ahead_with(dest, now, line);
             // Writes never block, so one node's full pipe does not delay messages to the others.
@@ -33,7 +44,8 @@ impl Driver<'_> {
                 self.run.pause(dest);
             }
             self.flood.count_received(dest, &payload);
-            self.journal.deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
+            self.journal
+                .deliver((src, Address::Node(dest)), (sent, now), payload.0, None);
             self.check_signals()?;
         }
         Ok(())
@@ -41,14 +53,29 @@ impl Driver<'_> {
 
     /// Lets services answer the requests that are due.
     fn serve(&mut self, now: Time) -> Result<(), RunError> {
-        while let Some(Served { service, src, payload, sent, answer }) = self.run.poll_service(now) {
+        while let Some(Served {
+            service,
+            src,
+            payload,
+            sent,
+            answer,
+        }) = self.run.poll_service(now)
+        {
             if answer.is_none() {
                 let (src, body) = (self.names.name(src), shortened(&payload.0));
-                self.log.warn(&format!("{service} does not answer this request of {src}: {body}"))?;
+                self.log.warn(&format!(
+                    "{service} does not answer this request of {src}: {body}"
+                ))?;
             }
             let reply = answer.map(|answer| answer.0);
-            self.flood.count_served(reply.as_deref().map_or(0, str::len));
-            self.journal.deliver((src, Address::Service(service)), (sent, now), payload.0, reply);
+            self.flood
+                .count_served(reply.as_deref().map_or(0, str::len));
+            self.journal.deliver(
+                (src, Address::Service(service)),
+                (sent, now),
+                payload.0,
+                reply,
+            );
             self.check_memory()?;
             self.check_signals()?;
         }

@@ -13,26 +13,43 @@ use crate::runner::control::Injections;
 impl Driver<'_> {
     /// Returns the node's crash point: the number of outputs after which its current process will be killed.
     pub(super) fn crash_point(&self, node: NodeId) -> Option<u64> {
-        let by_flag = self.spec.output_kill.as_ref().filter(|kill| kill.node == self.names.of(node));
-        by_flag.map(|kill| kill.outputs).or_else(|| self.run.crash_point(node, self.restarts[node.index()]))
+        let by_flag = self
+            .spec
+            .output_kill
+            .as_ref()
+            .filter(|kill| kill.node == self.names.of(node));
+        by_flag
+            .map(|kill| kill.outputs)
+            .or_else(|| self.run.crash_point(node, self.restarts[node.index()]))
     }
 
     /// Arms all crash points and stalls. Call this before the first operation is delivered.
     pub(super) fn arm_all(&mut self) -> Result<(), RunError> {
-        self.names.nodes().try_for_each(|node| self.arm(node, self.crash_point(node)))
+        self.names
+            .nodes()
+            .try_for_each(|node| self.arm(node, self.crash_point(node)))
     }
 
     /// Sets the crash point, stalls and wall clock offset of a restarted process. Only a plan can specify
     /// a crash point after a restart; the command-line flag applies to the first process.
     pub(super) fn arm_restarted(&mut self, node: NodeId) -> Result<(), RunError> {
         let is_main = matches!(self.run.phase(), RunPhase::Main);
-        self.arm(node, self.run.crash_point(node, self.restarts[node.index()]).filter(|_| is_main))?;
+        self.arm(
+            node,
+            self.run
+                .crash_point(node, self.restarts[node.index()])
+                .filter(|_| is_main),
+        )?;
         self.set_wall_clock(node)
     }
 
     fn arm(&mut self, node: NodeId, crash_point: Option<u64>) -> Result<(), RunError> {
-        let is_mid_write = self.run.crashes_mid_write(node, self.restarts[node.index()]);
-        self.testbed.machine.await_tear(node.index(), crash_point.is_some() && is_mid_write);
+        let is_mid_write = self
+            .run
+            .crashes_mid_write(node, self.restarts[node.index()]);
+        self.testbed
+            .machine
+            .await_tear(node.index(), crash_point.is_some() && is_mid_write);
         if crash_point.is_some() {
             self.with_simulated(node, |process| process.kill_after(crash_point))?;
         }
@@ -41,20 +58,37 @@ impl Driver<'_> {
 
     /// Arms the stalls whose times count from `origin`, or without one those that may begin during the set-up.
     pub(super) fn arm_stalls(&mut self, node: NodeId, origin: Option<u64>) -> Result<(), RunError> {
-        let Some(plan) = self.control.plan.clone() else { return Ok(()) };
+        let Some(plan) = self.control.plan.clone() else {
+            return Ok(());
+        };
         let is_restart = self.restarts[node.index()] > 0;
-        let is_early =
-            |stall: &PlannedStall| stall.from.is_zero() && self.control.has(PlanOption::EarlyStalls);
-        let is_due = |stall: &PlannedStall| stall.node == node && is_early(stall) == origin.is_none();
+        let is_early = |stall: &PlannedStall| {
+            stall.from.is_zero() && self.control.has(PlanOption::EarlyStalls)
+        };
+        let is_due =
+            |stall: &PlannedStall| stall.node == node && is_early(stall) == origin.is_none();
         let mut stalls = Vec::new();
-        for (index, planned) in plan.stalls.iter().enumerate().filter(|(_, stall)| is_due(stall)) {
+        for (index, planned) in plan
+            .stalls
+            .iter()
+            .enumerate()
+            .filter(|(_, stall)| is_due(stall))
+        {
             let from = origin.unwrap_or_default() + planned.from.as_nanos() as u64;
             // After a restart, skip stalls whose start time has passed: they were meant for the previous
             // process.
-            if let (Ok(location), false) =
-                (planned.location.parse(), is_restart && from < self.now().as_nanos())
-            {
-                stalls.push((index, Stall { location, from, duration: planned.duration.as_nanos() as u64 }));
+            if let (Ok(location), false) = (
+                planned.location.parse(),
+                is_restart && from < self.now().as_nanos(),
+            ) {
+                stalls.push((
+                    index,
+                    Stall {
+                        location,
+                        from,
+                        duration: planned.duration.as_nanos() as u64,
+                    },
+                ));
             }
         }
         if stalls.is_empty() {
@@ -118,8 +152,13 @@ impl Driver<'_> {
 
     pub(super) fn injections(&self) -> Injections {
         let mut stalls = self.stall_log.take();
-        stalls.iter_mut().for_each(|(_, stall)| stall.at = stall.at.saturating_sub(self.origin()));
+        stalls
+            .iter_mut()
+            .for_each(|(_, stall)| stall.at = stall.at.saturating_sub(self.origin()));
         stalls.sort_by_key(|(_, stall)| (stall.at, stall.index));
-        Injections { faults: self.run.fired_faults().to_vec(), stalls }
+        Injections {
+            faults: self.run.fired_faults().to_vec(),
+            stalls,
+        }
     }
 }

@@ -19,18 +19,24 @@ impl Driver<'_> {
     /// Starts a node's process, which begins to run at `at` in simulated time.
     pub(super) fn start(&mut self, node: NodeId, at: Time) -> Result<NodeProcess, RunError> {
         // A restarted node must not repeat its random numbers.
-        let start = if self.restarts[node.index()] > 0 && self.control.has(PlanOption::StableRestarts) {
-            (at.as_nanos() / 1_000_000) << 20 | node.index() as u64
-        } else {
-            self.starts
-        };
-        let seed = self.spec.seed.wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(start);
+        let start =
+            if self.restarts[node.index()] > 0 && self.control.has(PlanOption::StableRestarts) {
+                (at.as_nanos() / 1_000_000) << 20 | node.index() as u64
+            } else {
+                self.starts
+            };
+        let seed = self
+            .spec
+            .seed
+            .wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            .wrapping_add(start);
         self.starts += 1;
         let log = self.log_path(node);
         let host = match self.clock {
             Clock::Real(_) => Host::Real,
             Clock::Simulated(_) => {
-                let (noise, counts_outputs) = (self.spec.settings.noise, self.crash_point(node).is_some());
+                let (noise, counts_outputs) =
+                    (self.spec.settings.noise, self.crash_point(node).is_some());
                 let count = self.spec.names.len();
                 let competitors = if self.starts > count as u64 { 1 } else { count };
                 let start = Start {
@@ -41,11 +47,18 @@ impl Driver<'_> {
                     seed,
                     noise,
                     counts_outputs,
-                    has_stalls: self.control.plan.as_ref().is_some_and(|plan| !plan.stalls.is_empty()),
+                    has_stalls: self
+                        .control
+                        .plan
+                        .as_ref()
+                        .is_some_and(|plan| !plan.stalls.is_empty()),
                     stall_log: self.stall_log.clone(),
                     coverage: self.control.coverage.clone(),
                 };
-                Host::Simulated { workers: self.nodes.workers(), start }
+                Host::Simulated {
+                    workers: self.nodes.workers(),
+                    start,
+                }
             }
         };
         NodeProcess::start(
@@ -111,10 +124,15 @@ impl Driver<'_> {
     }
 
     /// Fails if one of `nodes` has exited, unless it was killed at its crash point.
-    pub(super) fn check_alive(&mut self, nodes: impl IntoIterator<Item = NodeId>) -> Result<(), RunError> {
+    pub(super) fn check_alive(
+        &mut self,
+        nodes: impl IntoIterator<Item = NodeId>,
+    ) -> Result<(), RunError> {
         if self.testbed.machine.is_go_stdin_noticed() {
             // The attempt will be discarded, so do not finish it.
-            return Err(RunError::NotSimulated("a node uses the flags of its stdin".to_owned()));
+            return Err(RunError::NotSimulated(
+                "a node uses the flags of its stdin".to_owned(),
+            ));
         }
         for node in nodes {
             if self.crash_point(node).is_some() && self.nodes.process(node).is_killed() {
@@ -142,12 +160,23 @@ impl Driver<'_> {
         let (SetupError::Silent { node, .. }
         | SetupError::Unread { node, .. }
         | SetupError::Refused { node, .. }) = &error;
-        let node = self.names.nodes().find(|&candidate| self.names.of(candidate) == node);
-        let mut tail = node.map(|node| self.nodes.output_tail(node)).unwrap_or_default();
+        let node = self
+            .names
+            .nodes()
+            .find(|&candidate| self.names.of(candidate) == node);
+        let mut tail = node
+            .map(|node| self.nodes.output_tail(node))
+            .unwrap_or_default();
         if let SetupError::Silent { .. } = error {
-            tail.breach =
-                self.breaches().into_iter().find(|(of, _)| Some(*of) == node).map(|(_, it)| Box::new(it));
+            tail.breach = self
+                .breaches()
+                .into_iter()
+                .find(|(of, _)| Some(*of) == node)
+                .map(|(_, it)| Box::new(it));
         }
-        RunError::SetUp { error, tail: Box::new(tail) }
+        RunError::SetUp {
+            error,
+            tail: Box::new(tail),
+        }
     }
 }

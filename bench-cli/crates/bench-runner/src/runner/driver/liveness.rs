@@ -41,7 +41,8 @@ impl Driver<'_> {
         if !is_worthwhile || !self.log.refused().is_empty() {
             return Ok(Liveness::Unchecked);
         }
-        self.log.quiet_line("The run is over; clients repeat the requests that got no answer")?;
+        self.log
+            .quiet_line("The run is over; clients repeat the requests that got no answer")?;
         self.log.mute();
         let outcome = self.await_answers();
         Ok(match (outcome, self.log.unmute()) {
@@ -64,10 +65,21 @@ impl Driver<'_> {
         self.heal_clocks()?;
         self.run.begin_liveness_check(self.now());
         // A stall that has begun, or is still to come, only delays an answer.
-        let stalls = self.control.plan.iter().flat_map(|plan| &plan.stalls).map(|stall| stall.duration);
+        let stalls = self
+            .control
+            .plan
+            .iter()
+            .flat_map(|plan| &plan.stalls)
+            .map(|stall| stall.duration);
         let is_impatient = self.control.is_disposable && !self.control.is_strict;
-        let patience =
-            stalls.fold(if is_impatient { SHORT_PATIENCE } else { MIN_PATIENCE }, Duration::saturating_add);
+        let patience = stalls.fold(
+            if is_impatient {
+                SHORT_PATIENCE
+            } else {
+                MIN_PATIENCE
+            },
+            Duration::saturating_add,
+        );
         let is_free = matches!(self.clock, Clock::Simulated(_)) && !is_impatient;
         let mut extra_events = if is_free { MAX_EXTRA_EVENTS } else { 0 };
         while self.run.unanswered().next().is_some() {
@@ -90,13 +102,21 @@ impl Driver<'_> {
     /// Moves all wall clocks to the furthest that any has been ahead. A correct node may wait for its clock to
     /// catch up after a jump back.
     fn heal_clocks(&mut self) -> Result<(), RunError> {
-        let offsets =
-            self.control.plan.iter().flat_map(|plan| &plan.faults).filter_map(|fault| match fault.action {
+        let offsets = self
+            .control
+            .plan
+            .iter()
+            .flat_map(|plan| &plan.faults)
+            .filter_map(|fault| match fault.action {
                 FaultAction::Clock { offset_ms, .. } => Some(offset_ms.max(0)),
                 _ => None,
             });
-        let Some(offset_ms) = offsets.max() else { return Ok(()) };
+        let Some(offset_ms) = offsets.max() else {
+            return Ok(());
+        };
         self.wall_clock_offsets.fill(Some(offset_ms));
-        self.names.nodes().try_for_each(|node| self.set_wall_clock(node))
+        self.names
+            .nodes()
+            .try_for_each(|node| self.set_wall_clock(node))
     }
 }

@@ -98,7 +98,11 @@ pub(super) fn drive(
     driver.max_messages = budget::max_messages(&spec.directory, control);
     driver.prepare_data_folder()?;
     testbed.machine.include(control.dependencies());
-    testbed.machine.disable(control.has(PlanOption::BlockingStdin).then_some(simtime::Shortcut::GoStdin));
+    testbed.machine.disable(
+        control
+            .has(PlanOption::BlockingStdin)
+            .then_some(simtime::Shortcut::GoStdin),
+    );
     let cpu = cpu_time();
     let outcome = driver.run_until(|_| false);
     let cpu = cpu_time().saturating_sub(cpu);
@@ -106,24 +110,42 @@ pub(super) fn drive(
         let messages = driver.run.message_counts().servers.sent;
         budget::report_interruption(&spec.directory, messages, driver.run.history());
     }
-    if driver.max_messages.is_some() || driver.tally.has_ended_early() && crate::process::orphans::is_marked()
+    if driver.max_messages.is_some()
+        || driver.tally.has_ended_early() && crate::process::orphans::is_marked()
     {
         driver.tally.write(&spec.directory)?;
     }
     recording.injections = driver.injections();
     driver.drain_stderr(driver.names.nodes());
-    let mut output_tails: Vec<_> = driver.names.nodes().map(|node| driver.nodes.output_tail(node)).collect();
-    let (now, counts, traffic) = (driver.now(), driver.run.message_counts(), driver.run.traffic());
+    let mut output_tails: Vec<_> = driver
+        .names
+        .nodes()
+        .map(|node| driver.nodes.output_tail(node))
+        .collect();
+    let (now, counts, traffic) = (
+        driver.now(),
+        driver.run.message_counts(),
+        driver.run.traffic(),
+    );
     let breaches = driver.breaches();
-    let (mut journal, lateness) = (std::mem::take(&mut driver.journal), std::mem::take(&mut driver.lateness));
+    let (mut journal, lateness) = (
+        std::mem::take(&mut driver.journal),
+        std::mem::take(&mut driver.lateness),
+    );
     journal.complete(&mut driver.run, now, |Body(text)| text);
     let repeated_inits = std::mem::take(&mut driver.repeated_inits);
 
     // What follows is not part of the run, and must not change its history.
-    let history = driver.run.unanswered().next().map(|_| driver.run.history().clone());
+    let history = driver
+        .run
+        .unanswered()
+        .next()
+        .map(|_| driver.run.history().clone());
     let outcome = outcome.and_then(|set_up| Ok((set_up, driver.check_liveness()?)));
     let silences = match (&history, &outcome) {
-        (Some(history), Ok((_, Liveness::Checked(unanswered)))) => silence::confirmed(history, unanswered),
+        (Some(history), Ok((_, Liveness::Checked(unanswered)))) => {
+            silence::confirmed(history, unanswered)
+        }
         (Some(history), Ok(_)) => silence::silenced(history),
         _ => Vec::new(),
     };
@@ -131,7 +153,8 @@ pub(super) fn drive(
     driver.kill_all();
     recording.power = driver.take_power_log();
     recording.history = history.unwrap_or_else(|| driver.run.into_history());
-    let (set_up, liveness) = outcome.inspect_err(|_| recording.journal = std::mem::take(&mut journal))?;
+    let (set_up, liveness) =
+        outcome.inspect_err(|_| recording.journal = std::mem::take(&mut journal))?;
     Ok(DriverStats {
         counts,
         traffic,
@@ -166,7 +189,11 @@ pub(super) fn initialise_first(
     let servers = driver.run.message_counts().servers;
     outcome.map(|_| took).map_err(|error| {
         let warning = driver.log.last_warning().map(str::to_owned);
-        Box::new(Refusal { error, warning, may_await_others: servers.sent > servers.received })
+        Box::new(Refusal {
+            error,
+            warning,
+            may_await_others: servers.sent > servers.received,
+        })
     })
 }
 
@@ -238,8 +265,10 @@ impl<'a> Driver<'a> {
         signals: Option<CaughtSignals>,
     ) -> Result<Driver<'a>, RunError> {
         let count = spec.names.len();
-        let bin = std::fs::canonicalize(&spec.node.bin)
-            .map_err(|error| RunError::Launch { bin: spec.node.bin.clone(), error })?;
+        let bin = std::fs::canonicalize(&spec.node.bin).map_err(|error| RunError::Launch {
+            bin: spec.node.bin.clone(),
+            error,
+        })?;
         let mut run = Run::new(spec.settings.clone(), spec.names.clone(), spec.seed);
         run.enable_lookahead();
         if let Some(max) = spec.max_operations {
@@ -301,7 +330,10 @@ impl<'a> Driver<'a> {
             }
             if self.is_parallel() {
                 self.names.nodes().for_each(|node| {
-                    self.nodes.simulated(node).into_iter().for_each(SimulatedProcess::begin)
+                    self.nodes
+                        .simulated(node)
+                        .into_iter()
+                        .for_each(SimulatedProcess::begin)
                 });
             }
         }
@@ -353,7 +385,11 @@ impl<'a> Driver<'a> {
                 announced = event;
                 self.log.line(event)?;
             }
-            self.wait(launches.peek().map_or(Time::NEVER, |(after, _)| start + *after))?;
+            self.wait(
+                launches
+                    .peek()
+                    .map_or(Time::NEVER, |(after, _)| start + *after),
+            )?;
         }
         // Report nodes that crashed just before the end. Nodes killed by the nemesis have no process.
         let started: Vec<NodeId> = self.nodes.started().map(|(node, _)| node).collect();
@@ -393,13 +429,21 @@ impl<'a> Driver<'a> {
         self.run_ahead(next);
         let ready = self.nodes.advance(&mut self.clock, next, &self.names)?;
         self.check_signals()?;
-        if self.deadline.is_some_and(|deadline| Instant::now() > deadline) {
-            return Err(io::Error::new(io::ErrorKind::TimedOut, "the run has reached its deadline").into());
+        if self
+            .deadline
+            .is_some_and(|deadline| Instant::now() > deadline)
+        {
+            return Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                "the run has reached its deadline",
+            )
+            .into());
         }
         if let Clock::Simulated(_) = self.clock {
             self.log.heartbeat(self.now());
         }
-        self.ensure_no_storm().inspect_err(|_| self.tally.ending = Ending::Storm)?;
+        self.ensure_no_storm()
+            .inspect_err(|_| self.tally.ending = Ending::Storm)?;
         for &node in &ready {
             if self.nodes.process(node).flush() == 0 {
                 self.run.resume(self.now(), node);
@@ -409,7 +453,11 @@ impl<'a> Driver<'a> {
             self.check_signals()?;
         }
         // In simulated time, a node is ready when it exits.
-        let exited = if let Clock::Real(_) = self.clock { self.nodes.unread() } else { ready };
+        let exited = if let Clock::Real(_) = self.clock {
+            self.nodes.unread()
+        } else {
+            ready
+        };
         self.check_alive(exited)
     }
 

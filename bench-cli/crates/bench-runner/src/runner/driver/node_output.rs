@@ -27,7 +27,10 @@ impl Driver<'_> {
         let now = self.now();
         for node in nodes {
             if self.nodes.has_started(node) {
-                self.nodes.simulated(node).into_iter().for_each(|process| process.reveal_stderr(now));
+                self.nodes
+                    .simulated(node)
+                    .into_iter()
+                    .for_each(|process| process.reveal_stderr(now));
                 let _ = self.read_stderr(node);
             }
         }
@@ -60,7 +63,8 @@ impl Driver<'_> {
         self.journal.log(node, self.clock.now(), &lines);
         if self.log.verbosity.stderr && write == LogWrite::Complete {
             for line in lines {
-                self.log.line(&format!("{} stderr: {line}", self.names.of(node)))?;
+                self.log
+                    .line(&format!("{} stderr: {line}", self.names.of(node)))?;
             }
         }
         if write == LogWrite::Truncated {
@@ -74,9 +78,13 @@ impl Driver<'_> {
 
     /// Returns the first breach of each kind by each node so far.
     pub(super) fn breaches(&self) -> Vec<(NodeId, Breach)> {
-        let has_timeout =
-            self.run.unanswered().next().is_some() || matches!(self.run.phase(), RunPhase::Failed(_));
-        let unmatched = if has_timeout { self.journal.unmatched_replies() } else { Vec::new() };
+        let has_timeout = self.run.unanswered().next().is_some()
+            || matches!(self.run.phase(), RunPhase::Failed(_));
+        let unmatched = if has_timeout {
+            self.journal.unmatched_replies()
+        } else {
+            Vec::new()
+        };
         [self.shared_lines.clone(), unmatched].concat()
     }
 
@@ -84,7 +92,12 @@ impl Driver<'_> {
     ///
     /// Returns a [`ProtocolError`] if the line is invalid or undeliverable. The caller then stops reading the
     /// node's stdout, as Maelstrom does.
-    fn handle_line(&mut self, now: Time, id: NodeId, line: &str) -> Result<Option<ProtocolError>, RunError> {
+    fn handle_line(
+        &mut self,
+        now: Time,
+        id: NodeId,
+        line: &str,
+    ) -> Result<Option<ProtocolError>, RunError> {
         let message = match message::parse_line(line) {
             Ok(message) => message,
             Err(problem) => return Ok(Some(ProtocolError::because(line, &problem))),
@@ -101,47 +114,61 @@ impl Driver<'_> {
             return Ok(Some(ProtocolError::Sender(message.src.into_owned())));
         };
         let Some(dest) = self.names.address(&message.dest) else {
-            return Ok(Some(ProtocolError::Receiver(message.dest.into_owned(), shortened(line))));
+            return Ok(Some(ProtocolError::Receiver(
+                message.dest.into_owned(),
+                shortened(line),
+            )));
         };
         self.flood.count_batched(id, &message.body);
         self.flood.count_sent(&self.names, id, dest, line.len())?;
         if let Address::Client(_) = dest {
-            self.journal.deliver((Address::Node(id), dest), (now, now), message.body.0.clone(), None);
+            self.journal.deliver(
+                (Address::Node(id), dest),
+                (now, now),
+                message.body.0.clone(),
+                None,
+            );
         }
         let node = self.names.of(id);
         let is_init_ok = matches!(dest, Address::Client(_))
             && message.body.0.contains("init_ok")
             && message.body.kind().as_deref() == Some("init_ok");
-        Ok(match self.run.handle_message(now, src, dest, message.body) {
-            Ok(()) => {
-                if is_init_ok {
-                    self.initialised[id.index()] = Some(now);
-                }
-                None
-            }
-            Err(Undeliverable::NoClient(_)) if is_init_ok => match self.initialised[id.index()] {
-                Some(first) if now <= first + INIT_CLIENT_LINGERS => {
-                    self.repeated_inits.insert(id);
+        Ok(
+            match self.run.handle_message(now, src, dest, message.body) {
+                Ok(()) => {
+                    if is_init_ok {
+                        self.initialised[id.index()] = Some(now);
+                    }
                     None
                 }
-                Some(_) => Some(ProtocolError::SecondInit),
-                None => Some(ProtocolError::Unwanted(shortened(line))),
+                Err(Undeliverable::NoClient(_)) if is_init_ok => match self.initialised[id.index()]
+                {
+                    Some(first) if now <= first + INIT_CLIENT_LINGERS => {
+                        self.repeated_inits.insert(id);
+                        None
+                    }
+                    Some(_) => Some(ProtocolError::SecondInit),
+                    None => Some(ProtocolError::Unwanted(shortened(line))),
+                },
+                Err(error @ Undeliverable::NoAnswer { .. }) => {
+                    self.log.warn(&format!(
+                        "Node {node} sent a reply that matches no pending request; {error}:\n{}",
+                        shortened(line)
+                    ))?;
+                    None
+                }
+                Err(Undeliverable::Late { request, timeout }) => {
+                    let sent = self
+                        .run
+                        .relative(now)
+                        .saturating_sub(timeout.as_nanos() as u64);
+                    Some(match was_stopped(self.run.history(), node, sent) {
+                        true => ProtocolError::Resumed(request, timeout),
+                        false => ProtocolError::Late(request, timeout),
+                    })
+                }
+                Err(Undeliverable::NoClient(_)) => Some(ProtocolError::Unwanted(shortened(line))),
             },
-            Err(error @ Undeliverable::NoAnswer { .. }) => {
-                self.log.warn(&format!(
-                    "Node {node} sent a reply that matches no pending request; {error}:\n{}",
-                    shortened(line)
-                ))?;
-                None
-            }
-            Err(Undeliverable::Late { request, timeout }) => {
-                let sent = self.run.relative(now).saturating_sub(timeout.as_nanos() as u64);
-                Some(match was_stopped(self.run.history(), node, sent) {
-                    true => ProtocolError::Resumed(request, timeout),
-                    false => ProtocolError::Late(request, timeout),
-                })
-            }
-            Err(Undeliverable::NoClient(_)) => Some(ProtocolError::Unwanted(shortened(line))),
-        })
+        )
     }
 }

@@ -29,25 +29,36 @@ impl Driver<'_> {
     /// Puts the nodes' working directory on the file system of their data folder, and has the tracer follow writes and
     /// syncs if the run has power losses. Call this before any node starts.
     pub(super) fn prepare_data_folder(&self) -> Result<(), RunError> {
-        let given =
-            self.spec.node.env.iter().rfind(|(name, _)| name == DATA_VARIABLE).map(|(_, path)| path.into());
-        let Some(folder) = given.or_else(|| std::env::var_os(DATA_VARIABLE)) else { return Ok(()) };
+        let given = self
+            .spec
+            .node
+            .env
+            .iter()
+            .rfind(|(name, _)| name == DATA_VARIABLE)
+            .map(|(_, path)| path.into());
+        let Some(folder) = given.or_else(|| std::env::var_os(DATA_VARIABLE)) else {
+            return Ok(());
+        };
         // The nodes resolve a relative path in their working directory.
         let folder = self.testbed.directory.path().join(folder);
         if self.spec.settings.nemesis.faults.has_power_loss() || self.control.cuts_power() {
-            let tracked =
-                std::fs::create_dir_all(&folder).and_then(|()| self.testbed.machine.track_disk(&folder));
+            let tracked = std::fs::create_dir_all(&folder)
+                .and_then(|()| self.testbed.machine.track_disk(&folder));
             tracked.map_err(|error| with_path("use", &folder, &error))?;
         }
         if folder.exists() {
-            self.testbed.directory.join_file_system(&folder, &self.spec.directory.join("store"));
+            self.testbed
+                .directory
+                .join_file_system(&folder, &self.spec.directory.join("store"));
         }
         Ok(())
     }
 
     /// Applies a power loss to the files of a node that is about to restart, if it has had one.
     pub(super) fn apply_power_loss(&mut self, node: NodeId) -> Result<(), RunError> {
-        let Some(at) = self.run.take_power_loss(node) else { return Ok(()) };
+        let Some(at) = self.run.take_power_loss(node) else {
+            return Ok(());
+        };
         // Not the time, so that a plan loses the same writes after other entries are deleted.
         let seed = self.spec.seed.rotate_left(32)
             ^ (u64::from(node.0) << 20 | u64::from(self.restarts[node.index()]));
@@ -68,7 +79,10 @@ impl Driver<'_> {
                 text.extend(at.map(|at| format!(", made at {:.3} s", seconds(at))));
             }
             if lost.len() > MAX_NAMED {
-                text += &format!("\n  and took {}", count(lost.len() - MAX_NAMED, "later change"));
+                text += &format!(
+                    "\n  and took {}",
+                    count(lost.len() - MAX_NAMED, "later change")
+                );
             }
             self.power.losses.push(text);
         }
@@ -78,28 +92,48 @@ impl Driver<'_> {
     /// Returns what the power losses have done. Call this when the nodes have ended.
     pub(super) fn take_power_log(&mut self) -> PowerLog {
         let mut log = std::mem::take(&mut self.power);
-        let text = describe_unreached(self.testbed.machine.unreached_state(), self.testbed.directory.path());
-        log.limit = log.limit.or(text.map(|text| Finding::new(Cause::UnmodelledPowerLoss, text)));
+        let text = describe_unreached(
+            self.testbed.machine.unreached_state(),
+            self.testbed.directory.path(),
+        );
+        log.limit = log
+            .limit
+            .or(text.map(|text| Finding::new(Cause::UnmodelledPowerLoss, text)));
         log
     }
 }
 
 /// Names the files, which are sorted by reason. Returns `None` if none of them is the node's own.
-fn describe_unreached(mut files: Vec<(Unreachable, PathBuf)>, working_directory: &Path) -> Option<String> {
+fn describe_unreached(
+    mut files: Vec<(Unreachable, PathBuf)>,
+    working_directory: &Path,
+) -> Option<String> {
     files.retain(|(reason, path)| *reason != Unreachable::Outside || !is_in_runtime_cache(path));
     let group = |files: &[(Unreachable, PathBuf)]| {
-        let name = |path: &Path| path.strip_prefix(working_directory).unwrap_or(path).display().to_string();
+        let name = |path: &Path| {
+            path.strip_prefix(working_directory)
+                .unwrap_or(path)
+                .display()
+                .to_string()
+        };
         let names: Vec<String> = files.iter().map(|(_, path)| name(path)).collect();
         let reason = match files[0].0 {
             Unreachable::Outside => format!("outside {DATA_VARIABLE}; keep state there"),
-            Unreachable::Shared => "written by several nodes; give each node its own files".to_owned(),
-            Unreachable::Unknown => "too large, or changed in a way that is not modelled".to_owned(),
+            Unreachable::Shared => {
+                "written by several nodes; give each node its own files".to_owned()
+            }
+            Unreachable::Unknown => {
+                "too large, or changed in a way that is not modelled".to_owned()
+            }
         };
         format!("{} ({reason})", names.join(", "))
     };
     let groups: Vec<String> = files.chunk_by(|a, b| a.0 == b.0).map(group).collect();
     (!groups.is_empty()).then(|| {
-        format!("a power loss could not reach unsynced state that a node read back: {}", groups.join(" and "))
+        format!(
+            "a power loss could not reach unsynced state that a node read back: {}",
+            groups.join(" and ")
+        )
     })
 }
 
@@ -110,9 +144,16 @@ mod tests {
     #[test]
     fn all_unreached_files_are_named_except_those_of_runtimes() {
         let outside = |path: &str| (Unreachable::Outside, PathBuf::from(path));
-        let caches = vec![outside("/src/__pycache__/a.pyc"), outside("/tmp/hsperfdata_me/7")];
+        let caches = vec![
+            outside("/src/__pycache__/a.pyc"),
+            outside("/tmp/hsperfdata_me/7"),
+        ];
         assert_eq!(describe_unreached(caches, Path::new("/run")), None);
-        let files = vec![outside("/run/log"), outside("/tmp/vote"), (Unreachable::Shared, "db".into())];
+        let files = vec![
+            outside("/run/log"),
+            outside("/tmp/vote"),
+            (Unreachable::Shared, "db".into()),
+        ];
         assert_eq!(
             describe_unreached(files, Path::new("/run")).expect("a sentence"),
             "a power loss could not reach unsynced state that a node read back: log, /tmp/vote (outside DATA_DIR; \

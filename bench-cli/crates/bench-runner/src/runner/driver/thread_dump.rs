@@ -25,8 +25,9 @@ impl Driver<'_> {
             let node = silence.node;
             if self.nodes.has_started(node) {
                 let simulated = self.nodes.simulated(node);
-                tails[node.index()].stacks =
-                    simulated.and_then(|process| process.stacks().ok()).unwrap_or_default();
+                tails[node.index()].stacks = simulated
+                    .and_then(|process| process.stacks().ok())
+                    .unwrap_or_default();
                 tails[node.index()].thread_dump = self.thread_dump(node);
             }
         }
@@ -49,7 +50,12 @@ impl Driver<'_> {
             }
             let before = lines.len();
             // Go writes its dump to stderr, and the JVM to stdout.
-            lines.extend(process.read_stderr().map(|(_, lines)| lines).unwrap_or_default());
+            lines.extend(
+                process
+                    .read_stderr()
+                    .map(|(_, lines)| lines)
+                    .unwrap_or_default(),
+            );
             lines.extend(process.log_stdout());
             if before > 0 && lines.len() == before {
                 break;

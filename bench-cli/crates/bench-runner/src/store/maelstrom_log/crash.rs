@@ -40,7 +40,9 @@ pub fn crash_in(log: &str, directory: &Path) -> Option<String> {
 
 /// Returns whether a log reports that a node did not answer `init` or `topology` in time.
 pub fn is_slow_start(log: &str) -> bool {
-    let error = log.rsplit_once(CRASHED).and_then(|(_, report)| set_up_error(without_class(report)));
+    let error = log
+        .rsplit_once(CRASHED)
+        .and_then(|(_, report)| set_up_error(without_class(report)));
     matches!(error, Some(SetupError::Silent { .. }))
 }
 
@@ -52,7 +54,9 @@ pub(in crate::store) fn crash_status(log: &str) -> Option<i32> {
 
 /// Splits the report of a node's crash into the node, its exit status, and the rest.
 fn split_crash(report: &str) -> Option<(&str, i32, &str)> {
-    let (node, rest) = report.strip_prefix("Node ")?.split_once(" crashed with exit status ")?;
+    let (node, rest) = report
+        .strip_prefix("Node ")?
+        .split_once(" crashed with exit status ")?;
     Some((node, rest.split('.').next()?.parse().ok()?, rest))
 }
 
@@ -66,17 +70,36 @@ fn node_crash(report: &str, directory: &Path) -> Option<RunError> {
         _ => format!("crashed with exit status {status}"),
     };
     // The report has only the last lines, which may lack the start of a long stack trace.
-    let quoted = || Some(rest.split_once("And to STDERR:")?.1.split("Full STDERR").next()?.trim().into());
-    let log = fs::read(node_logs::path(directory, node)).ok().filter(|log| !log.is_empty()).or_else(quoted);
+    let quoted = || {
+        Some(
+            rest.split_once("And to STDERR:")?
+                .1
+                .split("Full STDERR")
+                .next()?
+                .trim()
+                .into(),
+        )
+    };
+    let log = fs::read(node_logs::path(directory, node))
+        .ok()
+        .filter(|log| !log.is_empty())
+        .or_else(quoted);
     let tail = Box::new(OutputTail::from_stderr(&log.unwrap_or_default()));
-    Some(RunError::Node { node: node.to_owned(), what, tail, log: PathBuf::new() })
+    Some(RunError::Node {
+        node: node.to_owned(),
+        what,
+        tail,
+        log: PathBuf::new(),
+    })
 }
 
 fn set_up_error(report: &str) -> Option<SetupError> {
     let message = report.lines().next()?;
     // Only the stack trace shows which request has failed.
     let rpc = [("topology_BANG_", "topology"), ("maelstrom.db$", "init")].into_iter();
-    let rpc = rpc.filter_map(|(frame, rpc)| report.contains(frame).then_some(rpc)).next();
+    let rpc = rpc
+        .filter_map(|(frame, rpc)| report.contains(frame).then_some(rpc))
+        .next();
     let silent = |node: &str, rpc, seconds| SetupError::Silent {
         node: node.to_owned(),
         rpc,
@@ -89,15 +112,27 @@ fn set_up_error(report: &str) -> Option<SetupError> {
         return Some(silent(UNNAMED, rpc.filter(|&rpc| rpc == "topology")?, 5));
     }
     let (node, answer) = match MalformedReply::parse(report) {
-        Some(reply) => (reply.node, format!("{}, which is malformed: {}", reply.body, reply.problems)),
+        Some(reply) => (
+            reply.node,
+            format!("{}, which is malformed: {}", reply.body, reply.problems),
+        ),
         None => {
             let error = edn::parse(message.strip_prefix("throw+: ")?).ok()?;
-            let (code, text) =
-                (error.get(":code")?, error.at(&[":body", ":text"]).unwrap_or(&edn::Value::Nil));
-            (UNNAMED.to_owned(), format!("an error (code {code}): {text}"))
+            let (code, text) = (
+                error.get(":code")?,
+                error.at(&[":body", ":text"]).unwrap_or(&edn::Value::Nil),
+            );
+            (
+                UNNAMED.to_owned(),
+                format!("an error (code {code}): {text}"),
+            )
         }
     };
-    Some(SetupError::Refused { node, rpc: rpc?, answer })
+    Some(SetupError::Refused {
+        node,
+        rpc: rpc?,
+        answer,
+    })
 }
 
 /// Describes `error` with what the run's files add: the node, and what it wrote.
@@ -112,29 +147,55 @@ fn set_up_reason(mut error: SetupError, directory: &Path) -> String {
         ProtocolError::SecondInit => *rpc != "init",
         _ => true,
     };
-    let refusals = if is_silent { refusals(directory, &History::default()) } else { Vec::new() };
-    let refused =
-        refusals.into_iter().find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
+    let refusals = if is_silent {
+        refusals(directory, &History::default())
+    } else {
+        Vec::new()
+    };
+    let refused = refusals
+        .into_iter()
+        .find(|(name, refusal)| is_cause(refusal) && [name, UNNAMED].contains(&&**node));
     let recording = Recording::read(directory).ok();
     if node == UNNAMED {
         let from_journal = || {
             let reply = (!is_silent).then_some("error");
-            recording.as_ref()?.node_that_replied(rpc, reply).map(str::to_owned)
+            recording
+                .as_ref()?
+                .node_that_replied(rpc, reply)
+                .map(str::to_owned)
         };
-        match refused.as_ref().map(|(name, _)| name.clone()).or_else(from_journal) {
+        match refused
+            .as_ref()
+            .map(|(name, _)| name.clone())
+            .or_else(from_journal)
+        {
             Some(name) => *node = name,
-            None => return error.to_string().replacen(&format!("node {UNNAMED}"), "a node", 1),
+            None => {
+                return error
+                    .to_string()
+                    .replacen(&format!("node {UNNAMED}"), "a node", 1);
+            }
         }
     }
     let log = fs::read(node_logs::path(directory, node)).unwrap_or_default();
     let refused = refused.map(|(_, refusal)| refusal);
-    let breach = recording.filter(|_| is_silent).and_then(|it| it.unmatched_reply(node)).map(Box::new);
+    let breach = recording
+        .filter(|_| is_silent)
+        .and_then(|it| it.unmatched_reply(node))
+        .map(Box::new);
     if refused.is_some() {
-        error = SetupError::Unread { node: node.clone(), rpc };
+        error = SetupError::Unread {
+            node: node.clone(),
+            rpc,
+        };
     }
     // Maelstrom does not store stdout, so it must not count as empty.
-    let tail =
-        Box::new(OutputTail { refused, breach, stdout: "…".to_owned(), ..OutputTail::from_stderr(&log) });
+    let tail = Box::new(OutputTail {
+        refused,
+        breach,
+        stdout: "…".to_owned(),
+        ..OutputTail::from_stderr(&log)
+    });
     RunError::SetUp { error, tail }.brief()
 }
 
@@ -148,7 +209,11 @@ mod tests {
         for (name, text) in files {
             fs::write(directory.path().join(name), text).unwrap();
         }
-        crash_in(&format!("WARN {CRASHED}clojure.lang.ExceptionInfo: {report}"), directory.path()).unwrap()
+        crash_in(
+            &format!("WARN {CRASHED}clojure.lang.ExceptionInfo: {report}"),
+            directory.path(),
+        )
+        .unwrap()
     }
 
     #[test]
@@ -163,7 +228,10 @@ mod tests {
             "\tmore\n".repeat(40)
         );
         let panic = reason(&crash(2), &[("node-logs/n1.log", &trace)]);
-        assert!(panic.starts_with("Node n1 crashed with exit status 2: panic: no map (/m.go:5)"), "{panic}");
+        assert!(
+            panic.starts_with("Node n1 crashed with exit status 2: panic: no map (/m.go:5)"),
+            "{panic}"
+        );
         assert_eq!(
             reason(&crash(139), &[]),
             "Node n1 crashed with exit status 139, which is how Java reports signal 11. It wrote to stderr: end"
@@ -182,7 +250,10 @@ mod tests {
             "a node answered init with an error (code 10): \"no\""
         );
         let timeout = "Client read timeout\n\tat x$topology_BANG_";
-        assert_eq!(reason(timeout, &[]), "expected a node to respond to topology, but it did not within 5s");
+        assert_eq!(
+            reason(timeout, &[]),
+            "expected a node to respond to topology, but it did not within 5s"
+        );
         assert!(
             is_slow_start(&format!("{CRASHED}a.B: {timeout}"))
                 && !is_slow_start(&format!("{CRASHED}{error}"))
@@ -194,8 +265,10 @@ mod tests {
         let log = "[n1 stdout] maelstrom.process: Error!\na.B: Invalid dest for message {:dest \"c0\", :body {:type \
                    \"init_ok\"}}\n\tat a.b\n";
         let files = [("jepsen.log", log)];
-        let slow =
-            reason("Expected node n1 to respond to an init message, but node did not respond.", &files);
+        let slow = reason(
+            "Expected node n1 to respond to an init message, but node did not respond.",
+            &files,
+        );
         assert!(
             slow.starts_with("expected node n1 to respond to init, but it did not within 10s. It"),
             "{slow}"

@@ -30,7 +30,9 @@ pub fn tail(log: &Path) -> io::Result<String> {
 /// Strips the class name from a report such as "clojure.lang.ExceptionInfo: Node n1 crashed with …".
 fn without_class(report: &str) -> &str {
     match report.split_once(": ") {
-        Some((class, message)) if class.contains('.') && !class.contains(char::is_whitespace) => message,
+        Some((class, message)) if class.contains('.') && !class.contains(char::is_whitespace) => {
+            message
+        }
         _ => report,
     }
 }

@@ -19,32 +19,47 @@ const NOT_JSON: &str = " printed a line to STDOUT which was not well-formed JSON
 
 /// Returns each node whose output Maelstrom refused in the run in `directory`, with the reason.
 pub(crate) fn refusals(directory: &Path, history: &History) -> Vec<(String, ProtocolError)> {
-    let Ok(file) = File::open(directory.join(FILE)) else { return Vec::new() };
+    let Ok(file) = File::open(directory.join(FILE)) else {
+        return Vec::new();
+    };
     let classify = |(node, report): (String, String)| {
         let error = protocol_error(&node, without_class(&report), history);
         (node, error)
     };
-    reports(BufReader::new(file)).into_iter().map(classify).collect()
+    reports(BufReader::new(file))
+        .into_iter()
+        .map(classify)
+        .collect()
 }
 
 /// Returns the exception, without its stack trace, that ended each reader of a node's stdout.
 fn reports(log: impl BufRead) -> Vec<(String, String)> {
     let lines = log.split(b'\n').map_while(Result::ok);
-    let lines = lines.map(|line| String::from_utf8_lossy(&line).trim_end_matches('\r').to_owned());
+    let lines = lines.map(|line| {
+        String::from_utf8_lossy(&line)
+            .trim_end_matches('\r')
+            .to_owned()
+    });
     // The nodes leave the network one by one, so the messages of correct nodes are refused from then on.
     let mut lines = lines.take_while(|line| !line.contains("] maelstrom.db: Tearing down "));
     let mut reports = Vec::new();
     while let Some(line) = lines.next() {
         let thread = line.strip_suffix(" stdout] maelstrom.process: Error!");
         if let Some((_, node)) = thread.and_then(|start| start.rsplit_once('[')) {
-            let report: Vec<String> = lines.by_ref().take_while(|line| !line.starts_with("\tat ")).collect();
+            let report: Vec<String> = lines
+                .by_ref()
+                .take_while(|line| !line.starts_with("\tat "))
+                .collect();
             reports.push((node.to_owned(), report.join("\n")));
         } else if let Some((before, stray)) = line.split_once(NOT_JSON)
             && let Some((_, node)) = before.rsplit_once("Node ")
         {
             // Our own runner logs this without Maelstrom's header, and with the stray line beside it.
-            let stray =
-                if stray.trim().is_empty() { lines.next().unwrap_or_default() } else { stray.to_owned() };
+            let stray = if stray.trim().is_empty() {
+                lines.next().unwrap_or_default()
+            } else {
+                stray.to_owned()
+            };
             reports.push((node.to_owned(), format!("{NOT_JSON}\n{}", stray.trim())));
         }
     }
@@ -54,26 +69,41 @@ fn reports(log: impl BufRead) -> Vec<(String, String)> {
 fn protocol_error(node: &str, report: &str, history: &History) -> ProtocolError {
     let between = |start: &str, end: &str| report.split_once(start)?.1.split(end).next();
     let message = |text: &str| Some(from_edn(&edn::parse(text).ok()?));
-    let of_line = |line: &str| parse_line(line).err().map(|problem| ProtocolError::because(line, &problem));
+    let of_line = |line: &str| {
+        parse_line(line)
+            .err()
+            .map(|problem| ProtocolError::because(line, &problem))
+    };
     let error = if let Some(line) = between("which was not well-formed JSON:\n", "\n") {
         of_line(line)
     } else if let Some(text) = between("message via STDOUT:\n", "\nThis is malformed because:") {
         match text.trim() {
-            "{:body {}}" => Some(ProtocolError::NoMessage("it is empty, null or {}".to_owned())),
+            "{:body {}}" => Some(ProtocolError::NoMessage(
+                "it is empty, null or {}".to_owned(),
+            )),
             text => message(text).and_then(|message| of_line(&message.to_string())),
         }
     } else if let Some(text) = between("Invalid source for message ", "\n") {
-        message(text).and_then(|message| Some(ProtocolError::Sender(message["src"].as_str()?.to_owned())))
+        message(text)
+            .and_then(|message| Some(ProtocolError::Sender(message["src"].as_str()?.to_owned())))
     } else if let Some(text) = between("Invalid dest for message ", "\n") {
         message(text).and_then(|message| undeliverable(node, message, history))
     } else if let Some(class) = between("Don't know how to create ISeq from: ", "\n") {
-        let value = if class.ends_with("Boolean") { "true or false" } else { "a number" };
-        Some(ProtocolError::NoMessage(format!("it has {value} in the place of an object")))
+        let value = if class.ends_with("Boolean") {
+            "true or false"
+        } else {
+            "a number"
+        };
+        Some(ProtocolError::NoMessage(format!(
+            "it has {value} in the place of an object"
+        )))
     } else {
         None
     };
     let first_line = report.lines().next().unwrap_or_default();
-    error.unwrap_or_else(|| ProtocolError::NoMessage(format!("Maelstrom says {:?}", shortened(first_line))))
+    error.unwrap_or_else(|| {
+        ProtocolError::NoMessage(format!("Maelstrom says {:?}", shortened(first_line)))
+    })
 }
 
 /// Classifies a message whose receiver was not on the network.
@@ -81,10 +111,15 @@ fn undeliverable(node: &str, mut message: Json, history: &History) -> Option<Pro
     // Maelstrom has added the id.
     message.as_object_mut()?.remove("id");
     let (dest, line) = (message["dest"].as_str()?, shortened(&message.to_string()));
-    if dest.strip_prefix('c').is_none_or(|number| number.parse::<u64>().is_err()) {
+    if dest
+        .strip_prefix('c')
+        .is_none_or(|number| number.parse::<u64>().is_err())
+    {
         return Some(ProtocolError::Receiver(dest.to_owned(), line));
     }
-    let request = message["body"]["type"].as_str().and_then(|kind| kind.strip_suffix("_ok"));
+    let request = message["body"]["type"]
+        .as_str()
+        .and_then(|kind| kind.strip_suffix("_ok"));
     Some(match request {
         Some("init") => ProtocolError::SecondInit,
         Some("topology") => ProtocolError::Unwanted(line),
@@ -101,7 +136,8 @@ fn late(node: &str, function: Option<Function>, history: &History) -> Option<Pro
             && history.node_of(op.process) == node
     })?;
     let began = history.began(timed_out.invocation);
-    let timeout = Duration::from_secs(Duration::from_nanos(timed_out.time.saturating_sub(began)).as_secs());
+    let timeout =
+        Duration::from_secs(Duration::from_nanos(timed_out.time.saturating_sub(began)).as_secs());
     let request = function.map_or("a request", Function::name);
     Some(match was_stopped(history, node, began) {
         true => ProtocolError::Resumed(request, timeout),
@@ -115,7 +151,8 @@ mod tests {
 
     use super::*;
 
-    const HEADER: &str = "2026-01-01 04:45:19,462{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!";
+    const HEADER: &str =
+        "2026-01-01 04:45:19,462{GMT}\tWARN\t[n1 stdout] maelstrom.process: Error!";
 
     fn invalid(end: &str, dest: &str, kind: &str) -> String {
         format!(
@@ -177,8 +214,9 @@ mod tests {
     #[test]
     fn a_message_to_a_node_that_was_torn_down_is_no_error() {
         let report = invalid("dest", "n0", "gossip");
-        let log =
-            format!("INFO\t[jepsen node n0] maelstrom.db: Tearing down n0\n{HEADER}\n{report}\n\tat a.b\n");
+        let log = format!(
+            "INFO\t[jepsen node n0] maelstrom.db: Tearing down n0\n{HEADER}\n{report}\n\tat a.b\n"
+        );
         assert_eq!(said(&log), [""; 0]);
     }
 }

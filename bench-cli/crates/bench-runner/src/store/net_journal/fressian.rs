@@ -76,7 +76,13 @@ pub(super) struct Decoder<'a, R> {
 
 impl<'a, R: BufRead> Decoder<'a, R> {
     pub(super) fn new(input: R, room: &'a mut usize) -> Decoder<'a, R> {
-        Decoder { input, json: Vec::new(), cache: Vec::new(), tags: Vec::new(), room }
+        Decoder {
+            input,
+            json: Vec::new(),
+            cache: Vec::new(),
+            tags: Vec::new(),
+            room,
+        }
     }
 
     /// Reads the next event, or returns `None` at the end of the file.
@@ -100,7 +106,15 @@ impl<'a, R: BufRead> Decoder<'a, R> {
         self.spend(end)?;
         let json = str::from_utf8(&self.json).map_err(|_| Error::Unknown)?;
         let (src, dest, body) = (&json[..dest], &json[dest..body], &json[body..]);
-        Ok(Some(Event { id, time, is_send, message, src, dest, body }))
+        Ok(Some(Event {
+            id,
+            time,
+            is_send,
+            message,
+            src,
+            dest,
+            body,
+        }))
     }
 
     /// Reads the head of a struct, which must have the tag `expected` and four fields.
@@ -109,16 +123,27 @@ impl<'a, R: BufRead> Decoder<'a, R> {
             STRUCT_TYPE if self.tags.len() < 16 => {
                 self.value(0)?;
                 self.tags.push(std::mem::take(&mut self.json));
-                if self.integer()? == 4 { self.tags.last() } else { None }
+                if self.integer()? == 4 {
+                    self.tags.last()
+                } else {
+                    None
+                }
             }
             code @ 0xA0..=0xAF => self.tags.get(usize::from(code - 0xA0)),
             _ => None,
         };
-        if tag.is_some_and(|tag| tag == expected) { Ok(()) } else { Err(Error::Unknown) }
+        if tag.is_some_and(|tag| tag == expected) {
+            Ok(())
+        } else {
+            Err(Error::Unknown)
+        }
     }
 
     fn spend(&mut self, bytes: usize) -> Result<()> {
-        *self.room = self.room.checked_sub(OVERHEAD + bytes).ok_or(Error::TooLarge)?;
+        *self.room = self
+            .room
+            .checked_sub(OVERHEAD + bytes)
+            .ok_or(Error::TooLarge)?;
         Ok(())
     }
 
@@ -141,7 +166,11 @@ impl<'a, R: BufRead> Decoder<'a, R> {
             return Err(Error::TooLarge);
         }
         let read = self.input.by_ref().take(count as u64).read_to_end(bytes)?;
-        if read == count { Ok(()) } else { Err(Error::Cut) }
+        if read == count {
+            Ok(())
+        } else {
+            Err(Error::Cut)
+        }
     }
 
     /// Reads `count` bytes as the big-endian continuation of `high`.
@@ -189,7 +218,11 @@ impl<'a, R: BufRead> Decoder<'a, R> {
             KEYWORD => self.keyword(depth)?,
             code => self.scalar(code)?,
         }
-        if self.json.len() > MAX_EVENT_BYTES { Err(Error::TooLarge) } else { Ok(self.json.len()) }
+        if self.json.len() > MAX_EVENT_BYTES {
+            Err(Error::TooLarge)
+        } else {
+            Ok(self.json.len())
+        }
     }
 
     fn scalar(&mut self, code: u8) -> Result<()> {
@@ -217,7 +250,11 @@ impl<'a, R: BufRead> Decoder<'a, R> {
     }
 
     fn get_cached(&mut self, index: usize) -> Result<()> {
-        let cached = self.cache.get(index).filter(|text| !text.is_empty()).ok_or(Error::Unknown)?;
+        let cached = self
+            .cache
+            .get(index)
+            .filter(|text| !text.is_empty())
+            .ok_or(Error::Unknown)?;
         self.json.extend_from_slice(cached);
         Ok(())
     }
@@ -242,9 +279,13 @@ impl<'a, R: BufRead> Decoder<'a, R> {
         };
         self.json.push(if is_map { b'{' } else { b'[' });
         let mut index = 0;
-        while count.map_or_else(|| self.peek().map(|code| code != END_OF_LIST), |count| Ok(index < count))? {
+        while count.map_or_else(
+            || self.peek().map(|code| code != END_OF_LIST),
+            |count| Ok(index < count),
+        )? {
             if index > 0 {
-                self.json.push(if is_map && index % 2 == 1 { b':' } else { b',' });
+                self.json
+                    .push(if is_map && index % 2 == 1 { b':' } else { b',' });
             }
             let start = self.json.len();
             self.value(depth + 1)?;
@@ -256,7 +297,11 @@ impl<'a, R: BufRead> Decoder<'a, R> {
         }
         self.input.consume(usize::from(count.is_none()));
         self.json.push(if is_map { b'}' } else { b']' });
-        if is_map && index % 2 == 1 { Err(Error::Unknown) } else { Ok(()) }
+        if is_map && index % 2 == 1 {
+            Err(Error::Unknown)
+        } else {
+            Ok(())
+        }
     }
 
     /// Writes a keyword as the string `name` or `namespace/name`, which is what the node had written.
@@ -310,9 +355,14 @@ impl<'a, R: BufRead> Decoder<'a, R> {
 fn from_cesu8(bytes: &[u8]) -> String {
     let unit = |bytes: &[u8]| {
         let first = u16::from(bytes[0] & if bytes.len() == 1 { 0x7F } else { 0x1F });
-        bytes[1..].iter().fold(first, |unit, byte| unit << 6 | u16::from(byte & 0x3F))
+        bytes[1..]
+            .iter()
+            .fold(first, |unit, byte| unit << 6 | u16::from(byte & 0x3F))
     };
-    let units: Vec<u16> = bytes.chunk_by(|_, next| next & 0xC0 == 0x80).map(unit).collect();
+    let units: Vec<u16> = bytes
+        .chunk_by(|_, next| next & 0xC0 == 0x80)
+        .map(unit)
+        .collect();
     String::from_utf16_lossy(&units)
 }
 
@@ -331,9 +381,15 @@ fn decimal(bytes: &[u8]) -> Vec<u8> {
             carry /= 10;
         }
     };
-    bytes.iter().for_each(|&byte| multiply_add(256, if is_negative { !byte } else { byte }.into()));
+    bytes
+        .iter()
+        .for_each(|&byte| multiply_add(256, if is_negative { !byte } else { byte }.into()));
     multiply_add(1, is_negative.into());
-    is_negative.then_some(b'-').into_iter().chain(digits.iter().rev().map(|digit| b'0' + digit)).collect()
+    is_negative
+        .then_some(b'-')
+        .into_iter()
+        .chain(digits.iter().rev().map(|digit| b'0' + digit))
+        .collect()
 }
 
 #[cfg(test)]
@@ -354,17 +410,26 @@ mod tests {
                 &b"\xE9\x3F\xFF\x4F\xFE\x68\x10\x00\xF8\x80\0\0\0\0\0\0\0"[..],
                 "[63,-1,-2,4096,-9223372036854775808]",
             ),
-            (b"\xED\xFA\xC0\x02\0\0\0\0\0\0\xFC\xF5\xF7\xFD", "[-2.25,1.0,true,null]"),
+            (
+                b"\xED\xFA\xC0\x02\0\0\0\0\0\0\xFC\xF5\xF7\xFD",
+                "[-2.25,1.0,true,null]",
+            ),
             (b"\xC6\xD9\x09\x01\0\0\0\0\0\0\0\0", "18446744073709551616"),
             (b"\xC6\xD9\x09\xFF\0\0\0\0\0\0\0\0", "-18446744073709551616"),
-            (b"\xC0\xE8\xCA\xDBa\xDBb\xDC\"\0\x07\xE4", r#"{"a/b":"\"\u0000","7":[]}"#),
+            (
+                b"\xC0\xE8\xCA\xDBa\xDBb\xDC\"\0\x07\xE4",
+                r#"{"a/b":"\"\u0000","7":[]}"#,
+            ),
             // The list is entry 0 of the cache, and the string in it entry 1.
             (b"\xE7\xCD\xE5\xCD\xDBa\x80\xCC\x01", r#"[["a"],["a"],"a"]"#),
             // A chunk ends between two surrogates.
             (b"\xE2\x05\xC3\xA9\xED\xA0\xBD\xDD\xED\xB8\x80", "\"é😀\""),
         ] {
             assert_eq!(json(bytes).unwrap(), expected);
-            assert!(matches!(json(&bytes[..bytes.len() - 1]), Err(Error::Cut)), "{expected}");
+            assert!(
+                matches!(json(&bytes[..bytes.len() - 1]), Err(Error::Cut)),
+                "{expected}"
+            );
         }
     }
 
@@ -372,10 +437,16 @@ mod tests {
     fn few_bytes_cannot_exhaust_the_stack_or_the_memory() {
         assert!(matches!(json(&[0xE5; 100_000]), Err(Error::Unknown)));
         assert!(matches!(json(b"\xCD\x80"), Err(Error::Unknown)));
-        assert!(matches!(json(b"\xE3\xF8\x7F\0\0\0\0\0\0\0"), Err(Error::TooLarge)));
+        assert!(matches!(
+            json(b"\xE3\xF8\x7F\0\0\0\0\0\0\0"),
+            Err(Error::TooLarge)
+        ));
         // Each entry of the cache holds the one before it twice.
         let doubling = (0x80..0x9F).flat_map(|entry| [PUT_CACHED, 0xE6, entry, entry]);
-        let bytes: Vec<u8> = [CLOSED_LIST, PUT_CACHED, 0].into_iter().chain(doubling).collect();
+        let bytes: Vec<u8> = [CLOSED_LIST, PUT_CACHED, 0]
+            .into_iter()
+            .chain(doubling)
+            .collect();
         assert!(matches!(json(&bytes), Err(Error::TooLarge)));
     }
 }

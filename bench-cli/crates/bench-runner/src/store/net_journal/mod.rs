@@ -57,7 +57,8 @@ pub fn read(folder: &Path, history: &mut History) -> Result<Journal, Error> {
 /// # Errors
 /// As for [`read`].
 pub fn decode(files: &[&[u8]], history: &mut History) -> Result<Journal, Error> {
-    Recording::from_files(files.iter().map(|&file| (FOLDER.to_owned(), Ok(file))))?.into_journal(history)
+    Recording::from_files(files.iter().map(|&file| (FOLDER.to_owned(), Ok(file))))?
+        .into_journal(history)
 }
 
 /// A message with Maelstrom's names and times.
@@ -85,17 +86,25 @@ impl Recording {
             return Err(Error::Missing);
         }
         let mut paths = listing::paths(&folder);
-        paths.retain(|path| path.extension().is_some_and(|end| end == "fressian") && path.is_file());
+        paths
+            .retain(|path| path.extension().is_some_and(|end| end == "fressian") && path.is_file());
         paths.sort();
-        let size: u64 = paths.iter().flat_map(|path| path.metadata()).map(|file| file.len()).sum();
+        let size: u64 = paths
+            .iter()
+            .flat_map(|path| path.metadata())
+            .map(|file| file.len())
+            .sum();
         if size > MAX_BYTES as u64 {
             return Err(Error::TooLarge);
         }
         let name = |path: &Path| path.strip_prefix(run).unwrap_or(path).display().to_string();
-        let files = paths.iter().map(|path| (name(path), File::open(path).map(BufReader::new)));
+        let files = paths
+            .iter()
+            .map(|path| (name(path), File::open(path).map(BufReader::new)));
         let recording = Recording::from_files(files)?;
         // The ids of the events do not show whether the last ones are missing.
-        if sent_according_to_results(run).is_some_and(|sent| sent > recording.messages.len() as i64) {
+        if sent_according_to_results(run).is_some_and(|sent| sent > recording.messages.len() as i64)
+        {
             return Err(Error::Incomplete);
         }
         Ok(recording)
@@ -108,7 +117,9 @@ impl Recording {
         // Both events of a message hold its body.
         let mut room = 2 * MAX_BYTES;
         for (name, file) in files {
-            let added = file.map_err(Into::into).and_then(|file| events.add(Decoder::new(file, &mut room)));
+            let added = file
+                .map_err(Into::into)
+                .and_then(|file| events.add(Decoder::new(file, &mut room)));
             added.map_err(|error| match error {
                 fressian::Error::Cut => Error::Incomplete,
                 fressian::Error::TooLarge => Error::TooLarge,
@@ -143,7 +154,14 @@ impl Events {
             if event.is_send {
                 let (src, dest) = (self.index(event.src), self.index(event.dest));
                 let (id, sent, body) = (event.message, event.time, event.body.into());
-                self.sends.push(Message { id, src, dest, sent, received: None, body });
+                self.sends.push(Message {
+                    id,
+                    src,
+                    dest,
+                    sent,
+                    received: None,
+                    body,
+                });
             } else {
                 self.receipts.push((event.message, event.time));
             }
@@ -153,11 +171,19 @@ impl Events {
 
     fn index(&mut self, name: &str) -> usize {
         let next = self.names.len();
-        self.names.get(name).copied().unwrap_or_else(|| *self.names.entry(name.to_owned()).or_insert(next))
+        self.names
+            .get(name)
+            .copied()
+            .unwrap_or_else(|| *self.names.entry(name.to_owned()).or_insert(next))
     }
 
     fn join(self) -> Result<Recording, Error> {
-        let Events { names: indices, sends: mut messages, receipts, last_id } = self;
+        let Events {
+            names: indices,
+            sends: mut messages,
+            receipts,
+            last_id,
+        } = self;
         match messages.len() + receipts.len() {
             0 => return Err(Error::Empty),
             count if count as i64 <= last_id => return Err(Error::Incomplete),

@@ -23,20 +23,37 @@ impl Files {
         // The line table, which stripping keeps, has NUL-terminated paths.
         let paths = memmem::find_iter(executable, b".go\0").filter_map(|end| {
             let start = memrchr(0, &executable[..end])? + 1;
-            str::from_utf8(&executable[start..end + ".go".len()]).ok().map(Path::new)
+            str::from_utf8(&executable[start..end + ".go".len()])
+                .ok()
+                .map(Path::new)
         });
         let (absolute, mut trimmed): (Vec<_>, Vec<_>) = paths.partition(|path| path.is_absolute());
-        if let Some(folder) = absolute.iter().find(|path| read(path).is_some()).and_then(|path| path.parent())
+        if let Some(folder) = absolute
+            .iter()
+            .find(|path| read(path).is_some())
+            .and_then(|path| path.parent())
         {
             let sources = absolute.iter().filter(|path| path.parent() == Some(folder));
             let sources = sources.filter_map(|path| read(path)).collect();
-            return Some(Files { folder: folder.to_owned(), sources });
+            return Some(Files {
+                folder: folder.to_owned(),
+                sources,
+            });
         }
-        trimmed.retain(|path| [".", FILE_LIST].iter().any(|folder| path.parent() == Some(Path::new(folder))));
+        trimmed.retain(|path| {
+            [".", FILE_LIST]
+                .iter()
+                .any(|folder| path.parent() == Some(Path::new(folder)))
+        });
         guesses.iter().find_map(|folder| {
-            let sources = trimmed.iter().map(|path| read(&folder.join(path.file_name()?)));
+            let sources = trimmed
+                .iter()
+                .map(|path| read(&folder.join(path.file_name()?)));
             let sources: BTreeMap<_, _> = sources.collect::<Option<_>>()?;
-            (!sources.is_empty()).then(|| Files { folder: folder.to_path_buf(), sources })
+            (!sources.is_empty()).then(|| Files {
+                folder: folder.to_path_buf(),
+                sources,
+            })
         })
     }
 
@@ -49,19 +66,28 @@ impl Files {
             name.ends_with(".go") && !name.ends_with("_test.go") && !name.starts_with(['.', '_'])
         };
         let paths = listing::paths(&self.folder).into_iter();
-        let paths =
-            paths.filter(|path| path.file_name().and_then(|name| name.to_str()).is_some_and(is_source));
+        let paths = paths.filter(|path| {
+            path.file_name()
+                .and_then(|name| name.to_str())
+                .is_some_and(is_source)
+        });
         let mut others: BTreeMap<_, _> = paths.filter_map(|path| read(&path)).collect();
         others.retain(|name, _| !self.sources.contains_key(name));
         let is_only_program = !others.values().any(Source::has_main);
         // The linker would have kept an `init`, so such a file was not built.
         others.retain(|_, other| {
-            !other.has_init() && !self.sources.values().any(|linked| linked.conflicts_with(other))
+            !other.has_init()
+                && !self
+                    .sources
+                    .values()
+                    .any(|linked| linked.conflicts_with(other))
         });
 
         let mut alternatives = Vec::new();
         loop {
-            let used = others.iter().find(|(_, other)| other.is_used_by(self.sources.values()));
+            let used = others
+                .iter()
+                .find(|(_, other)| other.is_used_by(self.sources.values()));
             let next = used.or_else(|| others.first_key_value().filter(|_| is_only_program));
             let next = next.map(|(name, _)| name.clone());
             let Some((name, source)) = next.and_then(|name| others.remove_entry(&name)) else {
@@ -75,12 +101,21 @@ impl Files {
 
     pub(super) fn names(&self) -> Vec<String> {
         // Go would take a name that begins with a dash for a flag.
-        let argument = |name: &String| if name.starts_with('-') { format!("./{name}") } else { name.clone() };
+        let argument = |name: &String| {
+            if name.starts_with('-') {
+                format!("./{name}")
+            } else {
+                name.clone()
+            }
+        };
         self.sources.keys().map(argument).collect()
     }
 }
 
 /// Returns the name and content of a file, if it belongs to package `main`.
 fn read(path: &Path) -> Option<(String, Source)> {
-    Some((path.file_name()?.to_str()?.to_owned(), Source::parse(&fs::read_to_string(path).ok()?)?))
+    Some((
+        path.file_name()?.to_str()?.to_owned(),
+        Source::parse(&fs::read_to_string(path).ok()?)?,
+    ))
 }

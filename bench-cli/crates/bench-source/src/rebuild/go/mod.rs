@@ -37,13 +37,19 @@ pub(super) struct GoBuild {
 impl GoBuild {
     /// Returns the build of `executable`, read from `path`, into the file `output`. The command is for the
     /// folder `here`. Returns `None` if Go did not build it.
-    pub(super) fn new(executable: &[u8], path: &Path, output: &Path, here: &Path) -> Option<GoBuild> {
+    pub(super) fn new(
+        executable: &[u8],
+        path: &Path,
+        output: &Path,
+        here: &Path,
+    ) -> Option<GoBuild> {
         let info = BuildInfo::read(executable)?;
         let mut checks = Vec::new();
         let mut files = Files::linked(executable, &[path.parent().unwrap_or(here), here]);
         let sources = match &mut files {
             Some(files) if info.package == FILE_LIST => {
-                let check = |(taken, other)| format!("check that the node has {taken} and not {other}");
+                let check =
+                    |(taken, other)| format!("check that the node has {taken} and not {other}");
                 checks.extend(files.add_unlinked().into_iter().map(check));
                 files.names()
             }
@@ -64,18 +70,34 @@ impl GoBuild {
         let mut arguments = info.flags();
         // In a container, git refuses a repository that belongs to another user.
         arguments.extend(needs_cgo.then(|| "-buildvcs=false".to_owned()));
-        let output = if folder == here { relative(output, here) } else { output.to_owned() };
+        let output = if folder == here {
+            relative(output, here)
+        } else {
+            output.to_owned()
+        };
         arguments.extend(["-o".to_owned(), output.display().to_string()]);
         arguments.extend(sources);
-        let mut command = format!("GOOS=linux {}go build {}", info.variables(), shell::join(&arguments));
+        let mut command = format!(
+            "GOOS=linux {}go build {}",
+            info.variables(),
+            shell::join(&arguments)
+        );
         if folder != here {
             // Go looks for `go.mod` from the current folder upwards.
             command = format!("(cd {} && {command})", shell::path(&relative(folder, here)));
         }
         let with = |file: &str| folder.ancestors().find(|root| root.join(file).exists());
-        let cgo_root =
-            needs_cgo.then(|| with("go.work").or_else(|| with("go.mod")).unwrap_or(folder).to_owned());
-        Some(GoBuild { command, cgo_root, checks })
+        let cgo_root = needs_cgo.then(|| {
+            with("go.work")
+                .or_else(|| with("go.mod"))
+                .unwrap_or(folder)
+                .to_owned()
+        });
+        Some(GoBuild {
+            command,
+            cgo_root,
+            checks,
+        })
     }
 }
 
@@ -90,18 +112,30 @@ impl<'a> BuildInfo<'a> {
     fn read(executable: &'a [u8]) -> Option<BuildInfo<'a>> {
         const FIRST_KEY: &[u8] = b"path\t";
         let section = &executable[memmem::find(executable, BUILD_INFO)?..];
-        let start = memmem::find(section, FIRST_KEY).map_or(section.len(), |key| key + FIRST_KEY.len());
+        let start =
+            memmem::find(section, FIRST_KEY).map_or(section.len(), |key| key + FIRST_KEY.len());
         // The marker that follows the text is not UTF-8.
-        let mut lines = section[start..].utf8_chunks().next().map_or("", |chunk| chunk.valid()).lines();
+        let mut lines = section[start..]
+            .utf8_chunks()
+            .next()
+            .map_or("", |chunk| chunk.valid())
+            .lines();
         let package = lines.next().unwrap_or(FILE_LIST);
         let settings = lines.filter_map(|line| line.strip_prefix("build\t")?.split_once('='));
         // Go quotes a value that has spaces or quotes. Printable text has the same escapes as in JSON.
-        let unquote = |value: &str| serde_json::from_str(value).unwrap_or_else(|_| value.to_owned());
-        Some(BuildInfo { package, settings: settings.map(|(key, value)| (key, unquote(value))).collect() })
+        let unquote =
+            |value: &str| serde_json::from_str(value).unwrap_or_else(|_| value.to_owned());
+        Some(BuildInfo {
+            package,
+            settings: settings.map(|(key, value)| (key, unquote(value))).collect(),
+        })
     }
 
     fn get(&self, key: &str) -> Option<&str> {
-        self.settings.iter().find(|(own, _)| *own == key).map(|(_, value)| value.as_str())
+        self.settings
+            .iter()
+            .find(|(own, _)| *own == key)
+            .map(|(_, value)| value.as_str())
     }
 
     fn flags(&self) -> Vec<String> {
@@ -128,14 +162,22 @@ impl<'a> BuildInfo<'a> {
     /// Returns whether the flags need cgo on Linux, which Go turns off when it compiles for another system.
     fn needs_cgo(&self) -> bool {
         let links_externally = |flags: &str| flags.replace('=', " ").contains("-linkmode external");
-        ["-asan", "-msan", "-race"].iter().any(|flag| self.get(flag).is_some())
+        ["-asan", "-msan", "-race"]
+            .iter()
+            .any(|flag| self.get(flag).is_some())
             || self.get("-ldflags").is_some_and(links_externally)
     }
 }
 
 /// Returns whether the program calls C outside the standard library, which can do without.
 fn calls_c(executable: &[u8]) -> bool {
-    const STANDARD: [&[u8]; 5] = [b"net", b"os/user", b"plugin", b"runtime/cgo", b"runtime/race"];
+    const STANDARD: [&[u8]; 5] = [
+        b"net",
+        b"os/user",
+        b"plugin",
+        b"runtime/cgo",
+        b"runtime/race",
+    ];
     let is_path = |byte: &u8| byte.is_ascii_alphanumeric() || b"/._-%".contains(byte);
     memmem::find_iter(executable, b"._Cfunc_").any(|end| {
         let package = &executable[memrchr(0, &executable[..end]).map_or(0, |nul| nul + 1)..end];

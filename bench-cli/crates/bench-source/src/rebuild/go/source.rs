@@ -16,7 +16,12 @@ impl Source {
     /// Returns `None` if `text` belongs to another package.
     pub(super) fn parse(text: &str) -> Option<Source> {
         let tokens = tokens(text);
-        if !tokens.iter().filter(|token| **token != "\n").take(2).eq(&["package", "main"]) {
+        if !tokens
+            .iter()
+            .filter(|token| **token != "\n")
+            .take(2)
+            .eq(&["package", "main"])
+        {
             return None;
         }
         let mut source = Source::default();
@@ -42,7 +47,11 @@ impl Source {
         // Both may be declared any number of times.
         source.has_init = source.declared.remove("init");
         source.declared.remove("_");
-        source.mentioned = tokens.into_iter().filter(|token| is_name(token)).map(str::to_owned).collect();
+        source.mentioned = tokens
+            .into_iter()
+            .filter(|token| is_name(token))
+            .map(str::to_owned)
+            .collect();
         Some(source)
     }
 
@@ -59,9 +68,14 @@ impl Source {
     fn declare_function(&mut self, tokens: &[&str]) {
         let name = match tokens {
             ["(", rest @ ..] => {
-                let receiver = rest.iter().take_while(|token| !["[", ")"].contains(token)).last();
+                let receiver = rest
+                    .iter()
+                    .take_while(|token| !["[", ")"].contains(token))
+                    .last();
                 let method = rest.iter().skip_while(|token| **token != ")").nth(1);
-                receiver.zip(method).map(|(receiver, method)| format!("{receiver}.{method}"))
+                receiver
+                    .zip(method)
+                    .map(|(receiver, method)| format!("{receiver}.{method}"))
             }
             _ => tokens.first().map(|name| (*name).to_owned()),
         };
@@ -117,7 +131,9 @@ fn tokens(text: &str) -> Vec<&str> {
         (token, rest) = rest.split_at(length.unwrap_or(rest.len()));
         let is_kept = match first {
             // After an operator or a comma, the statement continues on the next line.
-            '\n' => tokens.last().is_some_and(|last| !last.ends_with(|end| "+-*/%&|^<>=!,.".contains(end))),
+            '\n' => tokens
+                .last()
+                .is_some_and(|last| !last.ends_with(|end| "+-*/%&|^<>=!,.".contains(end))),
             '/' => token == "/",
             _ => !first.is_whitespace(),
         };
@@ -155,7 +171,9 @@ func größe() { type no int }
         let source = Source::parse(text).unwrap();
         assert_eq!(
             Vec::from_iter(&source.declared),
-            ["a", "b", "c", "d", "e", "f", "g", "g.j", "größe", "h", "h.i"]
+            [
+                "a", "b", "c", "d", "e", "f", "g", "g.j", "größe", "h", "h.i"
+            ]
         );
         assert!(source.has_init() && !source.has_main());
         assert!(Source::parse("package maintenance\n").is_none());
@@ -164,7 +182,10 @@ func größe() { type no int }
     #[test]
     fn a_truncated_file_is_read_to_its_end() {
         for end in ["var", "var (", "func", "func (", "\"a\\", "`", "/*", "}"] {
-            assert!(Source::parse(&format!("package main\n{end}")).is_some(), "{end}");
+            assert!(
+                Source::parse(&format!("package main\n{end}")).is_some(),
+                "{end}"
+            );
         }
     }
 }

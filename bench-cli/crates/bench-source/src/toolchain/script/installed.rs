@@ -34,21 +34,44 @@ pub(super) struct Installed {
 
 impl Installed {
     pub fn ask(interpreter: &str) -> Installed {
-        if !interpreter.rsplit('/').next().is_some_and(|name| name.starts_with("py")) {
+        if !interpreter
+            .rsplit('/')
+            .next()
+            .is_some_and(|name| name.starts_with("py"))
+        {
             return Installed::default();
         }
         let mut python = Command::new(interpreter);
-        let answer =
-            output(python.args(["-B", "-c", QUESTION]).env_remove("PYTHONPATH").current_dir("/"), None);
-        answer.ok().and_then(|json| serde_json::from_str(&json).ok()).unwrap_or_default()
+        let answer = output(
+            python
+                .args(["-B", "-c", QUESTION])
+                .env_remove("PYTHONPATH")
+                .current_dir("/"),
+            None,
+        );
+        answer
+            .ok()
+            .and_then(|json| serde_json::from_str(&json).ok())
+            .unwrap_or_default()
     }
 
     /// Returns Python's path in its own order, quoted for a shell, with the editable packages in `copy`. Returns
     /// nothing if there are none.
     pub fn search_path(&self, copy: &Path) -> String {
-        let redirected =
-            |entry: &PathBuf| if self.editable.contains(entry) { within(copy, entry) } else { entry.clone() };
-        let entries = self.path.iter().filter(|_| !self.editable.is_empty()).map(redirected);
-        entries.map(|entry| format!("{}:", shell::path(&entry))).collect()
+        let redirected = |entry: &PathBuf| {
+            if self.editable.contains(entry) {
+                within(copy, entry)
+            } else {
+                entry.clone()
+            }
+        };
+        let entries = self
+            .path
+            .iter()
+            .filter(|_| !self.editable.is_empty())
+            .map(redirected);
+        entries
+            .map(|entry| format!("{}:", shell::path(&entry)))
+            .collect()
     }
 }

@@ -39,8 +39,12 @@ pub(crate) struct Script {
 
 fn language(file: &Path) -> Option<Language> {
     let is_bare = || file.extension().is_none() && bench_runner::program::is_executable(file);
-    Language::from_path(file)
-        .or_else(|| Language::of(file, &is_bare().then(|| bench_runner::program::head(file))??))
+    Language::from_path(file).or_else(|| {
+        Language::of(
+            file,
+            &is_bare().then(|| bench_runner::program::head(file))??,
+        )
+    })
 }
 
 /// Returns whether `file` is an executable script in another language, and mentions a message that nodes must answer.
@@ -55,7 +59,9 @@ fn is_other_script(file: &Path) -> bool {
 }
 
 fn is_root(folder: &Path) -> bool {
-    ["pyproject.toml", "package.json", ".git"].iter().any(|name| folder.join(name).exists())
+    ["pyproject.toml", "package.json", ".git"]
+        .iter()
+        .any(|name| folder.join(name).exists())
 }
 
 /// Lists the modules at or below `path`. Of a folder that is no project's own, lists only the top.
@@ -72,50 +78,81 @@ fn modules(path: &Path, language: Language) -> Vec<PathBuf> {
 }
 
 fn path_variable(language: Language) -> &'static str {
-    if language == Language::Python { "PYTHONPATH" } else { "NODE_PATH" }
+    if language == Language::Python {
+        "PYTHONPATH"
+    } else {
+        "NODE_PATH"
+    }
 }
 
 impl Script {
     pub fn open(script: &Path) -> anyhow::Result<Project> {
-        let language =
-            Language::of(script, read(script).as_bytes()).with_context(|| start::unknown_language(script))?;
+        let language = Language::of(script, read(script).as_bytes())
+            .with_context(|| start::unknown_language(script))?;
         let interpreter = start::interpreter(script, language)?;
-        let (base, as_module) =
-            if language == Language::Python { start::as_module(script)?.unzip() } else { (None, None) };
+        let (base, as_module) = if language == Language::Python {
+            start::as_module(script)?.unzip()
+        } else {
+            (None, None)
+        };
         let variable = std::env::var_os(path_variable(language)).unwrap_or_default();
         let search_path = std::env::split_paths(&variable)
             .filter_map(|path| path.canonicalize().ok())
             .chain(base)
             .collect();
         let installed = Installed::ask(&interpreter[0]);
-        let this =
-            Script { script: script.to_owned(), language, interpreter, as_module, search_path, installed };
+        let this = Script {
+            script: script.to_owned(),
+            language,
+            interpreter,
+            as_module,
+            search_path,
+            installed,
+        };
 
         let folder = parent(script).to_owned();
-        let root = surroundings(&folder).filter(|above| is_root(above)).last().unwrap_or(&folder).to_owned();
+        let root = surroundings(&folder)
+            .filter(|above| is_root(above))
+            .last()
+            .unwrap_or(&folder)
+            .to_owned();
         let (imported, reachable) = this.modules(&root);
         let mut snapshot = Snapshot::default();
         snapshot.add_manifests(&folder)?;
-        imported.iter().chain(reachable.files()).try_for_each(|module| snapshot.add(module))?;
-        let mut code: Vec<PathBuf> =
-            imported.iter().filter_map(|module| module.canonicalize().ok()).collect();
+        imported
+            .iter()
+            .chain(reachable.files())
+            .try_for_each(|module| snapshot.add(module))?;
+        let mut code: Vec<PathBuf> = imported
+            .iter()
+            .filter_map(|module| module.canonicalize().ok())
+            .collect();
         code.sort();
         code.dedup();
         let folders: BTreeSet<&Path> = code.iter().map(|file| parent(file)).collect();
-        for beside in
-            folders.iter().flat_map(|folder| ["node_modules", "package.json"].map(|name| folder.join(name)))
+        for beside in folders
+            .iter()
+            .flat_map(|folder| ["node_modules", "package.json"].map(|name| folder.join(name)))
         {
             snapshot.add(&beside)?;
         }
         snapshot.add_named(code.clone())?;
-        snapshot.roots.extend(folders.into_iter().chain([&*root]).map(Path::to_owned));
+        snapshot
+            .roots
+            .extend(folders.into_iter().chain([&*root]).map(Path::to_owned));
         snapshot.add_rest(&folder);
         if tree::is_shared(&folder) {
             snapshot.add_namesakes(script);
         }
         let is_main = ["main", "__main__", "__init__", "index"].contains(&&*stem(script));
         let name = stem(if is_main { &folder } else { script });
-        Ok(Project { name, folder, toolchain: Box::new(this), code, snapshot })
+        Ok(Project {
+            name,
+            folder,
+            toolchain: Box::new(this),
+            code,
+            snapshot,
+        })
     }
 
     /// Lists the script with the modules that it seems to import, and then all that it can reach: those below `root`,
@@ -133,23 +170,34 @@ impl Script {
                 .chain(&self.installed.editable)
                 .cloned()
                 .chain(added_paths(file, &text));
-            let by_name =
-                bases.flat_map(|base| listing::paths(&base)).filter(|path| words.contains(&stem(path)));
-            let places = by_name.chain(named.clone()).chain([parent(file).to_owned()]);
+            let by_name = bases
+                .flat_map(|base| listing::paths(&base))
+                .filter(|path| words.contains(&stem(path)));
+            let places = by_name
+                .chain(named.clone())
+                .chain([parent(file).to_owned()]);
             let workspace = workspace_modules(file, &words, self.language);
-            for place in places.filter(|place| !is_installed(place) && searched.insert(place.clone())) {
+            for place in
+                places.filter(|place| !is_installed(place) && searched.insert(place.clone()))
+            {
                 reachable.extend(
-                    modules(&place, self.language).into_iter().filter(|module| !is_installed(module)),
+                    modules(&place, self.language)
+                        .into_iter()
+                        .filter(|module| !is_installed(module)),
                 );
             }
             // A path says which of two modules with one name is meant.
             let exact: Vec<PathBuf> = named
                 .into_iter()
-                .filter(|path| Language::from_path(path) == Some(self.language) && !is_installed(path))
+                .filter(|path| {
+                    Language::from_path(path) == Some(self.language) && !is_installed(path)
+                })
                 .collect();
             let mut imported = reachable.imported_by(file);
             imported.retain(|module| {
-                exact.iter().all(|path| path == module || path.file_name() != module.file_name())
+                exact
+                    .iter()
+                    .all(|path| path == module || path.file_name() != module.file_name())
             });
             [imported, exact, workspace].concat()
         });
@@ -158,7 +206,8 @@ impl Script {
 }
 
 fn is_installed(path: &Path) -> bool {
-    path.iter().any(|part| part == "site-packages" || part == "node_modules")
+    path.iter()
+        .any(|part| part == "site-packages" || part == "node_modules")
 }
 
 /// Lists the folders that `file`, with this `text`, may add to Python's search path.
@@ -166,18 +215,33 @@ fn added_paths(file: &Path, text: &str) -> Vec<PathBuf> {
     if !text.contains("sys.path") {
         return Vec::new();
     }
-    let pieces =
-        text.lines().filter(|line| line.contains("sys.path")).flat_map(|line| line.split(['"', '\'']));
-    let absolute = pieces.filter(|path| path.starts_with('/')).map(PathBuf::from);
-    surroundings(parent(file)).map(Path::to_owned).chain(absolute).collect()
+    let pieces = text
+        .lines()
+        .filter(|line| line.contains("sys.path"))
+        .flat_map(|line| line.split(['"', '\'']));
+    let absolute = pieces
+        .filter(|path| path.starts_with('/'))
+        .map(PathBuf::from);
+    surroundings(parent(file))
+        .map(Path::to_owned)
+        .chain(absolute)
+        .collect()
 }
 
 /// Lists the modules of the imported packages that npm has linked from the user's workspace.
 fn workspace_modules(file: &Path, words: &BTreeSet<String>, language: Language) -> Vec<PathBuf> {
-    let installed = surroundings(parent(file)).flat_map(|above| listing::paths(&above.join("node_modules")));
-    let packages = installed
-        .flat_map(|path| if stem(&path).starts_with('@') { listing::paths(&path) } else { vec![path] });
-    let own = packages.filter(|path| words.contains(&stem(path))).filter_map(|path| path.canonicalize().ok());
+    let installed =
+        surroundings(parent(file)).flat_map(|above| listing::paths(&above.join("node_modules")));
+    let packages = installed.flat_map(|path| {
+        if stem(&path).starts_with('@') {
+            listing::paths(&path)
+        } else {
+            vec![path]
+        }
+    });
+    let own = packages
+        .filter(|path| words.contains(&stem(path)))
+        .filter_map(|path| path.canonicalize().ok());
     own.filter(|path| !path.iter().any(|part| part == "node_modules"))
         .flat_map(|path| modules(&path, language))
         .collect()
@@ -191,30 +255,48 @@ impl Toolchain for Script {
                 .iter()
                 .any(|word| is_among("test tests conftest", word))
         };
-        let is_script = |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !is_test(file);
+        let is_script =
+            |file: &&PathBuf| language(file).is_some_and(Language::is_script) && !is_test(file);
         let scripts: Vec<&PathBuf> = files.iter().filter(is_script).collect();
         let modules = Modules::new(scripts.iter().copied().cloned());
-        let imports: HashMap<&Path, Vec<PathBuf>> =
-            scripts.iter().map(|file| (file.as_path(), modules.imported_by(file))).collect();
+        let imports: HashMap<&Path, Vec<PathBuf>> = scripts
+            .iter()
+            .map(|file| (file.as_path(), modules.imported_by(file)))
+            .collect();
         let manifests = files.iter().filter(|file| file.ends_with("pyproject.toml"));
-        let entries: Vec<PathBuf> =
-            manifests.flat_map(|file| start::entry_points(parent(file))).map(|entry| entry.file).collect();
+        let entries: Vec<PathBuf> = manifests
+            .flat_map(|file| start::entry_points(parent(file)))
+            .map(|entry| entry.file)
+            .collect();
         let mains = || {
-            scripts.iter().copied().filter(|file| !file.ends_with("__init__.py") || entries.contains(file))
+            scripts
+                .iter()
+                .copied()
+                .filter(|file| !file.ends_with("__init__.py") || entries.contains(file))
         };
         let reached = |file: &Path| imports::closure(file, |file| imports[file].clone());
-        let imported: BTreeSet<PathBuf> = mains().flat_map(|file| reached(file).split_off(1)).collect();
+        let imported: BTreeSet<PathBuf> = mains()
+            .flat_map(|file| reached(file).split_off(1))
+            .collect();
         let speaks = |file: &&PathBuf| {
             let text = read(file);
-            ["init_ok", "msg_id", "import maelstrom", "from maelstrom"].iter().any(|word| text.contains(word))
+            ["init_ok", "msg_id", "import maelstrom", "from maelstrom"]
+                .iter()
+                .any(|word| text.contains(word))
         };
         let speakers: BTreeSet<&PathBuf> = scripts.iter().copied().filter(speaks).collect();
-        let nodes = || mains().filter(|file| reached(file).iter().any(|module| speakers.contains(module)));
-        let mut programs: Vec<PathBuf> = nodes().filter(|file| !imported.contains(*file)).cloned().collect();
+        let nodes =
+            || mains().filter(|file| reached(file).iter().any(|module| speakers.contains(module)));
+        let mut programs: Vec<PathBuf> = nodes()
+            .filter(|file| !imported.contains(*file))
+            .cloned()
+            .collect();
         if programs.is_empty() {
             // In a package, `__init__.py` may import them all.
             programs.extend(
-                nodes().filter(|file| entries.contains(file) || read(file).contains("__main__")).cloned(),
+                nodes()
+                    .filter(|file| entries.contains(file) || read(file).contains("__main__"))
+                    .cloned(),
             );
         }
         programs.extend(files.iter().filter(|file| is_other_script(file)).cloned());
@@ -225,8 +307,14 @@ impl Toolchain for Script {
     }
 
     fn build(&self, build: &Build<'_>) -> anyhow::Result<Option<u32>> {
-        let (copy, name) =
-            (if build.in_place { "/".into() } else { build.copy() }, path_variable(self.language));
+        let (copy, name) = (
+            if build.in_place {
+                "/".into()
+            } else {
+                build.copy()
+            },
+            path_variable(self.language),
+        );
         // Python would write bytecode beside the user's modules.
         let mut prelude = "export PYTHONDONTWRITEBYTECODE=1\n".to_owned();
         let mut search = |folder: &Path| prelude += &format!("own=$own{}:\n", shell::path(folder));
@@ -235,16 +323,23 @@ impl Toolchain for Script {
         }
         let path_of_python = self.installed.search_path(&copy);
         if !build.in_place {
-            build.project.snapshot.write(&copy, &build.edited, Times::Kept)?;
+            build
+                .project
+                .snapshot
+                .write(&copy, &build.edited, Times::Kept)?;
             // --node-env may set the variable too.
-            prelude +=
-                &format!("IFS=:; for folder in ${name}; do own=$own{}$folder:; done\n", shell::path(&copy));
+            prelude += &format!(
+                "IFS=:; for folder in ${name}; do own=$own{}$folder:; done\n",
+                shell::path(&copy)
+            );
         }
         let prelude = format!(
             "own=\n{prelude}own=$own${{{name}:+${name}:}}{path_of_python}; export {name}=\"${{own%:}}\"\n"
         );
-        let arguments =
-            self.as_module.clone().unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
+        let arguments = self
+            .as_module
+            .clone()
+            .unwrap_or_else(|| vec![within(&copy, &self.script).display().to_string()]);
         build
             .write_launcher(
                 &prelude,
@@ -262,17 +357,31 @@ impl Toolchain for Script {
     }
 
     fn needs(&self) -> Needs {
-        Needs { program: self.interpreter[0].rsplit('/').next().map(str::to_owned), ..Needs::default() }
+        Needs {
+            program: self.interpreter[0].rsplit('/').next().map(str::to_owned),
+            ..Needs::default()
+        }
     }
 
     fn released_inputs(&self, project: &Project) -> anyhow::Result<[Vec<PathBuf>; 2]> {
         let mut inputs = tree::walk(
-            project.folder.ancestors().take(4).find(|above| is_root(above)).unwrap_or(&project.folder),
+            project
+                .folder
+                .ancestors()
+                .take(4)
+                .find(|above| is_root(above))
+                .unwrap_or(&project.folder),
         )?;
         inputs.retain(|file| file.metadata().is_ok_and(|file| file.len() < 1 << 20));
         let modules = Modules::new(
-            inputs.iter().filter(|file| Language::from_path(file) == Some(self.language)).cloned(),
+            inputs
+                .iter()
+                .filter(|file| Language::from_path(file) == Some(self.language))
+                .cloned(),
         );
-        Ok([imports::closure(&self.script, |file| modules.imported_by(file)), inputs])
+        Ok([
+            imports::closure(&self.script, |file| modules.imported_by(file)),
+            inputs,
+        ])
     }
 }

@@ -25,7 +25,10 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
     if words.first().is_some_and(|first| first.ends_with("/env")) {
         let program = 1 + usize::from(words.get(1).is_some_and(|flag| flag == "-S"));
         // `env` stays if it has more to do than to search PATH.
-        if words.get(program).is_some_and(|name| !name.contains('=') && !name.starts_with('-')) {
+        if words
+            .get(program)
+            .is_some_and(|name| !name.contains('=') && !name.starts_with('-'))
+        {
             words.drain(..program);
         }
     }
@@ -34,27 +37,38 @@ pub(super) fn interpreter(script: &Path, language: Language) -> anyhow::Result<V
             .ancestors()
             .take_while(|above| *above == parent(script) || !is_shared(above))
             .flat_map(|above| names.iter().map(|name| above.join(name)));
-        paths.find(|path| is_executable(path)).map(|path| path.display().to_string())
+        paths
+            .find(|path| is_executable(path))
+            .map(|path| path.display().to_string())
     };
     let exists = |program: &str| {
-        if program.contains('/') { is_executable(Path::new(program)) } else { on_path(program).is_some() }
+        if program.contains('/') {
+            is_executable(Path::new(program))
+        } else {
+            on_path(program).is_some()
+        }
     };
     let named = (!words.is_empty()).then(|| words.remove(0));
     // The author's own Python or Node.js may be missing on this machine.
     let named = named.filter(|program| {
         let name = program.rsplit('/').next().unwrap_or_default();
-        let is_plain = ["python", "python3", "node"].contains(&program.trim_start_matches("/usr/bin/"));
+        let is_plain =
+            ["python", "python3", "node"].contains(&program.trim_start_matches("/usr/bin/"));
         !is_plain && (exists(program) || !name.starts_with("python") && name != "node")
     });
-    let is_typescript = script.extension().is_some_and(|extension| extension == "ts" || extension == "mts");
+    let is_typescript = script
+        .extension()
+        .is_some_and(|extension| extension == "ts" || extension == "mts");
     let program = match (named, language) {
         (Some(name), _) => Some(installed(&[&format!("node_modules/.bin/{name}")]).unwrap_or(name)),
         (None, Language::Python) => {
             installed(&[".venv/bin/python", "venv/bin/python"]).or(Some("python3".to_owned()))
         }
-        (None, Language::JavaScript) => installed(&["node_modules/.bin/tsx", "node_modules/.bin/ts-node"])
-            .filter(|_| is_typescript)
-            .or(Some("node".to_owned())),
+        (None, Language::JavaScript) => {
+            installed(&["node_modules/.bin/tsx", "node_modules/.bin/ts-node"])
+                .filter(|_| is_typescript)
+                .or(Some("node".to_owned()))
+        }
         (None, _) => None,
     };
     let program = program.with_context(|| unknown_language(script))?;
@@ -73,7 +87,13 @@ pub(super) fn prepared(interpreter: &[String], script: &Path) -> anyhow::Result<
         return Ok(interpreter.to_vec());
     }
     let uv = |arguments: &[&str]| {
-        output(Command::new(&interpreter[0]).args(arguments).arg("--script").arg(script), None)
+        output(
+            Command::new(&interpreter[0])
+                .args(arguments)
+                .arg("--script")
+                .arg(script),
+            None,
+        )
     };
     uv(&["sync"])?;
     Ok(vec![uv(&["python", "find"])?.trim().to_owned()])
@@ -100,16 +120,26 @@ pub(super) fn entry_points(project: &Path) -> Vec<EntryPoint> {
     let Ok(manifest) = toml::from_str::<toml::Value>(&read(&project.join("pyproject.toml"))) else {
         return Vec::new();
     };
-    let tables = [manifest.get("project"), manifest.get("tool").and_then(|tool| tool.get("poetry"))];
+    let tables = [
+        manifest.get("project"),
+        manifest.get("tool").and_then(|tool| tool.get("poetry")),
+    ];
     let entry = |target: &toml::Value| {
         let (module, function) = target.as_str()?.split_once(':')?;
-        [project.to_owned(), project.join("src")].into_iter().find_map(|base| {
-            let path = base.join(module.replace('.', "/"));
-            let file = [path.with_extension("py"), path.join("__init__.py")]
-                .into_iter()
-                .find(|file| file.is_file())?;
-            Some(EntryPoint { file, base, module: module.to_owned(), function: function.to_owned() })
-        })
+        [project.to_owned(), project.join("src")]
+            .into_iter()
+            .find_map(|base| {
+                let path = base.join(module.replace('.', "/"));
+                let file = [path.with_extension("py"), path.join("__init__.py")]
+                    .into_iter()
+                    .find(|file| file.is_file())?;
+                Some(EntryPoint {
+                    file,
+                    base,
+                    module: module.to_owned(),
+                    function: function.to_owned(),
+                })
+            })
     };
     tables
         .into_iter()
@@ -129,9 +159,17 @@ pub(super) fn as_module(script: &Path) -> anyhow::Result<Option<(PathBuf, Vec<St
     entries.dedup_by(|a, b| a.function == b.function);
     match &entries[..] {
         [] => {}
-        [EntryPoint { base, module, function, .. }] => {
-            let call =
-                format!("import importlib, sys; sys.exit(importlib.import_module({module:?}).{function}())");
+        [
+            EntryPoint {
+                base,
+                module,
+                function,
+                ..
+            },
+        ] => {
+            let call = format!(
+                "import importlib, sys; sys.exit(importlib.import_module({module:?}).{function}())"
+            );
             return Ok(Some((base.clone(), vec!["-c".to_owned(), call])));
         }
         _ => bail!(UsageError::new(format!(
@@ -140,16 +178,32 @@ pub(super) fn as_module(script: &Path) -> anyhow::Result<Option<(PathBuf, Vec<St
         ))),
     }
     let dots = |line: &str| {
-        Some(line.trim_start().strip_prefix("from ")?.bytes().take_while(|byte| *byte == b'.').count())
+        Some(
+            line.trim_start()
+                .strip_prefix("from ")?
+                .bytes()
+                .take_while(|byte| *byte == b'.')
+                .count(),
+        )
     };
     let climbed = text.lines().filter_map(dots).max().unwrap_or_default();
-    let depth =
-        folder.ancestors().take_while(|above| above.join("__init__.py").exists()).count().max(climbed);
-    let Some(base) = folder.ancestors().nth(depth).filter(|_| depth > 0) else { return Ok(None) };
-    let module = script.strip_prefix(base)?.with_extension("").to_string_lossy().replace('/', ".");
+    let depth = folder
+        .ancestors()
+        .take_while(|above| above.join("__init__.py").exists())
+        .count()
+        .max(climbed);
+    let Some(base) = folder.ancestors().nth(depth).filter(|_| depth > 0) else {
+        return Ok(None);
+    };
+    let module = script
+        .strip_prefix(base)?
+        .with_extension("")
+        .to_string_lossy()
+        .replace('/', ".");
     // A script can lie beside an `__init__.py`, and yet import its neighbours by their bare names.
     let package = module.split('.').next().unwrap_or_default();
     let is_of_package = climbed > 0
-        || super::imports::words(script).contains(package) && !folder.join(format!("{package}.py")).exists();
+        || super::imports::words(script).contains(package)
+            && !folder.join(format!("{package}.py")).exists();
     Ok(is_of_package.then(|| (base.to_owned(), vec!["-m".to_owned(), module])))
 }

@@ -15,7 +15,10 @@ pub fn expected(assessed: &Assessed) -> String {
     let metrics = || Metric::LIMITED.into_iter();
     let is_wide = |metric| {
         let predicted = assessed.predicted(metric);
-        predicted.is_some_and(|one| one.margin.is_some_and(|margin| margin > MAX_RELATIVE_MARGIN * one.mean))
+        predicted.is_some_and(|one| {
+            one.margin
+                .is_some_and(|margin| margin > MAX_RELATIVE_MARGIN * one.mean)
+        })
     };
     let show_margins = !metrics().any(is_wide);
     let metrics = metrics().filter_map(|metric| {

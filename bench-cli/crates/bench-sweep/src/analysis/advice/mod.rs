@@ -17,8 +17,10 @@ use next_sweep::next_sweep;
 pub const FEWEST_MESSAGES: &str = "fewest messages";
 
 /// The metrics that a recommendation can minimise, each with its label.
-pub(crate) const AIMS: [(Metric, &str); 2] =
-    [(Metric::MsgsPerOp, FEWEST_MESSAGES), (Metric::Max, "lowest latency")];
+pub(crate) const AIMS: [(Metric, &str); 2] = [
+    (Metric::MsgsPerOp, FEWEST_MESSAGES),
+    (Metric::Max, "lowest latency"),
+];
 
 /// A configuration that a sweep recommends.
 #[derive(Clone, Debug, PartialEq)]
@@ -46,36 +48,60 @@ pub struct Advice {
 impl Advice {
     /// Assesses every timeout of every series, and suggests follow-up sweeps.
     pub fn on(series: &[Series<'_>], limits: Limits) -> Advice {
-        let assessed = series.iter().flat_map(|series| assess(series, &limits)).collect();
+        let assessed = series
+            .iter()
+            .flat_map(|series| assess(series, &limits))
+            .collect();
         Advice::from_assessed(series, limits, assessed)
     }
 
     /// Suggests follow-up sweeps for `series`, whose configurations are `assessed` already.
-    pub(super) fn from_assessed(series: &[Series<'_>], limits: Limits, assessed: Vec<Assessed>) -> Advice {
-        let mut advice = Advice { limits, assessed, next: Vec::new() };
+    pub(super) fn from_assessed(
+        series: &[Series<'_>],
+        limits: Limits,
+        assessed: Vec<Assessed>,
+    ) -> Advice {
+        let mut advice = Advice {
+            limits,
+            assessed,
+            next: Vec::new(),
+        };
         // Suggest sweeps only if the x axis is the batch timeout. For other parameters, we do not know in
         // which direction the metrics change.
-        if series.iter().any(|series| series.axis != Parameter::BatchTimeout) {
+        if series
+            .iter()
+            .any(|series| series.axis != Parameter::BatchTimeout)
+        {
             return advice;
         }
-        let best = advice.best(Metric::MsgsPerOp).map(|best| best.series.clone());
+        let best = advice
+            .best(Metric::MsgsPerOp)
+            .map(|best| best.series.clone());
         let by_series = advice.assessed.chunk_by(|a, b| a.series == b.series);
-        let promising =
-            by_series.filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
-        advice.next = promising.filter_map(|assessed| next_sweep(assessed, &limits)).collect();
+        let promising = by_series
+            .filter(|assessed| best.as_ref().is_none_or(|best| *best == assessed[0].series));
+        advice.next = promising
+            .filter_map(|assessed| next_sweep(assessed, &limits))
+            .collect();
         advice
     }
 
     /// Returns the configurations that reliably meet the limits.
     pub fn meeting(&self) -> impl Iterator<Item = &Assessed> {
-        self.assessed.iter().filter(|assessed| assessed.verdict == Verdict::Pass)
+        self.assessed
+            .iter()
+            .filter(|assessed| assessed.verdict == Verdict::Pass)
     }
 
     /// Returns two passing configurations: the one with the fewest messages and the one with the lowest
     /// maximum latency. Empty if none passes.
     pub fn recommended(&self) -> Vec<BestConfiguration> {
         let best = |(metric, aim)| {
-            Some(BestConfiguration { limits: self.limits, aim, assessed: self.best(metric)?.clone() })
+            Some(BestConfiguration {
+                limits: self.limits,
+                aim,
+                assessed: self.best(metric)?.clone(),
+            })
         };
         AIMS.into_iter().filter_map(best).collect()
     }
@@ -83,12 +109,16 @@ impl Advice {
     /// Returns the passing configuration with the lowest mean of `metric`. Among those whose messages differ only by
     /// noise, it returns the one with the lowest latency.
     pub fn best(&self, metric: Metric) -> Option<&Assessed> {
-        let lowest = self.meeting().min_by(|a, b| a.mean(metric).total_cmp(&b.mean(metric)))?;
+        let lowest = self
+            .meeting()
+            .min_by(|a, b| a.mean(metric).total_cmp(&b.mean(metric)))?;
         if metric != Metric::MsgsPerOp {
             return Some(lowest);
         }
         let latency = |one: &Assessed| one.mean(Metric::P50) + one.mean(Metric::Max);
-        let tied = self.meeting().filter(|one| !lowest.has_fewer_messages_than(one));
+        let tied = self
+            .meeting()
+            .filter(|one| !lowest.has_fewer_messages_than(one));
         tied.min_by(|a, b| latency(a).total_cmp(&latency(b)))
     }
 
@@ -100,7 +130,10 @@ impl Advice {
         let open = self.assessed.iter().filter(|one| {
             one.verdict == Verdict::Unclear
                 && one.mean(metric) < bar
-                && one.runs(series).iter().all(|record| self.limits.are_met_by(record))
+                && one
+                    .runs(series)
+                    .iter()
+                    .all(|record| self.limits.are_met_by(record))
         });
         open.min_by(|a, b| a.mean(metric).total_cmp(&b.mean(metric)))
     }
@@ -121,7 +154,10 @@ mod tests {
             with_max(timeout, repetition, (200 + timeout) * percent / 100)
         };
         let scatter = [(1, 98), (2, 100), (3, 102)];
-        timeouts.iter().flat_map(|&timeout| scatter.map(|sample| run(timeout, sample))).collect()
+        timeouts
+            .iter()
+            .flat_map(|&timeout| scatter.map(|sample| run(timeout, sample)))
+            .collect()
     }
 
     fn advice(records: &[RunRecord]) -> Advice {
@@ -129,7 +165,11 @@ mod tests {
     }
 
     fn verdicts(advice: &Advice) -> Vec<(u64, Verdict)> {
-        advice.assessed.iter().map(|assessed| (assessed.timeout_ms(), assessed.verdict)).collect()
+        advice
+            .assessed
+            .iter()
+            .map(|assessed| (assessed.timeout_ms(), assessed.verdict))
+            .collect()
     }
 
     #[test]
@@ -138,7 +178,12 @@ mod tests {
         // 3d: max < 600 ms. At 380 ms all runs are below the limit, but the prediction interval is not.
         assert_eq!(
             verdicts(&advice),
-            [(100, Verdict::Pass), (300, Verdict::Pass), (380, Verdict::Unclear), (800, Verdict::Fail)]
+            [
+                (100, Verdict::Pass),
+                (300, Verdict::Pass),
+                (380, Verdict::Unclear),
+                (800, Verdict::Fail)
+            ]
         );
         let max = advice.assessed[1].predicted(Metric::Max).unwrap();
         // R: 500 * qt(1 - 0.05/3, 6) * 0.02 * sqrt(1 + 1/3), less the rounding to whole milliseconds
@@ -150,10 +195,21 @@ mod tests {
     fn the_next_timeouts_are_unclear_or_next_to_an_end() {
         let next = advice(&records(&[100, 300, 380, 800])).next;
         assert_eq!(next[0].timeouts_ms, [320, 340, 360, 380]);
-        assert!(advice(&records(&[100, 110, 800])).next[0].timeouts_ms.iter().all(|timeout| *timeout > 110));
+        assert!(
+            advice(&records(&[100, 110, 800])).next[0]
+                .timeouts_ms
+                .iter()
+                .all(|timeout| *timeout > 110)
+        );
         // The maximum reaches 600 ms at a timeout of 400 ms.
         let next = advice(&records(&[100, 200, 1600])).next;
-        assert!(next[0].timeouts_ms.iter().all(|timeout| (201..400).contains(timeout)), "{next:?}");
+        assert!(
+            next[0]
+                .timeouts_ms
+                .iter()
+                .all(|timeout| (201..400).contains(timeout)),
+            "{next:?}"
+        );
         assert_eq!(between(100, 104), [101, 102, 103]);
         assert_eq!(between(0, 1), Vec::<u64>::new());
         assert_eq!(between(400, 800), [500, 600, 700]);
@@ -161,18 +217,32 @@ mod tests {
 
     #[test]
     fn better_timeouts_may_be_beyond_the_measured_ones() {
-        let own = |timeouts: &[u64], limit: Limits| Advice::on(&Series::group(&records(timeouts)), limit);
+        let own =
+            |timeouts: &[u64], limit: Limits| Advice::on(&Series::group(&records(timeouts)), limit);
         let next = |advice: &Advice| {
-            advice.next.iter().flat_map(|next| next.timeouts_ms.clone()).collect::<Vec<_>>()
+            advice
+                .next
+                .iter()
+                .flat_map(|next| next.timeouts_ms.clone())
+                .collect::<Vec<_>>()
         };
         let of_3e = || Limits::CHALLENGES[1];
         assert_eq!(next(&own(&[200, 400, 600], of_3e())), [750, 900, 1200]);
-        let below = |ms: u64| Limits { max: Some(Duration::from_millis(ms)), ..Limits::default() };
-        assert_eq!(next(&own(&[700, 800], below(300))), [50, 100, 150, 200, 250]);
+        let below = |ms: u64| Limits {
+            max: Some(Duration::from_millis(ms)),
+            ..Limits::default()
+        };
+        assert_eq!(
+            next(&own(&[700, 800], below(300))),
+            [50, 100, 150, 200, 250]
+        );
         // No timeout of 2 s keeps the latency below 2 s.
         assert_eq!(next(&own(&[400, 1600], below(2000))), [1700, 1800, 1900]);
         // Without a latency limit, a longer timeout is always better, so there is nothing to suggest.
-        let messages = Limits { msgs_per_op: Some(9.0), ..Limits::default() };
+        let messages = Limits {
+            msgs_per_op: Some(9.0),
+            ..Limits::default()
+        };
         assert!(next(&own(&[200, 400], messages)).is_empty());
     }
 
@@ -180,9 +250,16 @@ mod tests {
     fn a_failed_run_is_a_miss_and_a_single_run_no_proof() {
         let mut records = records(&[100, 200]);
         records[5].measured.status = Status::LostValues;
-        assert_eq!(verdicts(&advice(&records)), [(100, Verdict::Pass), (200, Verdict::Fail)]);
+        assert_eq!(
+            verdicts(&advice(&records)),
+            [(100, Verdict::Pass), (200, Verdict::Fail)]
+        );
         let single: Vec<RunRecord> = records.iter().step_by(3).cloned().collect();
-        assert!(verdicts(&advice(&single)).iter().all(|(_, verdict)| *verdict == Verdict::Unclear));
+        assert!(
+            verdicts(&advice(&single))
+                .iter()
+                .all(|(_, verdict)| *verdict == Verdict::Unclear)
+        );
     }
 
     #[test]
@@ -193,25 +270,44 @@ mod tests {
             .into_iter()
             .flat_map(|timeout| (1..=25).map(move |repetition| (timeout, repetition)))
             .map(|(timeout, repetition)| {
-                with_max(timeout, repetition, 100 + timeout + u64::from(repetition % 3))
-                    .with(|record| record.stable_mut().p50 = Duration::from_millis(200))
+                with_max(
+                    timeout,
+                    repetition,
+                    100 + timeout + u64::from(repetition % 3),
+                )
+                .with(|record| record.stable_mut().p50 = Duration::from_millis(200))
             })
             .collect();
         records[30].stable_mut().max = Duration::from_millis(601);
         records[40].stable_mut().max = Duration::from_millis(603);
         let all = verdicts(&advice(&records));
-        assert_eq!(all, [(300, Verdict::Pass), (350, Verdict::Unclear), (400, Verdict::Pass)]);
+        assert_eq!(
+            all,
+            [
+                (300, Verdict::Pass),
+                (350, Verdict::Unclear),
+                (400, Verdict::Pass)
+            ]
+        );
     }
 
     #[test]
     fn ten_runs_have_a_verdict_of_their_own() {
         // At 400 ms the maximum scatters from 200 to 1000 ms.
-        let max =
-            |timeout, run| if timeout == 400 { 200 + 100 * u64::from(run) } else { 500 + u64::from(run % 3) };
+        let max = |timeout, run| {
+            if timeout == 400 {
+                200 + 100 * u64::from(run)
+            } else {
+                500 + u64::from(run % 3)
+            }
+        };
         let advice = |runs: u32| {
-            let runs = [200, 400].into_iter().flat_map(|timeout| (1..=runs).map(move |run| (timeout, run)));
-            let records: Vec<RunRecord> =
-                runs.map(|(timeout, run)| with_max(timeout, run, max(timeout, run))).collect();
+            let runs = [200, 400]
+                .into_iter()
+                .flat_map(|timeout| (1..=runs).map(move |run| (timeout, run)));
+            let records: Vec<RunRecord> = runs
+                .map(|(timeout, run)| with_max(timeout, run, max(timeout, run)))
+                .collect();
             verdicts(&self::advice(&records))[0].1
         };
         assert_eq!((advice(8), advice(10)), (Verdict::Unclear, Verdict::Pass));
@@ -225,7 +321,10 @@ mod tests {
             let runs: Vec<RunRecord> = (1..=runs).map(|run| with_max(200, run, max(run))).collect();
             verdicts(&advice(&runs))[0].1
         };
-        assert_eq!((verdict(18), verdict(19)), (Verdict::Unclear, Verdict::Pass));
+        assert_eq!(
+            (verdict(18), verdict(19)),
+            (Verdict::Unclear, Verdict::Pass)
+        );
     }
 
     #[test]
@@ -251,8 +350,13 @@ mod tests {
             .flat_map(|timeout| [1, 2, 3].map(|repetition| (timeout, repetition)))
             .map(|(timeout, repetition)| with_max(timeout, repetition, max(timeout, repetition)))
             .collect();
-        let margin =
-            |index: usize| advice(&records).assessed[index].predicted(Metric::Max).unwrap().margin.unwrap();
+        let margin = |index: usize| {
+            advice(&records).assessed[index]
+                .predicted(Metric::Max)
+                .unwrap()
+                .margin
+                .unwrap()
+        };
         // R: sd(c(380, 420, 420)) * qt(1 - 0.05/3, 6) * sqrt(1 + 1/3)
         assert!((margin(1) - 73.26).abs() < 0.05, "{}", margin(1));
         assert!(margin(0) < margin(1));
@@ -271,7 +375,8 @@ mod tests {
     fn fewest_messages_and_lowest_latency_differ() {
         let mut records = records(&[100, 200, 300]);
         for record in &mut records {
-            record.metrics_mut().msgs_per_op = Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
+            record.metrics_mut().msgs_per_op =
+                Some(300.0 / record.batch_timeout_ms().unwrap() as f64);
         }
         let advice = advice(&records);
         assert_eq!(advice.best(Metric::MsgsPerOp).unwrap().timeout_ms(), 300);
@@ -283,18 +388,29 @@ mod tests {
         let zeros = [1, 2, 3].map(|repetition| with_max(0, repetition, 0));
         assert_eq!(verdicts(&advice(&zeros)), [(0, Verdict::Pass)]);
         let both = [zeros.to_vec(), records(&[100])].concat();
-        assert_eq!(verdicts(&advice(&both)), [(0, Verdict::Pass), (100, Verdict::Pass)]);
+        assert_eq!(
+            verdicts(&advice(&both)),
+            [(0, Verdict::Pass), (100, Verdict::Pass)]
+        );
     }
 
     #[test]
     fn a_tie_in_messages_goes_to_the_lower_latency_and_an_unclear_saving_is_named() {
         let mut records = records(&[100, 300, 380]);
-        for (record, messages) in records.iter_mut().zip([2.60, 2.66, 2.72, 2.56, 2.62, 2.68, 1.5, 1.5, 1.6])
+        for (record, messages) in records
+            .iter_mut()
+            .zip([2.60, 2.66, 2.72, 2.56, 2.62, 2.68, 1.5, 1.5, 1.6])
         {
             record.metrics_mut().msgs_per_op = Some(messages);
         }
         let (series, advice) = (Series::group(&records), advice(&records));
         assert_eq!(advice.best(Metric::MsgsPerOp).unwrap().timeout_ms(), 100);
-        assert_eq!(advice.contender(&series, Metric::MsgsPerOp).unwrap().timeout_ms(), 380);
+        assert_eq!(
+            advice
+                .contender(&series, Metric::MsgsPerOp)
+                .unwrap()
+                .timeout_ms(),
+            380
+        );
     }
 }

@@ -31,7 +31,9 @@ fn is_wide(low: u64, high: u64) -> bool {
 /// the passing range, and some outside the measured range. The ends of the passing range matter because the
 /// best timeouts are there: longer timeouts mean fewer messages but higher latencies.
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
-    let unclear = assessed.iter().filter(|assessed| assessed.verdict == Verdict::Unclear);
+    let unclear = assessed
+        .iter()
+        .filter(|assessed| assessed.verdict == Verdict::Unclear);
     let mut timeouts: Vec<u64> = unclear.map(|assessed| assessed.timeout_ms()).collect();
     timeouts.extend([shorter(assessed, limits), longer(assessed, limits)].concat());
     for pair in assessed.windows(2) {
@@ -45,7 +47,11 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
     timeouts.sort_unstable();
     timeouts.dedup();
     let series = assessed.first()?.series.clone();
-    (!timeouts.is_empty()).then_some(NextSweep { series, timeouts_ms: timeouts, repetitions: REPETITIONS })
+    (!timeouts.is_empty()).then_some(NextSweep {
+        series,
+        timeouts_ms: timeouts,
+        repetitions: REPETITIONS,
+    })
 }
 
 /// Interpolates the timeout at which a latency first reaches its limit, between a timeout that passes and a
@@ -55,9 +61,15 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
         return None;
     }
     let (low, high) = (passing.timeout_ms() as f64, failing.timeout_ms() as f64);
-    let latencies = limits.bounds().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+    let latencies = limits
+        .bounds()
+        .into_iter()
+        .filter(|(metric, _)| *metric != Metric::MsgsPerOp);
     let crossings = latencies.filter_map(|(metric, limit)| {
-        let (below, above) = (passing.predicted(metric)?.mean, failing.predicted(metric)?.mean);
+        let (below, above) = (
+            passing.predicted(metric)?.mean,
+            failing.predicted(metric)?.mean,
+        );
         (below < limit && limit < above)
             .then(|| (low + (high - low) * (limit - below) / (above - below)) as u64)
     });
@@ -67,7 +79,10 @@ fn crossing(passing: &Assessed, failing: &Assessed, limits: &Limits) -> Option<u
 /// Suggests longer timeouts if the longest measured one passes. Suggests none without a latency limit, since
 /// longer is then always better.
 fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
-    let longest = assessed.last().filter(|last| last.verdict == Verdict::Pass).map(|last| last.timeout_ms());
+    let longest = assessed
+        .last()
+        .filter(|last| last.verdict == Verdict::Pass)
+        .map(|last| last.timeout_ms());
     match longest.zip(limits.timeout_bound_ms()) {
         Some((longest @ 1.., bound)) if 2 * longest < bound => {
             vec![longest + longest / 4, longest + longest / 2, 2 * longest]
@@ -80,13 +95,24 @@ fn longer(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
 /// Suggests shorter timeouts if even the shortest measured one misses a latency limit.
 fn shorter(assessed: &[Assessed], limits: &Limits) -> Vec<u64> {
     let is_slow = |shortest: &&Assessed| {
-        let mut latencies = limits.bounds().into_iter().filter(|(metric, _)| *metric != Metric::MsgsPerOp);
+        let mut latencies = limits
+            .bounds()
+            .into_iter()
+            .filter(|(metric, _)| *metric != Metric::MsgsPerOp);
         latencies.any(|(metric, limit)| {
-            shortest.predicted(metric).is_some_and(|predicted| predicted.mean >= limit)
+            shortest
+                .predicted(metric)
+                .is_some_and(|predicted| predicted.mean >= limit)
         })
     };
-    let shortest = assessed.first().filter(is_slow).map_or(0, Assessed::timeout_ms);
-    between(0, shortest.min(limits.timeout_bound_ms().unwrap_or(shortest)))
+    let shortest = assessed
+        .first()
+        .filter(is_slow)
+        .map_or(0, Assessed::timeout_ms);
+    between(
+        0,
+        shortest.min(limits.timeout_bound_ms().unwrap_or(shortest)),
+    )
 }
 
 /// Returns about three round numbers strictly between `low` and `high`.

@@ -106,14 +106,17 @@ impl Assessed {
 
     /// Returns the mean of a metric, or infinity if no run has it.
     pub(super) fn mean(&self, metric: Metric) -> f64 {
-        self.predicted(metric).map_or(f64::INFINITY, |predicted| predicted.mean)
+        self.predicted(metric)
+            .map_or(f64::INFINITY, |predicted| predicted.mean)
     }
 
     /// Returns whether `other` has more messages, beyond the confidence interval of this configuration's mean.
     pub(super) fn has_fewer_messages_than(&self, other: &Assessed) -> bool {
         /// Two runs have so wide an interval that it would hide a real saving.
         const MAX_TIE: f64 = 0.03;
-        let Some(Predicted { mean, margin }) = self.predicted(Metric::MsgsPerOp) else { return false };
+        let Some(Predicted { mean, margin }) = self.predicted(Metric::MsgsPerOp) else {
+            return false;
+        };
         let noise = margin.unwrap_or_default() / (self.runs as f64 + 1.0).sqrt();
         other.mean(Metric::MsgsPerOp) > mean + noise.min(MAX_TIE * mean)
     }
@@ -138,16 +141,29 @@ pub fn assess(series: &Series<'_>, limits: &Limits) -> Vec<Assessed> {
     let predictors = predictors(series, limits);
     let samples = Metric::ALL.map(|metric| Sample::new(metric.def(), &predictors));
     let bounds = limits.goal().bounds;
-    let limited: Vec<(Sample, f64)> =
-        bounds.iter().map(|&(metric, limit)| (Sample::new(metric, &predictors), limit)).collect();
+    let limited: Vec<(Sample, f64)> = bounds
+        .iter()
+        .map(|&(metric, limit)| (Sample::new(metric, &predictors), limit))
+        .collect();
     let tail = (1.0 - CONFIDENCE) / limited.len().max(2) as f64;
     let mut assessed = Vec::new();
     for Point { x, label, runs, .. } in series.by_x() {
         let figures = samples.each_ref().map(|sample| sample.predict(x, tail));
-        let by_metric = limited.iter().map(|(sample, limit)| next_run(sample.predict(x, tail), *limit));
+        let by_metric = limited
+            .iter()
+            .map(|(sample, limit)| next_run(sample.predict(x, tail), *limit));
         let next_run = by_metric.max().unwrap_or(NextRun::Within);
-        let verdict = Judge::default().judge(limits, &series.at(x).collect::<Vec<_>>(), next_run).verdict();
-        assessed.push(Assessed { series: series.name.clone(), x, label, runs, verdict, figures });
+        let verdict = Judge::default()
+            .judge(limits, &series.at(x).collect::<Vec<_>>(), next_run)
+            .verdict();
+        assessed.push(Assessed {
+            series: series.name.clone(),
+            x,
+            label,
+            runs,
+            verdict,
+            figures,
+        });
     }
     assessed
 }
@@ -157,9 +173,16 @@ fn predictors<'a>(series: &Series<'a>, limits: &Limits) -> Series<'a> {
     let mut records = Vec::new();
     for runs in series.records.chunk_by(|a, b| series.x(a) == series.x(b)) {
         let evidence = limits.evidence(runs.iter().copied());
-        records.extend(if evidence.is_empty() { runs.to_vec() } else { evidence });
+        records.extend(if evidence.is_empty() {
+            runs.to_vec()
+        } else {
+            evidence
+        });
     }
-    Series { records, ..series.clone() }
+    Series {
+        records,
+        ..series.clone()
+    }
 }
 
 /// The values of one metric along a series.
@@ -170,7 +193,10 @@ struct Sample {
 
 impl Sample {
     fn new(metric: &MetricDef, series: &Series<'_>) -> Sample {
-        Sample { groups: Groups::of(&series.values_of(metric)), resolution: metric.resolution }
+        Sample {
+            groups: Groups::of(&series.values_of(metric)),
+            resolution: metric.resolution,
+        }
     }
 
     fn predict(&self, x: f64, tail: f64) -> Option<Predicted> {
@@ -182,14 +208,23 @@ impl Sample {
 /// `resolution` is the step to which the metric is rounded. The noise is taken to be at least the rounding
 /// error, even if all repetitions are equal.
 fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<Predicted> {
-    let index = nearby.as_slice().iter().position(|group| group.x == timeout)?;
+    let index = nearby
+        .as_slice()
+        .iter()
+        .position(|group| group.x == timeout)?;
     let here = &nearby.as_slice()[index];
-    let nearby = if here.ys.len() < MIN_UNPOOLED_RUNS { nearby } else { &nearby.alone(index) };
+    let nearby = if here.ys.len() < MIN_UNPOOLED_RUNS {
+        nearby
+    } else {
+        &nearby.alone(index)
+    };
     let (mean, count) = (here.mean(), here.ys.len() as f64);
     let margin = nearby.relative_noise().map(|pooled| {
         let own = here.deviation().unwrap_or(0.0);
         let noise = own.max(mean * pooled).max(resolution / 12_f64.sqrt());
-        t_quantile(1.0 - tail, nearby.degrees_of_freedom() as f64) * noise * (1.0 + 1.0 / count).sqrt()
+        t_quantile(1.0 - tail, nearby.degrees_of_freedom() as f64)
+            * noise
+            * (1.0 + 1.0 / count).sqrt()
     });
     Some(Predicted { mean, margin })
 }
@@ -197,8 +232,14 @@ fn predict(nearby: &Groups, timeout: f64, tail: f64, resolution: f64) -> Option<
 fn next_run(predicted: Option<Predicted>, limit: f64) -> NextRun {
     match predicted {
         Some(Predicted { mean, margin: None }) if mean >= limit => NextRun::Beyond,
-        Some(Predicted { mean, margin: Some(margin) }) if mean + margin < limit => NextRun::Within,
-        Some(Predicted { mean, margin: Some(margin) }) if mean - margin >= limit => NextRun::Beyond,
+        Some(Predicted {
+            mean,
+            margin: Some(margin),
+        }) if mean + margin < limit => NextRun::Within,
+        Some(Predicted {
+            mean,
+            margin: Some(margin),
+        }) if mean - margin >= limit => NextRun::Beyond,
         _ => NextRun::Unknown,
     }
 }
@@ -210,7 +251,8 @@ mod tests {
     use crate::record::Status;
 
     fn verdict_with(max_ms: u64, runs: u32, change: fn(&mut RunRecord)) -> Verdict {
-        let mut records: Vec<RunRecord> = (1..=runs).map(|run| with_max(100, run, max_ms)).collect();
+        let mut records: Vec<RunRecord> =
+            (1..=runs).map(|run| with_max(100, run, max_ms)).collect();
         records.push(example(100, runs + 1).with(change));
         assess(&Series::group(&records)[0], &Limits::CHALLENGES[0])[0].verdict
     }
@@ -218,7 +260,10 @@ mod tests {
     #[test]
     fn a_run_that_says_nothing_about_the_node_neither_fails_nor_passes() {
         let killed = |record: &mut RunRecord| record.measured.status = Status::RunnerFailed;
-        assert_eq!([0, 3, 20].map(|runs| verdict_with(301, runs, killed)), [Verdict::Unclear; 3]);
+        assert_eq!(
+            [0, 3, 20].map(|runs| verdict_with(301, runs, killed)),
+            [Verdict::Unclear; 3]
+        );
         assert_eq!(verdict_with(700, 3, killed), Verdict::Fail);
     }
 
@@ -227,21 +272,34 @@ mod tests {
         let verdict = |records: &[RunRecord], limit| {
             assess(
                 &Series::group(records)[0],
-                &Limits::default().goal().with(MetricDef::BYTES_PER_OP, Some(limit)).into(),
+                &Limits::default()
+                    .goal()
+                    .with(MetricDef::BYTES_PER_OP, Some(limit))
+                    .into(),
             )[0]
             .verdict
         };
-        let records = [(1, 198.0), (2, 200.0), (3, 202.0)].map(|(run, bytes)| with_bytes(100, run, bytes));
+        let records =
+            [(1, 198.0), (2, 200.0), (3, 202.0)].map(|(run, bytes)| with_bytes(100, run, bytes));
         let verdicts = [250.0, 203.0, 198.0].map(|limit| verdict(&records, limit));
         assert_eq!(verdicts, [Verdict::Pass, Verdict::Unclear, Verdict::Fail]);
-        assert_eq!(verdict(&[example(100, 1), example(100, 2)], 250.0), Verdict::Unclear);
+        assert_eq!(
+            verdict(&[example(100, 1), example(100, 2)], 250.0),
+            Verdict::Unclear
+        );
     }
 
     #[test]
     fn a_missing_metric_is_never_a_pass() {
         let blank = |record: &mut RunRecord| record.metrics_mut().msgs_per_op = None;
-        assert_eq!([0, 3, 20].map(|runs| verdict_with(301, runs, blank)), [Verdict::Unclear; 3]);
-        assert_eq!(verdict_with(700, 3, |record| record.metrics_mut().stable = None), Verdict::Fail);
+        assert_eq!(
+            [0, 3, 20].map(|runs| verdict_with(301, runs, blank)),
+            [Verdict::Unclear; 3]
+        );
+        assert_eq!(
+            verdict_with(700, 3, |record| record.metrics_mut().stable = None),
+            Verdict::Fail
+        );
         assert_eq!(verdict_with(301, 3, |_| ()), Verdict::Pass);
     }
 }

@@ -85,7 +85,10 @@ enum Scope {
 
 impl<'a> Side<'a> {
     fn new(candidate: &Candidate<'a>, decision: &Decision<'a>) -> Side<'a> {
-        Side { runs: candidate.runs.clone(), verdict: RowVerdict::new(candidate, decision) }
+        Side {
+            runs: candidate.runs.clone(),
+            verdict: RowVerdict::new(candidate, decision),
+        }
     }
 
     pub fn run(&self) -> &'a RunSpec {
@@ -94,7 +97,11 @@ impl<'a> Side<'a> {
 
     /// Returns `None` if the node has no timer, or one that holds no value back.
     pub fn batch_timeout_ms(&self) -> Option<u64> {
-        if has_idle_timer(&self.runs) { None } else { self.run().batch_timeout_ms() }
+        if has_idle_timer(&self.runs) {
+            None
+        } else {
+            self.run().batch_timeout_ms()
+        }
     }
 
     /// Returns whether a run was not correct, with or without partitions.
@@ -105,10 +112,16 @@ impl<'a> Side<'a> {
 
 impl<'a> Answer<'a> {
     pub fn new(sweep: &'a SweepRuns, limits: &Limits) -> Result<Answer<'a>, NoAnswer> {
-        Answer::from_conclusions(&conclude(sweep, View::new(std::slice::from_ref(limits))), limits)
+        Answer::from_conclusions(
+            &conclude(sweep, View::new(std::slice::from_ref(limits))),
+            limits,
+        )
     }
 
-    fn from_conclusions(conclusions: &Conclusions<'a>, limits: &Limits) -> Result<Answer<'a>, NoAnswer> {
+    fn from_conclusions(
+        conclusions: &Conclusions<'a>,
+        limits: &Limits,
+    ) -> Result<Answer<'a>, NoAnswer> {
         let sweep = conclusions.runs();
         let storm = sweep.storm().and_then(RunRecord::min_msgs_per_op);
         let decision = match (conclusions.scenarios(), storm) {
@@ -121,8 +134,10 @@ impl<'a> Answer<'a> {
         };
         lack_of_answer(decision, sweep, limits).map_or(Ok(()), Err)?;
         let candidate = standing(decision, sweep).ok_or(NoAnswer::Unfinished)?;
-        let mut decisions =
-            [conclusions].into_iter().chain(conclusions.with_batcher()).flat_map(Conclusions::decisions);
+        let mut decisions = [conclusions]
+            .into_iter()
+            .chain(conclusions.with_batcher())
+            .flat_map(Conclusions::decisions);
         Ok(Answer {
             side: Side::new(candidate, decision),
             timeout_ms: decisions
@@ -137,9 +152,18 @@ pub(crate) fn lack_of_answer(
     sweep: &SweepRuns,
     limits: &Limits,
 ) -> Option<NoAnswer> {
-    let is_confirmed = decision.recommendation().is_some_and(|answer| answer.confirmation.is_some());
-    let asked = sweep.spec.as_ref().map(|spec| spec.limits.as_slice()).unwrap_or_default();
-    let was_asked = asked.is_empty() || asked.iter().any(|asked| asked.goal().bounds == limits.goal().bounds);
+    let is_confirmed = decision
+        .recommendation()
+        .is_some_and(|answer| answer.confirmation.is_some());
+    let asked = sweep
+        .spec
+        .as_ref()
+        .map(|spec| spec.limits.as_slice())
+        .unwrap_or_default();
+    let was_asked = asked.is_empty()
+        || asked
+            .iter()
+            .any(|asked| asked.goal().bounds == limits.goal().bounds);
     match scope(sweep) {
         _ if is_confirmed => None,
         Scope::Any if !was_asked => Some(NoAnswer::NotSearched),
@@ -150,9 +174,16 @@ pub(crate) fn lack_of_answer(
 }
 
 fn scope(sweep: &SweepRuns) -> Scope {
-    let timeouts: BTreeSet<u64> = sweep.grid().iter().filter_map(RunRecord::batch_timeout_ms).collect();
+    let timeouts: BTreeSet<u64> = sweep
+        .grid()
+        .iter()
+        .filter_map(RunRecord::batch_timeout_ms)
+        .collect();
     // No timeout is the answer for a node that fails as it is written.
-    let is_moot = matches!(sweep.gaps.abridged, Some(Abridged::Fails | Abridged::ClearMiss));
+    let is_moot = matches!(
+        sweep.gaps.abridged,
+        Some(Abridged::Fails | Abridged::ClearMiss)
+    );
     if timeouts.is_empty() || sweep.batches == Some(false) || is_moot {
         Scope::None
     } else if has_searched(sweep) {
@@ -164,13 +195,20 @@ fn scope(sweep: &SweepRuns) -> Scope {
 
 /// Returns whether `sweep` was free to choose any timeout.
 pub fn has_searched(sweep: &SweepRuns) -> bool {
-    let can_search = sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher());
-    let is_free = sweep.freedom.map_or(!sweep.checks.is_empty(), |freedom| freedom.of_timeouts && can_search);
+    let can_search =
+        sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher());
+    let is_free = sweep.freedom.map_or(!sweep.checks.is_empty(), |freedom| {
+        freedom.of_timeouts && can_search
+    });
     is_free || sweep.tuned.is_some()
 }
 
 /// Pairs two sweeps within `limits`.
-pub fn pair<'a>(before: &'a SweepRuns, after: &'a SweepRuns, limits: Limits) -> Result<Change<'a>, Unpaired> {
+pub fn pair<'a>(
+    before: &'a SweepRuns,
+    after: &'a SweepRuns,
+    limits: Limits,
+) -> Result<Change<'a>, Unpaired> {
     if let Some((old, new)) = before.grid().first().zip(after.grid().first()) {
         if old.run.engine != new.run.engine {
             return Err(Unpaired::Engines);
@@ -188,25 +226,37 @@ pub fn pair<'a>(before: &'a SweepRuns, after: &'a SweepRuns, limits: Limits) -> 
         [old, new] => old == new,
     };
     let control = at_equal_timeouts(&old, &new);
-    let failed = Vec::from_iter(after.failed_with_partitions().map(|failed| Cuts::of(&failed.record.run)));
+    let failed = Vec::from_iter(
+        after
+            .failed_with_partitions()
+            .map(|failed| Cuts::of(&failed.record.run)),
+    );
     let has_harder_check = !failed.is_empty() && !failed.iter().any(|cuts| before.has_tried(*cuts));
-    let unpaired = match [&old, &new].map(|conclusions| Answer::from_conclusions(conclusions, &limits)) {
-        [Ok(old), Ok(new)] if have_like_scopes => {
-            return Ok(Change {
-                limits,
-                basis: Basis::Answers,
-                before: old.side,
-                after: new.side,
-                control,
-                has_harder_check,
-            });
-        }
-        [Err(lack), _] => Unpaired::Before(lack),
-        [_, Err(lack)] => Unpaired::After(lack),
-        [Ok(_), Ok(_)] => Unpaired::Timeouts,
-    };
+    let unpaired =
+        match [&old, &new].map(|conclusions| Answer::from_conclusions(conclusions, &limits)) {
+            [Ok(old), Ok(new)] if have_like_scopes => {
+                return Ok(Change {
+                    limits,
+                    basis: Basis::Answers,
+                    before: old.side,
+                    after: new.side,
+                    control,
+                    has_harder_check,
+                });
+            }
+            [Err(lack), _] => Unpaired::Before(lack),
+            [_, Err(lack)] => Unpaired::After(lack),
+            [Ok(_), Ok(_)] => Unpaired::Timeouts,
+        };
     let [before, after] = control.ok_or(unpaired)?;
-    Ok(Change { limits, basis: Basis::EqualTimeouts, before, after, control: None, has_harder_check })
+    Ok(Change {
+        limits,
+        basis: Basis::EqualTimeouts,
+        before,
+        after,
+        control: None,
+        has_harder_check,
+    })
 }
 
 /// Pairs two sweeps within each of `limits`, and keeps the pairs on the best basis. Fails if there is none.
@@ -216,7 +266,11 @@ pub fn changes<'a>(
     limits: &[Limits],
 ) -> Result<Vec<Change<'a>>, Unpaired> {
     let no_limits = [Limits::default()];
-    let limits = if limits.is_empty() { &no_limits } else { limits };
+    let limits = if limits.is_empty() {
+        &no_limits
+    } else {
+        limits
+    };
     let mut changes = Vec::new();
     let mut unpaired = Unpaired::Timeouts;
     for &limits in limits {
@@ -228,12 +282,21 @@ pub fn changes<'a>(
     if changes.iter().any(|change| change.basis == Basis::Answers) {
         changes.retain(|change| change.basis == Basis::Answers);
     }
-    if changes.is_empty() { Err(unpaired) } else { Ok(changes) }
+    if changes.is_empty() {
+        Err(unpaired)
+    } else {
+        Ok(changes)
+    }
 }
 
 /// Finds the shared configuration with the most runs. Among equals, the later sweep's answer or own value comes first.
-fn at_equal_timeouts<'a>(before: &Conclusions<'a>, after: &Conclusions<'a>) -> Option<[Side<'a>; 2]> {
-    let ([old], [new]) = (before.scenarios(), after.scenarios()) else { return None };
+fn at_equal_timeouts<'a>(
+    before: &Conclusions<'a>,
+    after: &Conclusions<'a>,
+) -> Option<[Side<'a>; 2]> {
+    let ([old], [new]) = (before.scenarios(), after.scenarios()) else {
+        return None;
+    };
     let [old, new] = [old, new].map(|scenario| &scenario.decisions()[0]);
     let mut pairs = Vec::new();
     for later in new.candidates() {
@@ -243,10 +306,17 @@ fn at_equal_timeouts<'a>(before: &Conclusions<'a>, after: &Conclusions<'a>) -> O
             .find(|earlier| earlier.run().configuration() == later.run().configuration());
         pairs.extend(twin.map(|earlier| [Side::new(earlier, old), Side::new(later, new)]));
     }
-    pairs.retain(|pair| pair.iter().all(|side| side.runs.iter().any(|run| run.is_result())));
+    pairs.retain(|pair| {
+        pair.iter()
+            .all(|side| side.runs.iter().any(|run| run.is_result()))
+    });
     pairs.into_iter().max_by_key(|[earlier, later]| {
         let has_repetitions = earlier.runs.len().min(later.runs.len()) > 1;
-        (has_repetitions, later.verdict.is_recommended, after.runs().is_as_written(later.run()))
+        (
+            has_repetitions,
+            later.verdict.is_recommended,
+            after.runs().is_as_written(later.run()),
+        )
     })
 }
 
@@ -273,7 +343,10 @@ impl Unpaired {
             NoAnswer::NotSearched => format!("{name} has searched only within other limits"),
             NoAnswer::Unfinished => format!("{name} is unfinished"),
             NoAnswer::Storm(at_least) => {
-                format!("{name} has no whole run, and at least {} msgs/op", at_least.floor())
+                format!(
+                    "{name} has no whole run, and at least {} msgs/op",
+                    at_least.floor()
+                )
             }
             NoAnswer::SeveralScenarios => format!("{name} has several combinations of settings"),
         }

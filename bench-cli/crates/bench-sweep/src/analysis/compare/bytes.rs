@@ -17,12 +17,26 @@ pub struct BytesChange {
 }
 
 /// Returns a change for each pair of series that has bytes on both sides.
-pub fn compare_bytes(threshold: f64, baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<BytesChange> {
-    let options = CompareOptions { figures: Vec::new(), threshold };
+pub fn compare_bytes(
+    threshold: f64,
+    baseline: &[Series<'_>],
+    other: &[Series<'_>],
+) -> Vec<BytesChange> {
+    let options = CompareOptions {
+        figures: Vec::new(),
+        threshold,
+    };
     // Bytes are tested like msgs/op: without rounding, and without an allowance for late runs.
     let metric = (MetricDef::BYTES_PER_OP, Metric::MsgsPerOp);
-    let overall = |(before, after)| compare_metric(before, after, metric, &options).into_iter().next();
-    let mut tested: Vec<Tested> = pairs(baseline, other).into_iter().filter_map(overall).collect();
+    let overall = |(before, after)| {
+        compare_metric(before, after, metric, &options)
+            .into_iter()
+            .next()
+    };
+    let mut tested: Vec<Tested> = pairs(baseline, other)
+        .into_iter()
+        .filter_map(overall)
+        .collect();
     holm_correct(tested.iter_mut());
     let change = |Tested { mut difference, .. }| {
         difference.conclude(threshold);

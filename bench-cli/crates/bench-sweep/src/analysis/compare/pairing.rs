@@ -36,7 +36,10 @@ impl Configuration<'_> {
     pub fn counts(&self) -> [Counts; 2] {
         self.runs.each_ref().map(|runs| Counts {
             ok: runs.iter().filter(|run| run.is_ok()).count(),
-            failed: runs.iter().filter(|run| run.is_result() && !run.is_ok()).count(),
+            failed: runs
+                .iter()
+                .filter(|run| run.is_result() && !run.is_ok())
+                .count(),
         })
     }
 
@@ -45,7 +48,9 @@ impl Configuration<'_> {
         let [before, after] = self.counts();
         let is_more_often =
             || fisher_exact((before.failed, before.ok), (after.failed, after.ok)) < SIGNIFICANCE;
-        before.ok > 0 && after.failed > 0 && (before.failed == 0 || after.ok == 0 || is_more_often())
+        before.ok > 0
+            && after.failed > 0
+            && (before.failed == 0 || after.ok == 0 || is_more_often())
     }
 }
 
@@ -54,11 +59,17 @@ pub fn configurations<'r>(baseline: &[Series<'r>], other: &[Series<'r>]) -> Vec<
     let pairs = pairs(baseline, other);
     let mut all = Vec::new();
     for before in baseline {
-        let after = pairs.iter().find(|(one, _)| one.name == before.name).map(|(_, after)| *after);
+        let after = pairs
+            .iter()
+            .find(|(one, _)| one.name == before.name)
+            .map(|(_, after)| *after);
         let series = after.map_or_else(|| before.name.clone(), |after| name(before, after));
         all.extend(before.by_x().into_iter().map(|point| Configuration {
             name: format!("{series} at {}", point.label),
-            runs: [before.at(point.x).collect(), after.iter().flat_map(|after| after.at(point.x)).collect()],
+            runs: [
+                before.at(point.x).collect(),
+                after.iter().flat_map(|after| after.at(point.x)).collect(),
+            ],
         }));
     }
     all
@@ -129,28 +140,49 @@ pub(crate) struct Pair {
 
 impl Pair {
     /// Pairs the samples of one metric at each timeout that both series have.
-    pub fn all(before: &Series<'_>, after: &Series<'_>, metric: impl Into<&'static MetricDef>) -> Vec<Pair> {
+    pub fn all(
+        before: &Series<'_>,
+        after: &Series<'_>,
+        metric: impl Into<&'static MetricDef>,
+    ) -> Vec<Pair> {
         let metric: &MetricDef = metric.into();
         let [before, after] = [before, after].map(|series| Groups::of(&series.values_of(metric)));
         let pair = |before: &Group| {
             let after = after.as_slice().iter().find(|after| after.x == before.x)?;
-            Some(Pair { before: before.clone(), after: after.clone() })
+            Some(Pair {
+                before: before.clone(),
+                after: after.clone(),
+            })
         };
         before.as_slice().iter().filter_map(pair).collect()
     }
 
     /// Collects the *twins* at `x`, in the same order on both sides: simulated runs with equal seeds, which meet the
     /// same operations and faults. Returns `None` if there are none.
-    pub fn of_twins(before: &Series<'_>, after: &Series<'_>, metric: &MetricDef, x: f64) -> Option<Pair> {
+    pub fn of_twins(
+        before: &Series<'_>,
+        after: &Series<'_>,
+        metric: &MetricDef,
+        x: f64,
+    ) -> Option<Pair> {
         let keyed = |run: &RunRecord| {
-            let is_simulated = run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
-            Some(((run.run.seed.filter(|_| is_simulated)?, run.run.repetition), metric.of(run)?))
+            let is_simulated =
+                run.run.backend().clock() == ClockKind::Simulated && !run.fell_back();
+            Some((
+                (run.run.seed.filter(|_| is_simulated)?, run.run.repetition),
+                metric.of(run)?,
+            ))
         };
         let mut later: HashMap<_, _> = after.at(x).filter_map(keyed).collect();
-        let twins = before.at(x).filter_map(keyed).filter_map(|(key, y)| Some((y, later.remove(&key)?)));
+        let twins = before
+            .at(x)
+            .filter_map(keyed)
+            .filter_map(|(key, y)| Some((y, later.remove(&key)?)));
         let (before, after): (Vec<f64>, Vec<f64>) = twins.unzip();
-        (!before.is_empty())
-            .then_some(Pair { before: Group { x, ys: before }, after: Group { x, ys: after } })
+        (!before.is_empty()).then_some(Pair {
+            before: Group { x, ys: before },
+            after: Group { x, ys: after },
+        })
     }
 
     /// Returns the means of both sides; over several timeouts, the geometric means of the means.
@@ -159,7 +191,9 @@ impl Pair {
         sides.map(|side| match pairs {
             [pair] => side(pair).mean(),
             _ => {
-                let logarithms = pairs.iter().map(|pair| metric.above_zero(side(pair).mean()).ln());
+                let logarithms = pairs
+                    .iter()
+                    .map(|pair| metric.above_zero(side(pair).mean()).ln());
                 (logarithms.sum::<f64>() / pairs.len() as f64).exp()
             }
         })

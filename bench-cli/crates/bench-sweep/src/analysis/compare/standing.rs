@@ -31,10 +31,17 @@ pub struct VerdictChange {
 
 /// Returns a standing for each of `limits`. Results under different settings do not compete, so a sweep with
 /// several combinations of settings gets a standing for each.
-pub fn standings(limits: &[Limits], baseline: &[Series<'_>], other: &[Series<'_>]) -> Vec<Standing> {
+pub fn standings(
+    limits: &[Limits],
+    baseline: &[Series<'_>],
+    other: &[Series<'_>],
+) -> Vec<Standing> {
     let combinations = [baseline, other].map(Series::by_settings);
     if combinations.iter().all(|of_sweep| of_sweep.len() <= 1) {
-        return limits.iter().map(|limits| Standing::new(*limits, "", baseline, other)).collect();
+        return limits
+            .iter()
+            .map(|limits| Standing::new(*limits, "", baseline, other))
+            .collect();
     }
     let [before, after] = &combinations;
     let mut standings = Vec::new();
@@ -62,17 +69,26 @@ impl Standing {
             if let Some((_, decision)) =
                 decisions.find(|(scenario, _)| is_only || scenario.name() == self.settings)
             {
-                *best = decision.recommendation().map(|answer| answer.best.assessed.clone());
+                *best = decision
+                    .recommendation()
+                    .map(|answer| answer.best.assessed.clone());
             }
         }
     }
 
-    fn new(limits: Limits, settings: &str, baseline: &[Series<'_>], other: &[Series<'_>]) -> Standing {
+    fn new(
+        limits: Limits,
+        settings: &str,
+        baseline: &[Series<'_>],
+        other: &[Series<'_>],
+    ) -> Standing {
         let mut changes = Vec::new();
         for (before, after) in pairs(baseline, other) {
             let later = assess(after, &limits);
             for earlier in assess(before, &limits) {
-                let changed = later.iter().find(|one| one.x == earlier.x && one.verdict != earlier.verdict);
+                let changed = later
+                    .iter()
+                    .find(|one| one.x == earlier.x && one.verdict != earlier.verdict);
                 changes.extend(changed.map(|later| VerdictChange {
                     configuration: format!("{} at {}", name(before, after), later.label),
                     before: earlier.verdict,
@@ -80,8 +96,13 @@ impl Standing {
                 }));
             }
         }
-        let best =
-            [baseline, other].map(|series| Advice::on(series, limits).best(Metric::MsgsPerOp).cloned());
-        Standing { limits, settings: settings.to_owned(), best, changes }
+        let best = [baseline, other]
+            .map(|series| Advice::on(series, limits).best(Metric::MsgsPerOp).cloned());
+        Standing {
+            limits,
+            settings: settings.to_owned(),
+            best,
+            changes,
+        }
     }
 }

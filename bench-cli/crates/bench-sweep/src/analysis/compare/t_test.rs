@@ -52,8 +52,17 @@ struct Scale {
 impl Scale {
     fn new(pairs: &[Pair], metric: Metric) -> Scale {
         // Latencies of operations have fractions, unlike stable latencies.
-        let mut values = pairs.iter().flat_map(|pair| pair.before.ys.iter().chain(&pair.after.ys));
-        Scale { metric, resolution: if values.all(|y| y.fract() == 0.0) { metric.resolution() } else { 0.0 } }
+        let mut values = pairs
+            .iter()
+            .flat_map(|pair| pair.before.ys.iter().chain(&pair.after.ys));
+        Scale {
+            metric,
+            resolution: if values.all(|y| y.fract() == 0.0) {
+                metric.resolution()
+            } else {
+                0.0
+            },
+        }
     }
 
     /// Returns the divisor for the values of `group`.
@@ -75,7 +84,10 @@ impl TTest {
             squares: group.squares() / scale.of(group).powi(2),
             min_variance: scale.rounding(group),
         };
-        let samples = pairs.iter().flat_map(|pair| [&pair.before, &pair.after]).map(sample);
+        let samples = pairs
+            .iter()
+            .flat_map(|pair| [&pair.before, &pair.after])
+            .map(sample);
         TTest::from_samples(&samples.collect::<Vec<_>>(), pairs, scale)
     }
 
@@ -84,11 +96,18 @@ impl TTest {
         let scale = Scale::new(twins, metric);
         let sample = |Pair { before, after }: &Pair| {
             let (size_before, size_after) = (scale.of(before), scale.of(after));
-            let differences =
-                before.ys.iter().zip(&after.ys).map(|(one, twin)| twin / size_after - one / size_before);
+            let differences = before
+                .ys
+                .iter()
+                .zip(&after.ys)
+                .map(|(one, twin)| twin / size_after - one / size_before);
             Sample {
                 size: before.ys.len(),
-                squares: Group { x: before.x, ys: differences.collect() }.squares(),
+                squares: Group {
+                    x: before.x,
+                    ys: differences.collect(),
+                }
+                .squares(),
                 min_variance: scale.rounding(before) + scale.rounding(after),
             }
         };
@@ -98,7 +117,9 @@ impl TTest {
     fn from_samples(samples: &[Sample], pairs: &[Pair], scale: Scale) -> Option<TTest> {
         let degrees = |sample: &Sample| sample.size as f64 - 1.0;
         let degrees_of_freedom: f64 = samples.iter().map(degrees).sum();
-        let squares = samples.iter().map(|sample| sample.squares.max(degrees(sample) * sample.min_variance));
+        let squares = samples
+            .iter()
+            .map(|sample| sample.squares.max(degrees(sample) * sample.min_variance));
         let variance = squares.sum::<f64>() / degrees_of_freedom;
         let error = |weight: f64| (variance * weight).sqrt() / pairs.len() as f64;
         (degrees_of_freedom > 0.0).then(|| TTest {
@@ -123,13 +144,22 @@ impl TTest {
         const MAX_RUNS: u32 = 1000;
         let decides = |runs: &u32| {
             let runs = f64::from(*runs);
-            let (error, degrees_of_freedom) =
-                (self.error_of_one_run / runs.sqrt(), self.degrees_per_run * (runs - 1.0));
-            let then = TTest { error, degrees_of_freedom, ..self };
-            then.margin(1.0 - self.level / 2.0) + then.margin(0.5 + CONFIDENCE / 2.0) < intolerable.ln_1p()
+            let (error, degrees_of_freedom) = (
+                self.error_of_one_run / runs.sqrt(),
+                self.degrees_per_run * (runs - 1.0),
+            );
+            let then = TTest {
+                error,
+                degrees_of_freedom,
+                ..self
+            };
+            then.margin(1.0 - self.level / 2.0) + then.margin(0.5 + CONFIDENCE / 2.0)
+                < intolerable.ln_1p()
         };
         let all: Vec<u32> = (2..MAX_RUNS).collect();
-        all.get(all.partition_point(|runs| !decides(runs))).copied().unwrap_or(MAX_RUNS)
+        all.get(all.partition_point(|runs| !decides(runs)))
+            .copied()
+            .unwrap_or(MAX_RUNS)
     }
 
     /// Returns the two-sided p-value, without correction.
@@ -154,7 +184,9 @@ impl TTest {
     /// and that they exclude.
     pub fn detectable(self, threshold: f64) -> f64 {
         let needed = self.margin(1.0 - self.level / 2.0).max(threshold.ln_1p());
-        (needed + self.margin(POWER)).exp_m1().max(self.upper_bound())
+        (needed + self.margin(POWER))
+            .exp_m1()
+            .max(self.upper_bound())
     }
 
     fn margin(self, probability: f64) -> f64 {

@@ -37,7 +37,10 @@ impl<'a> VersionAnswer<'a> {
     pub fn all(versions: &'a [NamedVersion], given: &[Limits]) -> Vec<VersionAnswer<'a>> {
         let stored = versions.iter().rev().find_map(NamedVersion::own_limits);
         let limits = given.last().copied().or(stored).unwrap_or_default();
-        versions.iter().map(|version| VersionAnswer::new(version, limits)).collect()
+        versions
+            .iter()
+            .map(|version| VersionAnswer::new(version, limits))
+            .collect()
     }
 
     fn new(version: &'a NamedVersion, common: Limits) -> VersionAnswer<'a> {
@@ -49,12 +52,21 @@ impl<'a> VersionAnswer<'a> {
             answer = Answer::new(runs, &own);
         }
         let answer = answer.map(|answer| answer.side);
-        let failure = answer.as_ref().ok().filter(|side| side.has_failed()).and_then(|side| {
-            let own = side.runs.iter().copied().find(|run| run.has_failed());
-            own.or_else(|| runs.failure_of_design(side.run()))
-        });
+        let failure = answer
+            .as_ref()
+            .ok()
+            .filter(|side| side.has_failed())
+            .and_then(|side| {
+                let own = side.runs.iter().copied().find(|run| run.has_failed());
+                own.or_else(|| runs.failure_of_design(side.run()))
+            });
         let limits = limits.at(runs.grid().iter().map(RunRecord::settings));
-        VersionAnswer { version, limits, answer, failure }
+        VersionAnswer {
+            version,
+            limits,
+            answer,
+            failure,
+        }
     }
 
     /// Returns the runs at the answer, or none if there is no answer.

@@ -42,11 +42,19 @@ impl<'a> Candidate<'a> {
             let mut listed = runs.clone();
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
             let confirmation = find_confirmation(sweep, limits, &runs[0].run);
-            let next_run = if confirmation.is_some() { NextRun::Within } else { assessed.verdict.into() };
+            let next_run = if confirmation.is_some() {
+                NextRun::Within
+            } else {
+                assessed.verdict.into()
+            };
             let mut of_patches = sweep.failures_of_patches(&runs[0].run).into_iter();
-            let of_patch = of_patches.find(|failed| failed.run.batch_timeout == runs[0].run.batch_timeout);
-            let judgement =
-                if of_patch.is_some() { Judgement::Failed } else { judge.judge(limits, &runs, next_run) };
+            let of_patch =
+                of_patches.find(|failed| failed.run.batch_timeout == runs[0].run.batch_timeout);
+            let judgement = if of_patch.is_some() {
+                Judgement::Failed
+            } else {
+                judge.judge(limits, &runs, next_run)
+            };
             let failure = first_failure(&runs, failures, &judge).or(of_patch);
             let has_unfit_design =
                 !limits.challenge().is_empty() && sweep.failure_of_design(&runs[0].run).is_some();
@@ -81,7 +89,10 @@ impl<'a> Candidate<'a> {
 
     /// Orders those whose runs are all within the limits first, and then by messages.
     pub fn cmp_cost_within_limits(&self, other: &Candidate<'_>) -> Ordering {
-        let by_limits = other.judgement.is_within_limits().cmp(&self.judgement.is_within_limits());
+        let by_limits = other
+            .judgement
+            .is_within_limits()
+            .cmp(&self.judgement.is_within_limits());
         by_limits.then(self.messages().total_cmp(&other.messages()))
     }
 
@@ -91,10 +102,17 @@ impl<'a> Candidate<'a> {
     }
 }
 
-fn find_confirmation<'a>(sweep: &'a SweepRuns, limits: &Limits, run: &RunSpec) -> Option<&'a Confirmation> {
+fn find_confirmation<'a>(
+    sweep: &'a SweepRuns,
+    limits: &Limits,
+    run: &RunSpec,
+) -> Option<&'a Confirmation> {
     sweep.confirmations.iter().rev().find(|confirmation| {
         confirmation.goal.bounds == limits.goal().bounds
-            && confirmation.runs.iter().any(|fresh| fresh.run.configuration() == run.configuration())
+            && confirmation
+                .runs
+                .iter()
+                .any(|fresh| fresh.run.configuration() == run.configuration())
     })
 }
 
@@ -107,7 +125,11 @@ fn first_failure<'a>(
         return Some(failed);
     }
     judge.of_failures(&runs[0].run)?;
-    let results = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
+    let results = failures
+        .iter()
+        .filter(|failure| failure.kind != FailureKind::NoResult);
     let configuration = runs[0].run.configuration();
-    results.map(|failure| failure.attempt.record).find(|failed| failed.run.configuration() == configuration)
+    results
+        .map(|failure| failure.attempt.record)
+        .find(|failed| failed.run.configuration() == configuration)
 }

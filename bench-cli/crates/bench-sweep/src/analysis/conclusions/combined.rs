@@ -22,7 +22,10 @@ impl<'a> Part<'a> {
     }
 
     fn has(&self, parameter: &Parameter) -> bool {
-        self.runs.grid().iter().all(|record| parameter.of(&record.run).is_some())
+        self.runs
+            .grid()
+            .iter()
+            .all(|record| parameter.of(&record.run).is_some())
     }
 
     fn group_on(&self, axis: &Parameter, names: &Names) -> Vec<Series<'a>> {
@@ -57,23 +60,37 @@ impl<'a> Combined<'a> {
             let runs = part.grid();
             let names = all_names.of_part(runs.iter().copied());
             let stored_axes = parts.iter().filter_map(|other| other.axis);
-            let axis = view.axis.into_iter().chain(part.axis).chain(stored_axes).find(|axis| part.has(axis));
-            let numeric_axis = axis.filter(|axis| axis.is_numeric(&runs)).unwrap_or(&names.axis);
+            let axis = view
+                .axis
+                .into_iter()
+                .chain(part.axis)
+                .chain(stored_axes)
+                .find(|axis| part.has(axis));
+            let numeric_axis = axis
+                .filter(|axis| axis.is_numeric(&runs))
+                .unwrap_or(&names.axis);
             let series = part.group_on(numeric_axis, &names);
-            conclusions.push((part.label, Conclusions::new(part.runs, series.clone(), view)));
+            conclusions.push((
+                part.label,
+                Conclusions::new(part.runs, series.clone(), view),
+            ));
             sweeps.push((part.label.to_owned(), series));
             if let Some(axis) = axis.filter(|axis| axis.has_words(&runs)) {
                 on_words.push((axis, (part.label.to_owned(), part.group_on(axis, &names))));
             }
         }
-        let share_words =
-            on_words.len() == parts.len() && on_words.iter().all(|(axis, _)| *axis == on_words[0].0);
+        let share_words = on_words.len() == parts.len()
+            && on_words.iter().all(|(axis, _)| *axis == on_words[0].0);
         let settings = all_runs.iter().map(|run| &run.settings);
         Combined {
             conclusions,
             sweeps,
             on_words: share_words.then(|| on_words.into_iter().map(|(_, sweep)| sweep).collect()),
-            limits: view.limits.iter().map(|limits| limits.at(settings.clone())).collect(),
+            limits: view
+                .limits
+                .iter()
+                .map(|limits| limits.at(settings.clone()))
+                .collect(),
             fit_range: view.fit_range,
         }
     }
@@ -127,7 +144,11 @@ mod tests {
     }
 
     fn parts([a, b]: &[SweepRuns; 2]) -> [Part<'_>; 2] {
-        [("a", a), ("b", b)].map(|(label, runs)| Part { label, runs, axis: None })
+        [("a", a), ("b", b)].map(|(label, runs)| Part {
+            label,
+            runs,
+            axis: None,
+        })
     }
 
     fn axes(combined: &Combined<'_>) -> Vec<String> {
@@ -135,12 +156,19 @@ mod tests {
             .sweeps()
             .iter()
             .flat_map(|(label, series)| series.iter().map(move |series| (label, series)));
-        series.map(|(label, series)| format!("{} ({label}) by {}", series.name, series.axis.name())).collect()
+        series
+            .map(|(label, series)| format!("{} ({label}) by {}", series.name, series.axis.name()))
+            .collect()
     }
 
     fn best(combined: &Combined<'_>) -> Vec<String> {
-        let entries = combined.rankings().into_iter().flat_map(|ranking| ranking.entries);
-        entries.map(|one| format!("{}: {}", one.sweep, one.name)).collect()
+        let entries = combined
+            .rankings()
+            .into_iter()
+            .flat_map(|ranking| ranking.entries);
+        entries
+            .map(|one| format!("{}: {}", one.sweep, one.name))
+            .collect()
     }
 
     #[test]
@@ -148,30 +176,57 @@ mod tests {
         let with_period = |ms, msgs| {
             of_program("gossip", 1).with(|record| {
                 record.run.batch_timeout = None;
-                record.run.parameters =
-                    vec![("period".to_owned(), Value::Duration(Duration::from_millis(ms)))];
+                record.run.parameters = vec![(
+                    "period".to_owned(),
+                    Value::Duration(Duration::from_millis(ms)),
+                )];
                 record.metrics_mut().msgs_per_op = Some(msgs);
             })
         };
-        let (a, b) = ([example(50, 1)], [with_period(100, 0.2), with_period(200, 0.1)]);
+        let (a, b) = (
+            [example(50, 1)],
+            [with_period(100, 0.2), with_period(200, 0.1)],
+        );
         let sweeps = sweeps(&a, &b);
         let combined = Combined::new(&parts(&sweeps), View::new(&[]));
-        assert_eq!(axes(&combined), ["hub (a) by batch_timeout", "gossip (b) by period"]);
-        assert_eq!(best(&combined), ["a: hub at 50 ms", "b: gossip at period 200 ms"]);
-        assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "b");
+        assert_eq!(
+            axes(&combined),
+            ["hub (a) by batch_timeout", "gossip (b) by period"]
+        );
+        assert_eq!(
+            best(&combined),
+            ["a: hub at 50 ms", "b: gossip at period 200 ms"]
+        );
+        assert_eq!(
+            combined.rankings()[0]
+                .winner(MetricDef::MSGS_PER_OP)
+                .unwrap()
+                .sweep,
+            "b"
+        );
     }
 
     #[test]
     fn messages_and_bytes_have_winners_of_their_own() {
         let run = |timeout, msgs, bytes| {
-            with_bytes(timeout, 1, bytes).with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
+            with_bytes(timeout, 1, bytes)
+                .with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
         };
-        let (a, b) = ([run(50, 3.0, 800.0), run(400, 1.0, 900.0)], [run(50, 2.0, 100.0)]);
+        let (a, b) = (
+            [run(50, 3.0, 800.0), run(400, 1.0, 900.0)],
+            [run(50, 2.0, 100.0)],
+        );
         let sweeps = sweeps(&a, &b);
         let combined = Combined::new(&parts(&sweeps), View::new(&[]));
-        assert_eq!(best(&combined), ["a: hub at 400 ms", "a: hub at 50 ms", "b: hub at 50 ms"]);
+        assert_eq!(
+            best(&combined),
+            ["a: hub at 400 ms", "a: hub at 50 ms", "b: hub at 50 ms"]
+        );
         let ranking = combined.rankings().remove(0);
-        let winners: Vec<_> = COSTS.iter().map(|cost| ranking.winner(cost).unwrap().sweep).collect();
+        let winners: Vec<_> = COSTS
+            .iter()
+            .map(|cost| ranking.winner(cost).unwrap().sweep)
+            .collect();
         assert_eq!(winners, ["a", "b"]);
     }
 
@@ -183,8 +238,15 @@ mod tests {
         let mut parts = parts(&sweeps);
         parts[1].axis = Some(&axis);
         let combined = Combined::new(&parts, View::new(&[]));
-        assert_eq!(axes(&combined), ["hub (a) by node_count", "hub (b) by node_count"]);
-        let titles: Vec<String> = combined.rankings().into_iter().map(|one| one.title).collect();
+        assert_eq!(
+            axes(&combined),
+            ["hub (a) by node_count", "hub (b) by node_count"]
+        );
+        let titles: Vec<String> = combined
+            .rankings()
+            .into_iter()
+            .map(|one| one.title)
+            .collect();
         assert_eq!(titles, ["5 nodes", "9 nodes"]);
     }
 
@@ -195,14 +257,25 @@ mod tests {
                 with_max(timeout, repetition, max)
                     .with(|record| record.metrics_mut().msgs_per_op = Some(msgs))
             };
-            (1..=3).flat_map(|index| [run(50, index, 300, 9.0), run(400, index, max_at_400, 2.0)]).collect()
+            (1..=3)
+                .flat_map(|index| [run(50, index, 300, 9.0), run(400, index, max_at_400, 2.0)])
+                .collect()
         };
         let (a, b) = (sweep(2000), sweep(600));
-        let limits = [Limits { max: Some(Duration::from_secs(1)), ..Limits::default() }];
+        let limits = [Limits {
+            max: Some(Duration::from_secs(1)),
+            ..Limits::default()
+        }];
         let sweeps = sweeps(&a, &b);
         let combined = Combined::new(&parts(&sweeps), View::new(&limits));
         assert_eq!(best(&combined), ["a: hub at 50 ms", "b: hub at 400 ms"]);
-        assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "b");
+        assert_eq!(
+            combined.rankings()[0]
+                .winner(MetricDef::MSGS_PER_OP)
+                .unwrap()
+                .sweep,
+            "b"
+        );
     }
 
     #[test]
@@ -210,17 +283,30 @@ mod tests {
         let mut a = SweepRuns::from_rows(&with_messages(100, 9.0));
         a.add(Purpose::Search, with_messages(300, 1.0));
         let mut on_a_tree = with_messages(200, 3.0);
-        on_a_tree.iter_mut().for_each(|record| record.run.settings.topology = Topology::Tree4);
+        on_a_tree
+            .iter_mut()
+            .for_each(|record| record.run.settings.topology = Topology::Tree4);
         let sweeps = [a, SweepRuns::from_rows(&on_a_tree)];
         let combined = Combined::new(&parts(&sweeps), View::new(&Limits::CHALLENGES[1..]));
-        assert_eq!(best(&combined), ["a: hub at 300 ms, grid", "b: hub at 200 ms, tree4"]);
-        assert_eq!(combined.rankings()[0].winner(MetricDef::MSGS_PER_OP).unwrap().sweep, "a");
+        assert_eq!(
+            best(&combined),
+            ["a: hub at 300 ms, grid", "b: hub at 200 ms, tree4"]
+        );
+        assert_eq!(
+            combined.rankings()[0]
+                .winner(MetricDef::MSGS_PER_OP)
+                .unwrap()
+                .sweep,
+            "a"
+        );
     }
 
     fn with_messages(timeout: u64, msgs_per_op: f64) -> Vec<RunRecord> {
         let records = (1..=3).map(|repetition| example(timeout, repetition));
         records
-            .map(|record| record.with(|record| record.metrics_mut().msgs_per_op = Some(msgs_per_op)))
+            .map(|record| {
+                record.with(|record| record.metrics_mut().msgs_per_op = Some(msgs_per_op))
+            })
             .collect()
     }
 }

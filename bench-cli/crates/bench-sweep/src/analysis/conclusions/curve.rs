@@ -63,23 +63,39 @@ impl RowVerdict {
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
         let mut missed = decision.limits().goal().missed_by(&candidate.runs);
-        if candidate.runs.iter().any(|run| run.is_storm_beyond(decision.limits())) {
+        if candidate
+            .runs
+            .iter()
+            .any(|run| run.is_storm_beyond(decision.limits()))
+        {
             missed.push(MetricDef::MSGS_PER_OP);
         }
-        let written = decision.recommendation().and_then(|answer| answer.instead_of.as_ref());
+        let written = decision
+            .recommendation()
+            .and_then(|answer| answer.instead_of.as_ref());
         RowVerdict {
             judgement: candidate.judgement,
             has_unfit_design: candidate.has_unfit_design,
             is_rejected: decision.has_only_rejected(candidate),
             is_single_reference: candidate.runs.len() == 1
                 && written.is_some_and(|written| written.is(candidate)),
-            missed: MetricDef::ALL.iter().copied().filter(|metric| missed.contains(metric)).collect(),
-            is_recommended: decision.recommendation().is_some_and(|answer| answer.best.is(candidate)),
+            missed: MetricDef::ALL
+                .iter()
+                .copied()
+                .filter(|metric| missed.contains(metric))
+                .collect(),
+            is_recommended: decision
+                .recommendation()
+                .is_some_and(|answer| answer.best.is(candidate)),
         }
     }
 
     pub fn verdict(&self) -> Verdict {
-        if self.has_unfit_design { Verdict::Fail } else { self.judgement.verdict() }
+        if self.has_unfit_design {
+            Verdict::Fail
+        } else {
+            self.judgement.verdict()
+        }
     }
 }
 
@@ -87,7 +103,14 @@ impl<'a> Row<'a> {
     fn new(point: Point, series: &Series<'a>, is_listed: bool, sweep: &SweepRuns) -> Row<'a> {
         let runs: Vec<&RunRecord> = series.at(point.x).collect();
         let is_as_written = sweep.is_as_written(&runs[0].run);
-        Row { point, runs, is_listed, is_as_written, other_failures: 0, verdicts: Vec::new() }
+        Row {
+            point,
+            runs,
+            is_listed,
+            is_as_written,
+            other_failures: 0,
+            verdicts: Vec::new(),
+        }
     }
 
     /// Returns whether the configuration is the answer within any of the limits.
@@ -114,19 +137,33 @@ impl<'a> Curve<'a> {
             rows.push(Row::new(point, &measured, is_listed, sweep));
         }
         let fits = Quantile::ALL.map(|quantile| (quantile, range.fit(&series, quantile)));
-        Curve { series, rows, fits, further }
+        Curve {
+            series,
+            rows,
+            fits,
+            further,
+        }
     }
 
     /// Gives each row its verdicts on that many `limits`, and counts the failures that its runs do not show.
-    pub(super) fn judge_rows(&mut self, verdicts: &Verdicts, failures: &[Failure<'a>], limits: usize) {
+    pub(super) fn judge_rows(
+        &mut self,
+        verdicts: &Verdicts,
+        failures: &[Failure<'a>],
+        limits: usize,
+    ) {
         let hidden: Vec<&Failure<'a>> = failures
             .iter()
             .filter(|failure| failure.kind != FailureKind::NoResult)
-            .filter(|failure| !failure.attempt.is_row() && failure.attempt.purpose != Purpose::Partitions)
+            .filter(|failure| {
+                !failure.attempt.is_row() && failure.attempt.purpose != Purpose::Partitions
+            })
             .collect();
         for row in &mut self.rows {
             let known = verdicts.get(&std::ptr::from_ref(row.runs[0]));
-            row.verdicts = known.cloned().unwrap_or_else(|| vec![RowVerdict::UNKNOWN; limits]);
+            row.verdicts = known
+                .cloned()
+                .unwrap_or_else(|| vec![RowVerdict::UNKNOWN; limits]);
             row.other_failures = hidden.iter().filter(|failure| row.lacks(failure)).count();
         }
     }
@@ -135,12 +172,17 @@ impl<'a> Curve<'a> {
     pub(super) fn belongs_to(&self, series: &Series<'_>) -> bool {
         let first = self.series.records[0];
         self.series.axis == series.axis
-            && series.x(first).is_some_and(|x| series.at(x).any(|record| std::ptr::eq(record, first)))
+            && series
+                .x(first)
+                .is_some_and(|x| series.at(x).any(|record| std::ptr::eq(record, first)))
     }
 
     /// Returns a run of the source as it is written, if this curve has one.
     pub fn as_written(&self) -> Option<&'a RunRecord> {
-        self.rows.iter().find(|row| row.is_as_written).map(|row| row.runs[0])
+        self.rows
+            .iter()
+            .find(|row| row.is_as_written)
+            .map(|row| row.runs[0])
     }
 
     /// Returns the runs that followed the grid. They are in no fit.
@@ -164,9 +206,9 @@ impl<'a> Curve<'a> {
         let has_line = self.rows.iter().filter(|row| row.is_listed).count() > 1;
         let shows_all =
             !has_line && !self.series.is_unbatched() && !self.rows.iter().any(Row::is_recommended);
-        self.rows
-            .iter()
-            .filter(move |row| shows_all || row.is_listed || row.is_as_written || row.is_recommended())
+        self.rows.iter().filter(move |row| {
+            shows_all || row.is_listed || row.is_as_written || row.is_recommended()
+        })
     }
 
     pub fn fits(&self) -> &Fits {
@@ -179,7 +221,9 @@ impl<'a> Curve<'a> {
 
     /// Iterates over the lines that could be fitted.
     pub fn lines(&self) -> impl Iterator<Item = (Quantile, &Fit)> {
-        self.fits.iter().filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
+        self.fits
+            .iter()
+            .filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
     }
 
     /// Says in one clause what causes the latency, if the runs show that.
@@ -197,6 +241,7 @@ impl<'a> Curve<'a> {
 fn extends(series: &Series<'_>, record: &RunRecord) -> bool {
     series.records.first().is_some_and(|first| {
         let varying = Parameter::varying([&first.run, &record.run]);
-        first.run.engine == record.run.engine && varying.iter().all(|parameter| *parameter == series.axis)
+        first.run.engine == record.run.engine
+            && varying.iter().all(|parameter| *parameter == series.axis)
     })
 }

@@ -79,17 +79,33 @@ pub struct Decision<'a> {
 
 impl<'a> Decision<'a> {
     pub(super) fn new(limits: Limits, evidence: &Evidence<'_, 'a>) -> Decision<'a> {
-        let Evidence { series, labels, curves, sweep, failures } = *evidence;
-        let settings = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
+        let Evidence {
+            series,
+            labels,
+            curves,
+            sweep,
+            failures,
+        } = *evidence;
+        let settings = series
+            .iter()
+            .flat_map(|series| &series.records)
+            .map(|record| record.settings());
         let (title, other_settings) = title(limits, settings.clone().collect(), labels);
         let limits = limits.at(settings);
-        let by_series: Vec<Vec<Candidate<'a>>> =
-            series.iter().map(|series| Candidate::all(series, &limits, sweep, failures)).collect();
+        let by_series: Vec<Vec<Candidate<'a>>> = series
+            .iter()
+            .map(|series| Candidate::all(series, &limits, sweep, failures))
+            .collect();
         let candidates = by_series.concat();
-        let assessed = candidates.iter().map(|candidate| candidate.assessed.clone()).collect();
+        let assessed = candidates
+            .iter()
+            .map(|candidate| candidate.assessed.clone())
+            .collect();
         let advice = Advice::from_assessed(series, limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
-        let unfit = candidates.iter().find(|candidate| candidate.has_unfit_design);
+        let unfit = candidates
+            .iter()
+            .find(|candidate| candidate.has_unfit_design);
         let mut decision = Decision {
             title,
             other_settings,
@@ -113,7 +129,9 @@ impl<'a> Decision<'a> {
             advice,
         };
         decision.recommendation = Recommendation::new(&decision, sweep);
-        let recommended = decision.recommendation().map(|recommendation| &recommendation.best);
+        let recommended = decision
+            .recommendation()
+            .map(|recommendation| &recommendation.best);
         decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
         if decision.is_settled() {
             decision.advice.next.clear();
@@ -124,9 +142,19 @@ impl<'a> Decision<'a> {
 
     /// Keeps the advice from asking for more runs of a configuration that no number of them can pass.
     fn drop_repetitions_of_flaky(&mut self) {
-        for flaky in self.candidates.iter().filter(|candidate| candidate.judgement == Judgement::Flaky) {
-            for next in self.advice.next.iter_mut().filter(|next| next.series == flaky.assessed.series) {
-                next.timeouts_ms.retain(|ms| *ms != flaky.assessed.timeout_ms());
+        for flaky in self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.judgement == Judgement::Flaky)
+        {
+            for next in self
+                .advice
+                .next
+                .iter_mut()
+                .filter(|next| next.series == flaky.assessed.series)
+            {
+                next.timeouts_ms
+                    .retain(|ms| *ms != flaky.assessed.timeout_ms());
             }
         }
         self.advice.next.retain(|next| !next.timeouts_ms.is_empty());
@@ -145,7 +173,9 @@ impl<'a> Decision<'a> {
     /// Returns the most promising configuration, if none passes and that one is too close to a limit to tell.
     pub fn too_close(&self) -> Option<&Candidate<'a>> {
         match self.choice() {
-            Choice::Undecided(candidate) if self.obstacle(candidate) == Obstacle::TooClose => Some(candidate),
+            Choice::Undecided(candidate) if self.obstacle(candidate) == Obstacle::TooClose => {
+                Some(candidate)
+            }
             _ => None,
         }
     }
@@ -153,7 +183,10 @@ impl<'a> Decision<'a> {
     /// Returns whether a check has rejected `candidate`, which its runs alone leave undecided.
     pub fn has_only_rejected(&self, candidate: &Candidate<'_>) -> bool {
         candidate.judgement.verdict() == Verdict::Unclear
-            && self.rejections().iter().any(|rejection| rejection.candidate.is(candidate))
+            && self
+                .rejections()
+                .iter()
+                .any(|rejection| rejection.candidate.is(candidate))
     }
 
     /// Returns the better configurations that fresh runs did not confirm.
@@ -174,8 +207,9 @@ impl<'a> Decision<'a> {
     /// Returns whether the node has no batch timeout, and misses no limit but that on messages.
     pub fn needs_batching(&self) -> bool {
         let goal = self.limits().goal();
-        let needs_fewer =
-            |remedy: &Remedy<'_>| remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal);
+        let needs_fewer = |remedy: &Remedy<'_>| {
+            remedy.witness.run().batch_timeout.is_none() && remedy.is_batching(&goal)
+        };
         self.remedy().is_some_and(needs_fewer) && !self.is_storm()
     }
 
@@ -183,18 +217,23 @@ impl<'a> Decision<'a> {
     pub fn is_storm(&self) -> bool {
         self.as_it_is().is_some_and(|node| {
             let most = message_storm::most_per_operation(node.run().settings.node_count);
-            node.median(MetricDef::MSGS_PER_OP).is_some_and(|messages| messages > most as f64)
+            node.median(MetricDef::MSGS_PER_OP)
+                .is_some_and(|messages| messages > most as f64)
         })
     }
 
     /// Returns whether the runs are shorter than those of the challenge, so that they justify no change of design.
     pub fn is_too_short(&self) -> bool {
-        self.candidates.iter().any(|candidate| self.limits().is_too_short(&candidate.run().settings))
+        self.candidates
+            .iter()
+            .any(|candidate| self.limits().is_too_short(&candidate.run().settings))
     }
 
     /// Returns a run of the configuration from which to try `tree4`, if the node follows a deeper suggested topology.
     pub fn start_of_tree(&self) -> Option<&'a RunRecord> {
-        let recommended = self.recommendation().map(|recommendation| &recommendation.best);
+        let recommended = self
+            .recommendation()
+            .map(|recommendation| &recommendation.best);
         let start = recommended.or(self.remedy().map(|remedy| &remedy.witness))?;
         (remedy::could_use_tree(&start.runs) && !self.is_too_short() && !self.is_storm())
             .then_some(start.runs[0])
@@ -202,7 +241,8 @@ impl<'a> Decision<'a> {
 
     /// Returns whether other batch timeouts need no measuring: one is confirmed, or none can pass.
     pub fn is_settled(&self) -> bool {
-        self.recommendation().is_some_and(|best| best.confirmation.is_some())
+        self.recommendation()
+            .is_some_and(|best| best.confirmation.is_some())
             || self.remedy().is_some_and(Remedy::rules_out_all_timeouts)
     }
 
@@ -236,9 +276,13 @@ impl<'a> Decision<'a> {
             Some(_) if self.is_indifferent => Choice::Indifferent,
             Some(best) => Choice::Best(&self.candidates[best]),
             None => {
-                let undecided =
-                    self.candidates.iter().filter(|candidate| candidate.assessed.verdict == Verdict::Unclear);
-                undecided.min_by(|a, b| a.cmp_cost_within_limits(b)).map_or(Choice::None, Choice::Undecided)
+                let undecided = self
+                    .candidates
+                    .iter()
+                    .filter(|candidate| candidate.assessed.verdict == Verdict::Unclear);
+                undecided
+                    .min_by(|a, b| a.cmp_cost_within_limits(b))
+                    .map_or(Choice::None, Choice::Undecided)
             }
         }
     }
@@ -254,7 +298,9 @@ impl<'a> Decision<'a> {
             return None;
         }
         let contender = &self.candidates[self.contender?];
-        let is_recommended = self.recommendation().is_some_and(|answer| answer.best.is(contender));
+        let is_recommended = self
+            .recommendation()
+            .is_some_and(|answer| answer.best.is(contender));
         (!is_recommended && contender.failure.is_none() && !self.has_only_rejected(contender))
             .then_some(contender)
     }
@@ -266,19 +312,34 @@ impl<'a> Decision<'a> {
         let cheapest = &self.candidates[self.best?];
         let is_cheaper = cheapest.messages() < recommended.messages() * (1.0 - MIN_GAIN);
         // A search stays below a value that has failed.
-        let is_explained = self.rejections.iter().any(|rejection| rejection.candidate.is(cheapest))
-            || self.candidates.iter().any(|candidate| candidate.failure.is_some());
-        (recommended.confirmation.is_some() && is_cheaper && !is_explained && !cheapest.listed.is_empty())
-            .then_some(cheapest)
+        let is_explained = self
+            .rejections
+            .iter()
+            .any(|rejection| rejection.candidate.is(cheapest))
+            || self
+                .candidates
+                .iter()
+                .any(|candidate| candidate.failure.is_some());
+        (recommended.confirmation.is_some()
+            && is_cheaper
+            && !is_explained
+            && !cheapest.listed.is_empty())
+        .then_some(cheapest)
     }
 
     /// Returns the passing configuration with the fewest bytes, if the best one sends at least twice as many.
     pub fn leaner(&self) -> Option<&Candidate<'a>> {
         const MIN_FACTOR: f64 = 2.0;
-        let recommended_bytes = self.recommendation()?.best.median(MetricDef::BYTES_PER_OP)?;
-        let passing = self.candidates.iter().filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
-        let with_bytes =
-            passing.filter_map(|candidate| Some((candidate, candidate.median(MetricDef::BYTES_PER_OP)?)));
+        let recommended_bytes = self
+            .recommendation()?
+            .best
+            .median(MetricDef::BYTES_PER_OP)?;
+        let passing = self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.assessed.verdict == Verdict::Pass);
+        let with_bytes = passing
+            .filter_map(|candidate| Some((candidate, candidate.median(MetricDef::BYTES_PER_OP)?)));
         let (leanest, bytes) = with_bytes.min_by(|a, b| a.1.total_cmp(&b.1))?;
         (recommended_bytes > bytes && recommended_bytes >= MIN_FACTOR * bytes).then_some(leanest)
     }
@@ -293,23 +354,34 @@ impl<'a> Decision<'a> {
 
     /// Returns whether the best configuration has the highest of several x of its series.
     pub fn is_at_edge(&self) -> bool {
-        let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else { return false };
-        let series: Vec<&Assessed> =
-            self.advice.assessed.iter().filter(|assessed| assessed.series == best.series).collect();
+        let Choice::Best(Candidate { assessed: best, .. }) = self.choice() else {
+            return false;
+        };
+        let series: Vec<&Assessed> = self
+            .advice
+            .assessed
+            .iter()
+            .filter(|assessed| assessed.series == best.series)
+            .collect();
         series.len() > 1 && series.iter().all(|assessed| assessed.x <= best.x)
     }
 
     /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series of the best
     /// configuration, if there is one.
     pub fn crossing(&self) -> Option<(&str, Crossing)> {
-        self.crossing.as_ref().map(|(name, crossing)| (name.as_str(), *crossing))
+        self.crossing
+            .as_ref()
+            .map(|(name, crossing)| (name.as_str(), *crossing))
     }
 
     /// Says why `candidate` is undecided.
     pub fn obstacle(&self, candidate: &Candidate<'_>) -> Obstacle {
         let runs = &candidate.runs;
         for (metric, _) in self.limits().goal().bounds {
-            if runs.iter().any(|run| run.is_ok() && metric.of(run).is_none()) {
+            if runs
+                .iter()
+                .any(|run| run.is_ok() && metric.of(run).is_none())
+            {
                 return Obstacle::Missing(metric);
             }
         }
@@ -324,11 +396,18 @@ impl<'a> Decision<'a> {
 }
 
 /// Names the limits with the scenario's `labels`. Also returns those labels that the name of the limits leaves out.
-pub(super) fn title(limits: Limits, settings: Vec<&Settings>, labels: &[String]) -> (String, String) {
+pub(super) fn title(
+    limits: Limits,
+    settings: Vec<&Settings>,
+    labels: &[String],
+) -> (String, String) {
     let differences = limits.differences(settings.iter().copied());
     let name = limits.at(settings).short();
-    let others: Vec<&str> =
-        labels.iter().filter(|label| !differences.contains(label)).map(String::as_str).collect();
+    let others: Vec<&str> = labels
+        .iter()
+        .filter(|label| !differences.contains(label))
+        .map(String::as_str)
+        .collect();
     let others = others.join(", ");
     let title = if others.is_empty() {
         name
@@ -342,21 +421,34 @@ pub(super) fn title(limits: Limits, settings: Vec<&Settings>, labels: &[String])
 
 fn index_of(advice: &Advice, wanted: Option<&Assessed>) -> Option<usize> {
     let wanted = wanted?;
-    advice.assessed.iter().position(|assessed| std::ptr::eq(assessed, wanted))
+    advice
+        .assessed
+        .iter()
+        .position(|assessed| std::ptr::eq(assessed, wanted))
 }
 
 /// Returns `series` with only their runs in the grid.
 fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<Series<'a>> {
     let mut listed = Vec::new();
     for (series, candidates) in series.iter().zip(candidates) {
-        let records = candidates.iter().flat_map(|candidate| candidate.listed.iter().copied()).collect();
-        listed.push(Series { records, ..series.clone() });
+        let records = candidates
+            .iter()
+            .flat_map(|candidate| candidate.listed.iter().copied())
+            .collect();
+        listed.push(Series {
+            records,
+            ..series.clone()
+        });
     }
     listed.retain(|series| !series.records.is_empty());
     listed
 }
 
-fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Option<(String, Crossing)> {
+fn crossing(
+    series: &[Series<'_>],
+    curves: &[Curve<'_>],
+    advice: &Advice,
+) -> Option<(String, Crossing)> {
     let fitted = series.iter().filter_map(|series| {
         let curve = curves.iter().find(|curve| curve.belongs_to(series))?;
         Some((series, curve.fits()))
@@ -366,11 +458,21 @@ fn crossing(series: &[Series<'_>], curves: &[Curve<'_>], advice: &Advice) -> Opt
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
-    if matches!(sweep.gaps.abridged, Some(Abridged::NoBatchTimeout | Abridged::OnRequest)) {
+    if matches!(
+        sweep.gaps.abridged,
+        Some(Abridged::NoBatchTimeout | Abridged::OnRequest)
+    ) {
         return false;
     }
-    let mut planned = sweep.spec.iter().flat_map(|spec| spec.runs().unwrap_or_default());
-    let measured: HashSet<_> = sweep.grid().iter().map(|record| record.run.batch_timeout).collect();
+    let mut planned = sweep
+        .spec
+        .iter()
+        .flat_map(|spec| spec.runs().unwrap_or_default());
+    let measured: HashSet<_> = sweep
+        .grid()
+        .iter()
+        .map(|record| record.run.batch_timeout)
+        .collect();
     sweep.tuned.is_none() && planned.any(|run| !measured.contains(&run.batch_timeout))
 }
 
@@ -380,11 +482,16 @@ fn remedy<'a>(
     candidates: &[Vec<Candidate<'a>>],
     limits: &Limits,
 ) -> Option<Remedy<'a>> {
-    if series.iter().any(|series| series.axis != Parameter::BatchTimeout && !series.is_as_it_is()) {
+    if series
+        .iter()
+        .any(|series| series.axis != Parameter::BatchTimeout && !series.is_as_it_is())
+    {
         return None;
     }
-    let remedies: Option<Vec<Remedy<'a>>> =
-        candidates.iter().map(|candidates| Remedy::new(candidates, &limits.goal())).collect();
+    let remedies: Option<Vec<Remedy<'a>>> = candidates
+        .iter()
+        .map(|candidates| Remedy::new(candidates, &limits.goal()))
+        .collect();
     remedies?.into_iter().min_by_key(|remedy| remedy.shortfall)
 }
 

@@ -58,7 +58,11 @@ pub struct View<'a> {
 impl<'a> View<'a> {
     /// Creates a view with the default axis, and lines through all runs.
     pub const fn new(limits: &'a [Limits]) -> View<'a> {
-        View { axis: None, fit_range: FitRange::ALL, limits }
+        View {
+            axis: None,
+            fit_range: FitRange::ALL,
+            limits,
+        }
     }
 }
 
@@ -93,7 +97,9 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
             .filter(|forecast| !forecast.rows().is_empty())
             .map(|forecast| conclude(forecast, View { axis: None, ..view }))
             .collect(),
-        on_words: view.axis.and_then(|axis| Series::group_on_words(axis, grid)),
+        on_words: view
+            .axis
+            .and_then(|axis| Series::group_on_words(axis, grid)),
         ..Conclusions::new(runs, Series::group_on(view.axis, grid), view)
     }
 }
@@ -104,23 +110,45 @@ pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
 }
 
 /// Like [`default_limits`], for runs that are yet to be made.
-pub fn default_limits_at<'a>(settings: impl IntoIterator<Item = &'a Settings>) -> &'static [Limits] {
-    let is_challenge = settings.into_iter().all(|settings| Conditions::of(settings) == Conditions::Challenge);
-    if is_challenge { &Limits::CHALLENGES } else { &[] }
+pub fn default_limits_at<'a>(
+    settings: impl IntoIterator<Item = &'a Settings>,
+) -> &'static [Limits] {
+    let is_challenge = settings
+        .into_iter()
+        .all(|settings| Conditions::of(settings) == Conditions::Challenge);
+    if is_challenge {
+        &Limits::CHALLENGES
+    } else {
+        &[]
+    }
 }
 
 impl<'a> Conclusions<'a> {
     /// Concludes from rows that are already grouped, as released functions get them. [`Conclusions::records`] is empty.
-    pub fn from_series(series: Vec<Series<'a>>, fit_range: FitRange, limits: &[Limits]) -> Conclusions<'a> {
+    pub fn from_series(
+        series: Vec<Series<'a>>,
+        fit_range: FitRange,
+        limits: &[Limits],
+    ) -> Conclusions<'a> {
         static NO_OTHER_RUNS: LazyLock<SweepRuns> = LazyLock::new(SweepRuns::default);
-        Conclusions::new(&NO_OTHER_RUNS, series, View { axis: None, fit_range, limits })
+        Conclusions::new(
+            &NO_OTHER_RUNS,
+            series,
+            View {
+                axis: None,
+                fit_range,
+                limits,
+            },
+        )
     }
 
     /// Concludes from `runs`, whose grid is grouped into `series`.
     fn new(runs: &'a SweepRuns, series: Vec<Series<'a>>, view: View<'_>) -> Conclusions<'a> {
         let failures = runs.failures();
-        let mut curves: Vec<Curve<'a>> =
-            series.iter().map(|series| Curve::new(series.clone(), runs, view.fit_range)).collect();
+        let mut curves: Vec<Curve<'a>> = series
+            .iter()
+            .map(|series| Curve::new(series.clone(), runs, view.fit_range))
+            .collect();
         let mut scenarios = Scenario::all(&curves, runs, &failures, view.limits);
         if runs.patch_base.is_some() {
             name_patches(&mut scenarios, view.limits.len());
@@ -129,11 +157,21 @@ impl<'a> Conclusions<'a> {
         for curve in &mut curves {
             curve.judge_rows(&verdicts, &failures, view.limits.len());
         }
-        let settings = series.iter().flat_map(|series| &series.records).map(|record| record.settings());
-        let fits: Vec<_> = curves.iter().map(|curve| (curve.series(), curve.fits())).collect();
+        let settings = series
+            .iter()
+            .flat_map(|series| &series.records)
+            .map(|record| record.settings());
+        let fits: Vec<_> = curves
+            .iter()
+            .map(|curve| (curve.series(), curve.fits()))
+            .collect();
         Conclusions {
             runs,
-            limits: view.limits.iter().map(|limits| limits.at(settings.clone())).collect(),
+            limits: view
+                .limits
+                .iter()
+                .map(|limits| limits.at(settings.clone()))
+                .collect(),
             warnings: Warning::all(&series, &fits, !runs.is_only_answer()),
             by_default_axis: series.clone(),
             series,
@@ -163,13 +201,20 @@ impl<'a> Conclusions<'a> {
     }
 
     fn forecast(&self, design: Design) -> Option<&Conclusions<'a>> {
-        self.forecasts.iter().find(|forecast| forecast.runs.design == design)
+        self.forecasts
+            .iter()
+            .find(|forecast| forecast.runs.design == design)
     }
 
     /// Returns the conclusions that have lines to show: the forecast, unless the node itself was measured at several timeouts.
     pub fn with_lines(&self) -> &Conclusions<'a> {
-        let has_timeouts = self.curves.iter().any(|curve| curve.series().by_x().len() > 1);
-        self.with_batcher().filter(|_| !has_timeouts).unwrap_or(self)
+        let has_timeouts = self
+            .curves
+            .iter()
+            .any(|curve| curve.series().by_x().len() > 1);
+        self.with_batcher()
+            .filter(|_| !has_timeouts)
+            .unwrap_or(self)
     }
 
     /// Returns the rows of the grid, in the order in which their runs ended.
@@ -216,13 +261,19 @@ impl<'a> Conclusions<'a> {
     }
 
     /// Iterates over each scenario's decision on the limits with this index.
-    pub fn decisions_on(&self, index: usize) -> impl Iterator<Item = (&Scenario<'a>, &Decision<'a>)> {
-        self.scenarios.iter().map(move |scenario| (scenario, &scenario.decisions()[index]))
+    pub fn decisions_on(
+        &self,
+        index: usize,
+    ) -> impl Iterator<Item = (&Scenario<'a>, &Decision<'a>)> {
+        self.scenarios
+            .iter()
+            .map(move |scenario| (scenario, &scenario.decisions()[index]))
     }
 
     /// Lists the steps that the sweep has yet to make.
     pub fn missing(&self) -> &[Missing] {
-        self.missing.get_or_init(|| Missing::all(self.runs, &self.limits))
+        self.missing
+            .get_or_init(|| Missing::all(self.runs, &self.limits))
     }
 
     pub fn warnings(&self) -> &[Warning] {
@@ -232,8 +283,11 @@ impl<'a> Conclusions<'a> {
     /// Returns where each configuration stands against the Pareto fronts of its scenario.
     pub fn standings(&self) -> &[Standing<'a>] {
         self.standings.get_or_init(|| {
-            let series: Vec<Series<'a>> =
-                self.series.iter().map(|series| self.with_failed_attempts(series)).collect();
+            let series: Vec<Series<'a>> = self
+                .series
+                .iter()
+                .map(|series| self.with_failed_attempts(series))
+                .collect();
             pareto::standings(&series)
         })
     }
@@ -247,7 +301,10 @@ impl<'a> Conclusions<'a> {
         let mut failed: Vec<&RunRecord> = failures.map(|failure| failure.attempt.record).collect();
         failed.retain(|failed| {
             let configuration = failed.run.configuration();
-            series.records.iter().any(|row| row.run.configuration() == configuration)
+            series
+                .records
+                .iter()
+                .any(|row| row.run.configuration() == configuration)
                 && !series.records.contains(failed)
         });
         series.clone().with_runs(&failed)
@@ -263,11 +320,14 @@ impl Conclusions<'_> {
     pub fn open_proposals(&self) -> Vec<Proposal> {
         let mut proposals = Proposal::all(self.runs(), self.limits());
         proposals.retain(|proposal| {
-            let mut decisions =
-                [self].into_iter().chain(self.with_batcher()).flat_map(Conclusions::decisions);
+            let mut decisions = [self]
+                .into_iter()
+                .chain(self.with_batcher())
+                .flat_map(Conclusions::decisions);
             proposal.is_open(self.runs())
-                && !decisions
-                    .any(|(_, other)| other.title() == proposal.title && other.recommendation().is_some())
+                && !decisions.any(|(_, other)| {
+                    other.title() == proposal.title && other.recommendation().is_some()
+                })
         });
         proposals
     }
@@ -283,8 +343,12 @@ fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
         for scenario in scenarios.iter_mut().rev() {
             let decision = &mut scenario.decisions[index];
             let title = decision.title().to_owned();
-            let Some(recommendation) = &mut decision.recommendation else { continue };
-            let of_tune = recommendation.confirmation.map(|confirmation| &confirmation.scenario);
+            let Some(recommendation) = &mut decision.recommendation else {
+                continue;
+            };
+            let of_tune = recommendation
+                .confirmation
+                .map(|confirmation| &confirmation.scenario);
             let of_tune = of_tune.filter(|flags| !flags.is_empty());
             let qualifier = of_tune.or((has_several || !is_last).then_some(&title));
             recommendation.has_main_patch = is_last && of_tune.is_none();

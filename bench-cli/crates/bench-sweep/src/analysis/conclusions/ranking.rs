@@ -49,28 +49,46 @@ struct Competitor<'c, 'a> {
     scenario: &'c Scenario<'a>,
 }
 
-pub(super) fn all<'a>(sweeps: &[(&'a str, Conclusions<'a>)], limits: &[Limits]) -> Vec<Ranking<'a>> {
+pub(super) fn all<'a>(
+    sweeps: &[(&'a str, Conclusions<'a>)],
+    limits: &[Limits],
+) -> Vec<Ranking<'a>> {
     let fields = group_by_scenario(sweeps);
-    let conditions: Vec<RunSpec> = fields.iter().map(|field| conditions(field[0].scenario)).collect();
+    let conditions: Vec<RunSpec> = fields
+        .iter()
+        .map(|field| conditions(field[0].scenario))
+        .collect();
     let names = Names::among(&conditions);
     let mut rankings = Vec::new();
     if limits.is_empty() {
         for (field, run) in fields.iter().zip(&conditions) {
-            let entries = field.iter().flat_map(|competitor| cheapest_entries(competitor, field)).collect();
-            rankings.push(Ranking { title: names.setting_labels(run).join(", "), entries });
+            let entries = field
+                .iter()
+                .flat_map(|competitor| cheapest_entries(competitor, field))
+                .collect();
+            rankings.push(Ranking {
+                title: names.setting_labels(run).join(", "),
+                entries,
+            });
         }
     }
     for (index, limits) in limits.iter().enumerate() {
         for (field, run) in fields.iter().zip(&conditions) {
-            let settings =
-                if mixes_topologies(field) { &run.settings } else { &field[0].scenario.run().settings };
+            let settings = if mixes_topologies(field) {
+                &run.settings
+            } else {
+                &field[0].scenario.run().settings
+            };
             let (title, _) = decision::title(*limits, vec![settings], &names.setting_labels(run));
             let mut entries: Vec<Entry<'a>> = field
                 .iter()
                 .filter_map(|competitor| answer_entry(competitor, (index, limits), field))
                 .collect();
             // If nobody has searched within these limits, all compete with the timeouts that they happen to have.
-            if entries.iter().all(|entry| entry.lack == Some(NoAnswer::NotSearched)) {
+            if entries
+                .iter()
+                .all(|entry| entry.lack == Some(NoAnswer::NotSearched))
+            {
                 entries.iter_mut().for_each(|entry| entry.lack = None);
             }
             entries.retain(|entry| entry.lack != Some(NoAnswer::NotSearched));
@@ -81,12 +99,21 @@ pub(super) fn all<'a>(sweeps: &[(&'a str, Conclusions<'a>)], limits: &[Limits]) 
 }
 
 /// Groups the scenarios of all sweeps whose designs compete.
-fn group_by_scenario<'c, 'a>(sweeps: &'c [(&'a str, Conclusions<'a>)]) -> Vec<Vec<Competitor<'c, 'a>>> {
+fn group_by_scenario<'c, 'a>(
+    sweeps: &'c [(&'a str, Conclusions<'a>)],
+) -> Vec<Vec<Competitor<'c, 'a>>> {
     let mut fields: Vec<Vec<Competitor<'c, 'a>>> = Vec::new();
     for (sweep, conclusions) in sweeps {
         for scenario in conclusions.scenarios() {
-            let competitor = Competitor { sweep, conclusions, scenario };
-            match fields.iter_mut().find(|field| conditions(field[0].scenario) == conditions(scenario)) {
+            let competitor = Competitor {
+                sweep,
+                conclusions,
+                scenario,
+            };
+            match fields
+                .iter_mut()
+                .find(|field| conditions(field[0].scenario) == conditions(scenario))
+            {
                 Some(field) => field.push(competitor),
                 None => fields.push(vec![competitor]),
             }
@@ -98,13 +125,21 @@ fn group_by_scenario<'c, 'a>(sweeps: &'c [(&'a str, Conclusions<'a>)]) -> Vec<Ve
 /// Returns a run with only what designs must share to compete. A node may choose its topology, so that is left out.
 fn conditions(scenario: &Scenario<'_>) -> RunSpec {
     let run = scenario.run();
-    let settings = Settings { topology: Settings::default().topology, ..run.settings.clone() };
-    RunSpec { settings, ..RunSpec::of(run.engine, crate::spec::Node::Bundled) }
+    let settings = Settings {
+        topology: Settings::default().topology,
+        ..run.settings.clone()
+    };
+    RunSpec {
+        settings,
+        ..RunSpec::of(run.engine, crate::spec::Node::Bundled)
+    }
 }
 
 fn mixes_topologies(field: &[Competitor<'_, '_>]) -> bool {
     let first = field[0].scenario.run().settings.topology;
-    field.iter().any(|competitor| competitor.scenario.run().settings.topology != first)
+    field
+        .iter()
+        .any(|competitor| competitor.scenario.run().settings.topology != first)
 }
 
 impl Competitor<'_, '_> {
@@ -127,10 +162,16 @@ fn answer_entry<'a>(
     let decision = &competitor.scenario.decisions()[index];
     let recommendation = decision.recommendation();
     let candidate = standing(decision, competitor.conclusions.runs())?;
-    let failed = competitor.conclusions.runs().failure_of_design(candidate.run());
+    let failed = competitor
+        .conclusions
+        .runs()
+        .failure_of_design(candidate.run());
     let is_unbatched = decision.as_it_is().is_some() || has_idle_timer(&candidate.runs);
-    let configuration =
-        if is_unbatched { NO_BATCHING.to_owned() } else { candidate.assessed.configuration() };
+    let configuration = if is_unbatched {
+        NO_BATCHING.to_owned()
+    } else {
+        candidate.assessed.configuration()
+    };
     Some(Entry {
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
@@ -144,35 +185,59 @@ fn answer_entry<'a>(
 
 /// Returns the configuration that stands for a design: its answer, or else the source as it is written, or else the
 /// one that comes closest.
-pub(crate) fn standing<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
+pub(crate) fn standing<'d, 'a>(
+    decision: &'d Decision<'a>,
+    sweep: &SweepRuns,
+) -> Option<&'d Candidate<'a>> {
     let answer = decision.recommendation().map(|answer| &answer.best);
     let closest = closest(decision);
-    let written = decision.candidates().iter().find(|candidate| sweep.is_as_written(candidate.run()));
-    answer.or(closest.filter(|closest| closest.judgement.is_within_limits())).or(written).or(closest)
+    let written = decision
+        .candidates()
+        .iter()
+        .find(|candidate| sweep.is_as_written(candidate.run()));
+    answer
+        .or(closest.filter(|closest| closest.judgement.is_within_limits()))
+        .or(written)
+        .or(closest)
 }
 
 /// Finds the candidate with the best judgement, and then with the fewest messages or the smallest miss.
 fn closest<'d, 'a>(decision: &'d Decision<'a>) -> Option<&'d Candidate<'a>> {
     decision.candidates().iter().min_by(|a, b| {
         let by_miss = miss(a, decision).total_cmp(&miss(b, decision));
-        a.judgement.cmp(&b.judgement).then(by_miss).then(a.messages().total_cmp(&b.messages()))
+        a.judgement
+            .cmp(&b.judgement)
+            .then(by_miss)
+            .then(a.messages().total_cmp(&b.messages()))
     })
 }
 
 /// Returns the highest ratio of a metric to its limit, or 1 if all are below.
 fn miss(candidate: &Candidate<'_>, decision: &Decision<'_>) -> f64 {
-    decision.limits().goal().loads(&candidate.runs).iter().map(|(_, load)| *load).fold(1.0, f64::max)
+    decision
+        .limits()
+        .goal()
+        .loads(&candidate.runs)
+        .iter()
+        .map(|(_, load)| *load)
+        .fold(1.0, f64::max)
 }
 
 /// Returns the competitor's cheapest configuration by each cost, without duplicates.
-fn cheapest_entries<'a>(competitor: &Competitor<'_, 'a>, field: &[Competitor<'_, 'a>]) -> Vec<Entry<'a>> {
+fn cheapest_entries<'a>(
+    competitor: &Competitor<'_, 'a>,
+    field: &[Competitor<'_, 'a>],
+) -> Vec<Entry<'a>> {
     let entries: Vec<Entry<'a>> = competitor
         .scenario
         .series()
         .iter()
         .flat_map(|series| entries_of(series, competitor, field))
         .collect();
-    let mut best: Vec<&Entry<'a>> = COSTS.iter().filter_map(|cost| cheapest(&entries, cost)).collect();
+    let mut best: Vec<&Entry<'a>> = COSTS
+        .iter()
+        .filter_map(|cost| cheapest(&entries, cost))
+        .collect();
     if best.is_empty() {
         // A sweep without any cost, such as a table of latencies, is listed all the same.
         best.extend(entries.iter().min_by_key(|entry| entry.tier()));
@@ -196,13 +261,19 @@ fn entries_of<'a>(
             verdict: None,
             partitioned: None,
             lack: None,
-            has_failed_elsewhere: series.at(point.x).any(|record| judge.of_failures(&record.run).is_some()),
+            has_failed_elsewhere: series
+                .at(point.x)
+                .any(|record| judge.of_failures(&record.run).is_some()),
         })
         .collect()
 }
 
 fn configuration(series: &Series<'_>, value: &str) -> String {
-    if series.is_unbatched() { NO_BATCHING.to_owned() } else { format!("{} at {value}", series.subject) }
+    if series.is_unbatched() {
+        NO_BATCHING.to_owned()
+    } else {
+        format!("{} at {value}", series.subject)
+    }
 }
 
 impl<'a> Ranking<'a> {
@@ -220,7 +291,9 @@ impl Entry<'_> {
 
     /// Returns the median of `metric` over the runs.
     pub fn median(&self, metric: &MetricDef) -> Option<f64> {
-        metric.spread(self.runs.iter().copied()).map(|spread| spread.median)
+        metric
+            .spread(self.runs.iter().copied())
+            .map(|spread| spread.median)
     }
 
     /// Returns whether every run is correct, and within the limits if there are any.
@@ -244,6 +317,10 @@ impl Entry<'_> {
 
 /// Finds the lowest `cost` within the best tier that has measured it.
 fn cheapest<'e, 'a>(entries: &'e [Entry<'a>], cost: &MetricDef) -> Option<&'e Entry<'a>> {
-    let measured = entries.iter().filter_map(|entry| Some((entry, entry.median(cost)?)));
-    measured.min_by(|a, b| a.0.tier().cmp(&b.0.tier()).then(a.1.total_cmp(&b.1))).map(|(entry, _)| entry)
+    let measured = entries
+        .iter()
+        .filter_map(|entry| Some((entry, entry.median(cost)?)));
+    measured
+        .min_by(|a, b| a.0.tier().cmp(&b.0.tier()).then(a.1.total_cmp(&b.1)))
+        .map(|(entry, _)| entry)
 }

@@ -40,7 +40,10 @@ impl<'a> Recommendation<'a> {
     /// Chooses among the candidates of `decision`, which are configurations of `sweep`.
     pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Recommendation<'a>> {
         let goal = decision.limits().goal();
-        let is_tuned = sweep.tuned.as_ref().is_some_and(|tuned| tuned.bounds == goal.bounds);
+        let is_tuned = sweep
+            .tuned
+            .as_ref()
+            .is_some_and(|tuned| tuned.bounds == goal.bounds);
         let as_written = as_written(decision, sweep);
         let best = match (latest_confirmed(decision, sweep), decision.choice()) {
             // `tune` has compared its result with the source, perhaps by another metric than messages.
@@ -52,15 +55,24 @@ impl<'a> Recommendation<'a> {
             (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
         };
         let is_as_written = sweep.is_as_written(best.run());
-        let mut partitioned: Vec<&RunRecord> =
-            Cuts::ALL.iter().filter_map(|cuts| sweep.partitioned(&cuts.apply(best.run())?)).collect();
+        let mut partitioned: Vec<&RunRecord> = Cuts::ALL
+            .iter()
+            .filter_map(|cuts| sweep.partitioned(&cuts.apply(best.run())?))
+            .collect();
         partitioned.sort_by_key(|record| record.is_ok());
         Some(Recommendation {
             best: best.clone(),
             is_as_written,
-            instead_of: if is_as_written { None } else { as_written.cloned() },
+            instead_of: if is_as_written {
+                None
+            } else {
+                as_written.cloned()
+            },
             confirmation: best.confirmation,
-            partitioned: partitioned.into_iter().map(|record| Partitioned::new(record, sweep)).collect(),
+            partitioned: partitioned
+                .into_iter()
+                .map(|record| Partitioned::new(record, sweep))
+                .collect(),
             patch: None,
             has_main_patch: false,
         })
@@ -69,7 +81,9 @@ impl<'a> Recommendation<'a> {
     /// Lists the files in the sweep's folder that have its patch.
     pub fn patch_names(&self) -> impl Iterator<Item = &str> {
         let own = self.patch.as_deref();
-        let main = own.filter(|name| self.has_main_patch && *name != MAIN_PATCH).map(|_| MAIN_PATCH);
+        let main = own
+            .filter(|name| self.has_main_patch && *name != MAIN_PATCH)
+            .map(|_| MAIN_PATCH);
         own.into_iter().chain(main)
     }
 
@@ -81,16 +95,24 @@ impl<'a> Recommendation<'a> {
 
 /// Finds the configuration that the source has. If other parameters make several, finds the best of them.
 fn as_written<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
-    let written = decision.candidates().iter().filter(|candidate| sweep.is_as_written(candidate.run()));
+    let written = decision
+        .candidates()
+        .iter()
+        .filter(|candidate| sweep.is_as_written(candidate.run()));
     written.min_by(|a, b| a.cmp_cost_within_limits(b))
 }
 
 /// Finds the configuration that fresh runs have confirmed last, among those that no run has contradicted since.
-fn latest_confirmed<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
+fn latest_confirmed<'d, 'a>(
+    decision: &'d Decision<'a>,
+    sweep: &SweepRuns,
+) -> Option<&'d Candidate<'a>> {
     sweep.confirmations.iter().rev().find_map(|confirmation| {
         decision.candidates().iter().find(|candidate| {
             candidate.judgement.is_within_limits()
-                && candidate.confirmation.is_some_and(|latest| std::ptr::eq(latest, confirmation))
+                && candidate
+                    .confirmation
+                    .is_some_and(|latest| std::ptr::eq(latest, confirmation))
         })
     })
 }
@@ -114,12 +136,18 @@ fn unless_as_good<'d, 'a>(
 
 impl<'a> Partitioned<'a> {
     pub(super) fn new(record: &'a RunRecord, sweep: &SweepRuns) -> Partitioned<'a> {
-        Partitioned { record, command: sweep.test_command(record) }
+        Partitioned {
+            record,
+            command: sweep.test_command(record),
+        }
     }
 }
 
 /// Returns whether the answers of `spec` to 3d and 3e get a run with partitions, since both challenges build on 3c.
 pub(crate) fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
-    let names_challenge = spec.limits.iter().any(|limits| !limits.challenge().is_empty());
+    let names_challenge = spec
+        .limits
+        .iter()
+        .any(|limits| !limits.challenge().is_empty());
     spec.node != Node::Bundled && (names_challenge || spec.has_source())
 }

@@ -20,7 +20,11 @@ pub enum Objection {
     /// This many were not correct.
     Failed(usize),
     /// `runs` of them missed the limit on `metric`.
-    Missed { runs: usize, metric: &'static MetricDef, highest: f64 },
+    Missed {
+        runs: usize,
+        metric: &'static MetricDef,
+        highest: f64,
+    },
     /// All were within the limits, but too close to one.
     TooClose,
 }
@@ -34,9 +38,17 @@ impl<'a> Rejection<'a> {
         recommended: Option<&Candidate<'a>>,
     ) -> Vec<Rejection<'a>> {
         let mut rejections = Vec::new();
-        for check in sweep.checks.iter().filter(|check| check.goal.bounds == limits.goal().bounds) {
-            let Some(checked) = check.runs.first().map(|fresh| fresh.run.configuration()) else { continue };
-            let Some(candidate) = candidates.iter().find(|other| other.run().configuration() == checked)
+        for check in sweep
+            .checks
+            .iter()
+            .filter(|check| check.goal.bounds == limits.goal().bounds)
+        {
+            let Some(checked) = check.runs.first().map(|fresh| fresh.run.configuration()) else {
+                continue;
+            };
+            let Some(candidate) = candidates
+                .iter()
+                .find(|other| other.run().configuration() == checked)
             else {
                 continue;
             };
@@ -49,7 +61,9 @@ impl<'a> Rejection<'a> {
             // A resumed `tune` keeps only its latest confirmation, so an earlier one looks like a rejection.
             let may_be_superseded = sweep.tuned.is_some()
                 && recommended.is_some_and(|best| best.messages() <= candidate.messages());
-            if objection == Objection::TooClose && (candidate.confirmation.is_some() || may_be_superseded) {
+            if objection == Objection::TooClose
+                && (candidate.confirmation.is_some() || may_be_superseded)
+            {
                 continue;
             }
             rejections.push(Rejection {
@@ -72,9 +86,16 @@ impl Objection {
         }
         let goal = limits.goal();
         if let Some(&metric) = goal.missed_by(&evidence).first() {
-            let runs = evidence.iter().filter(|run| goal.missed_by(&[run]).contains(&metric)).count();
+            let runs = evidence
+                .iter()
+                .filter(|run| goal.missed_by(&[run]).contains(&metric))
+                .count();
             let highest = metric.spread(evidence.iter().copied())?.max;
-            return Some(Objection::Missed { runs, metric, highest });
+            return Some(Objection::Missed {
+                runs,
+                metric,
+                highest,
+            });
         }
         (check.is_complete() && !evidence.is_empty()).then_some(Objection::TooClose)
     }

@@ -35,18 +35,24 @@ pub struct Remedy<'a> {
 impl<'a> Remedy<'a> {
     /// Examines one series, by ascending timeout. Returns `None` unless limits are its only problem.
     pub(super) fn new(series: &[Candidate<'a>], goal: &Goal) -> Option<Remedy<'a>> {
-        let correct: Vec<&Candidate<'a>> =
-            series.iter().filter(|candidate| candidate.runs.iter().all(|run| run.is_ok())).collect();
+        let correct: Vec<&Candidate<'a>> = series
+            .iter()
+            .filter(|candidate| candidate.runs.iter().all(|run| run.is_ok()))
+            .collect();
         let shortest = *correct.first()?;
         // Lateness can explain a latency, but never too many messages.
         let is_late = shortest.runs.iter().any(|run| run.is_late());
-        if correct.iter().any(|candidate| goal.missed_by(&candidate.runs).is_empty())
+        if correct
+            .iter()
+            .any(|candidate| goal.missed_by(&candidate.runs).is_empty())
             || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
         {
             return None;
         }
-        let follows_topology =
-            correct.iter().flat_map(|candidate| &candidate.runs).all(|run| follows_topology(run));
+        let follows_topology = correct
+            .iter()
+            .flat_map(|candidate| &candidate.runs)
+            .all(|run| follows_topology(run));
         let has_no_timeout = shortest.run().batch_timeout.is_none();
         let missed_on_network =
             if !is_late && (follows_topology || has_no_timeout || has_fixed_routes(&correct)) {
@@ -54,17 +60,24 @@ impl<'a> Remedy<'a> {
             } else {
                 None
             };
-        let longest_in_time =
-            correct.iter().rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, goal)));
-        let (shortfall, witness) = match (missed_on_network, slow_and_costly(&correct, goal), longest_in_time)
-        {
+        let longest_in_time = correct
+            .iter()
+            .rfind(|candidate| !candidate.runs.iter().any(|run| is_slow(run, goal)));
+        let (shortfall, witness) = match (
+            missed_on_network,
+            slow_and_costly(&correct, goal),
+            longest_in_time,
+        ) {
             (Some(_), _, None) => (Shortfall::Network, shortest),
             (_, Some(squeezed), _) => (Shortfall::Both, squeezed),
             (_, _, Some(fast)) => (Shortfall::Cost, *fast),
             (_, _, None) => (Shortfall::Latency, shortest),
         };
-        let missed_latency = missed_on_network
-            .or_else(|| goal.missed_by(&witness.runs).into_iter().find(|metric| metric.is_latency()));
+        let missed_latency = missed_on_network.or_else(|| {
+            goal.missed_by(&witness.runs)
+                .into_iter()
+                .find(|metric| metric.is_latency())
+        });
         Some(Remedy {
             shortfall,
             route: missed_latency.and_then(|metric| route(witness.runs[0], metric)),
@@ -75,9 +88,12 @@ impl<'a> Remedy<'a> {
 
     /// Returns whether batching could remove what the witness misses: it only ever adds latency.
     pub(super) fn is_batching(&self, goal: &Goal) -> bool {
-        let is_too_slow =
-            self.shortfall == Shortfall::Network || self.witness.runs.iter().all(|run| is_slow(run, goal));
-        !is_too_slow && goal.missed_by(&self.witness.runs).contains(&MetricDef::MSGS_PER_OP)
+        let is_too_slow = self.shortfall == Shortfall::Network
+            || self.witness.runs.iter().all(|run| is_slow(run, goal));
+        !is_too_slow
+            && goal
+                .missed_by(&self.witness.runs)
+                .contains(&MetricDef::MSGS_PER_OP)
     }
 
     pub fn rules_out_all_timeouts(&self) -> bool {
@@ -86,11 +102,17 @@ impl<'a> Remedy<'a> {
 }
 
 fn is_slow(run: &RunRecord, goal: &Goal) -> bool {
-    !run.is_late() && goal.missed_by(&[run]).iter().any(|metric| metric.is_latency())
+    !run.is_late()
+        && goal
+            .missed_by(&[run])
+            .iter()
+            .any(|metric| metric.is_latency())
 }
 
 fn is_costly(run: &RunRecord, goal: &Goal) -> bool {
-    goal.missed_by(&[run]).iter().any(|metric| !metric.is_latency())
+    goal.missed_by(&[run])
+        .iter()
+        .any(|metric| !metric.is_latency())
 }
 
 /// Finds a timeout up to which all runs cost too much, and from which all are too slow.
@@ -99,7 +121,9 @@ fn slow_and_costly<'c, 'a>(series: &[&'c Candidate<'a>], goal: &Goal) -> Option<
         return None;
     }
     let index = (0..series.len()).find(|&index| {
-        let mut shorter = series[..=index].iter().flat_map(|candidate| &candidate.runs);
+        let mut shorter = series[..=index]
+            .iter()
+            .flat_map(|candidate| &candidate.runs);
         let mut longer = series[index..].iter().flat_map(|candidate| &candidate.runs);
         shorter.all(|run| is_costly(run, goal)) && longer.all(|run| is_slow(run, goal))
     })?;
@@ -108,7 +132,9 @@ fn slow_and_costly<'c, 'a>(series: &[&'c Candidate<'a>], goal: &Goal) -> Option<
 
 /// Returns whether shorter timeouts are not seen to shorten the routes, as they do for gossip to random peers.
 fn has_fixed_routes(series: &[&Candidate<'_>]) -> bool {
-    let [shortest, .., longest] = series else { return false };
+    let [shortest, .., longest] = series else {
+        return false;
+    };
     match (fewest_hops(shortest), fewest_hops(longest)) {
         (Some(at_shortest), Some(at_longest)) => at_shortest >= at_longest,
         _ => false,
@@ -117,21 +143,30 @@ fn has_fixed_routes(series: &[&Candidate<'_>]) -> bool {
 
 /// Returns the fewest hops that the slowest value of any run has taken.
 fn fewest_hops(candidate: &Candidate<'_>) -> Option<u64> {
-    candidate.runs.iter().filter_map(|run| Some(routes(run)?.slowest.cost.hops.into())).min()
+    candidate
+        .runs
+        .iter()
+        .filter_map(|run| Some(routes(run)?.slowest.cost.hops.into()))
+        .min()
 }
 
 /// Finds a latency that every run of `candidate` would miss even if no value had waited.
 fn missed_without_waiting(candidate: &Candidate<'_>, goal: &Goal) -> Option<&'static MetricDef> {
-    let (metric, _) = goal
-        .bounds
-        .iter()
-        .find(|(metric, limit)| candidate.runs.iter().all(|run| is_too_far(run, metric, *limit)))?;
+    let (metric, _) = goal.bounds.iter().find(|(metric, limit)| {
+        candidate
+            .runs
+            .iter()
+            .all(|run| is_too_far(run, metric, *limit))
+    })?;
     Some(metric)
 }
 
 /// Returns whether values have travelled along the suggested topology in all `runs`, and `tree4` has fewer hops.
 pub(crate) fn could_use_tree(runs: &[&RunRecord]) -> bool {
-    !runs.is_empty() && runs.iter().all(|run| follows_topology(run) && has_deep_topology(run))
+    !runs.is_empty()
+        && runs
+            .iter()
+            .all(|run| follows_topology(run) && has_deep_topology(run))
 }
 
 /// Returns whether `tree4` or `total` would give fewer hops than the topology of `run`.
@@ -172,12 +207,18 @@ fn latency_without_waiting(run: &RunRecord, metric: &MetricDef) -> Option<f64> {
 /// Returns whether the slowest value of `run` went only from neighbour to neighbour.
 fn follows_topology(run: &RunRecord) -> bool {
     let settings = run.settings();
-    let Some(routes) = routes(run) else { return false };
+    let Some(routes) = routes(run) else {
+        return false;
+    };
     if settings.topology == Topology::Total {
         return false;
     }
     let neighbours = neighbours(settings.topology, settings.node_count);
-    routes.slowest.nodes.windows(2).all(|hop| is_link(&neighbours, &hop[0], &hop[1]) == Some(true))
+    routes
+        .slowest
+        .nodes
+        .windows(2)
+        .all(|hop| is_link(&neighbours, &hop[0], &hop[1]) == Some(true))
 }
 
 fn is_link(neighbours: &[Vec<usize>], from: &str, to: &str) -> Option<bool> {

@@ -31,7 +31,13 @@ impl<'a> Scenario<'a> {
     ) -> Vec<Scenario<'a>> {
         let groups = group_by_settings(curves, sweep);
         // Decisions are made along the default axis, so that they do not depend on the view.
-        let names = Names::among(groups.iter().flatten().map(|record| &record.run).collect::<Vec<_>>());
+        let names = Names::among(
+            groups
+                .iter()
+                .flatten()
+                .map(|record| &record.run)
+                .collect::<Vec<_>>(),
+        );
         let mut scenarios = Vec::new();
         for runs in groups {
             let labels = names.setting_labels(&runs[0].run);
@@ -39,9 +45,22 @@ impl<'a> Scenario<'a> {
             for series in &mut series {
                 series.name.clone_from(&series.subject);
             }
-            let evidence = Evidence { series: &series, labels: &labels, curves, sweep, failures };
-            let decisions = limits.iter().map(|limits| Decision::new(*limits, &evidence)).collect();
-            scenarios.push(Scenario { labels, series, decisions });
+            let evidence = Evidence {
+                series: &series,
+                labels: &labels,
+                curves,
+                sweep,
+                failures,
+            };
+            let decisions = limits
+                .iter()
+                .map(|limits| Decision::new(*limits, &evidence))
+                .collect();
+            scenarios.push(Scenario {
+                labels,
+                series,
+                decisions,
+            });
         }
         scenarios
     }
@@ -72,7 +91,9 @@ fn group_by_settings<'a>(curves: &[Curve<'a>], sweep: &'a SweepRuns) -> Vec<Vec<
     let mut indices = HashMap::new();
     let mut groups: Vec<Vec<&RunRecord>> = Vec::new();
     for &record in curves.iter().flat_map(|curve| &curve.series().records) {
-        let index = *indices.entry((record.run.engine, record.settings())).or_insert(groups.len());
+        let index = *indices
+            .entry((record.run.engine, record.settings()))
+            .or_insert(groups.len());
         if index == groups.len() {
             groups.push(Vec::new());
         }
@@ -92,7 +113,10 @@ pub(super) fn verdicts(scenarios: &[Scenario<'_>]) -> Verdicts {
         for candidate in decision.candidates() {
             let verdict = RowVerdict::new(candidate, decision);
             for &record in &candidate.runs {
-                verdicts.entry(std::ptr::from_ref(record)).or_default().push(verdict.clone());
+                verdicts
+                    .entry(std::ptr::from_ref(record))
+                    .or_default()
+                    .push(verdict.clone());
             }
         }
     }

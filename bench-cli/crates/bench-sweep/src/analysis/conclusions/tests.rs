@@ -14,13 +14,21 @@ const LIMITS: [Limits; 1] = [Limits::CHALLENGES[0]];
 /// Returns three runs of each timeout, whose max latency is the timeout plus 20 ms for each node.
 fn swept(node_counts: &[usize], timeouts: &[u64]) -> Vec<RunRecord> {
     let run = |nodes: usize, timeout: u64, repetition| {
-        with_max(timeout, repetition, timeout + 20 * nodes as u64 + u64::from(repetition)).with(|record| {
+        with_max(
+            timeout,
+            repetition,
+            timeout + 20 * nodes as u64 + u64::from(repetition),
+        )
+        .with(|record| {
             record.run.settings.node_count = nodes;
             record.metrics_mut().msgs_per_op = Some(1e3 / timeout as f64);
         })
     };
-    let all = node_counts.iter().flat_map(|&nodes| timeouts.iter().map(move |&timeout| (nodes, timeout)));
-    all.flat_map(|(nodes, timeout)| [1, 2, 3].map(|repetition| run(nodes, timeout, repetition))).collect()
+    let all = node_counts
+        .iter()
+        .flat_map(|&nodes| timeouts.iter().map(move |&timeout| (nodes, timeout)));
+    all.flat_map(|(nodes, timeout)| [1, 2, 3].map(|repetition| run(nodes, timeout, repetition)))
+        .collect()
 }
 
 fn choices(conclusions: &Conclusions<'_>) -> Vec<String> {
@@ -34,35 +42,58 @@ fn choices(conclusions: &Conclusions<'_>) -> Vec<String> {
 
 #[test]
 fn each_scenario_has_its_own_decision_on_any_axis() {
-    let (records, nodes) = (swept(&[5, 25], &[100, 200]), Parameter::named("node_count").unwrap());
+    let (records, nodes) = (
+        swept(&[5, 25], &[100, 200]),
+        Parameter::named("node_count").unwrap(),
+    );
     for axis in [None, Some(&nodes)] {
         let runs = SweepRuns::from_rows(&records);
-        let conclusions = conclude(&runs, View { axis, ..View::new(&LIMITS) });
-        assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 200 ms", "3d with 25 nodes: none"]);
+        let conclusions = conclude(
+            &runs,
+            View {
+                axis,
+                ..View::new(&LIMITS)
+            },
+        );
+        assert_eq!(
+            choices(&conclusions),
+            ["3d with 5 nodes: hub at 200 ms", "3d with 25 nodes: none"]
+        );
     }
 }
 
 #[test]
 fn a_setting_that_is_the_default_axis_is_no_choice() {
     let mut records = swept(&[5, 25], &[100]);
-    records.iter_mut().for_each(|record| record.run.batch_timeout = None);
+    records
+        .iter_mut()
+        .for_each(|record| record.run.batch_timeout = None);
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, View::new(&LIMITS));
     assert_eq!(conclusions.curves().len(), 1);
-    assert_eq!(choices(&conclusions), ["3d with 5 nodes: hub at 5 nodes", "3d with 25 nodes: none"]);
+    assert_eq!(
+        choices(&conclusions),
+        ["3d with 5 nodes: hub at 5 nodes", "3d with 25 nodes: none"]
+    );
 }
 
 /// Writes `records` as a CSV without `column`, and reads them again.
 fn without(column: &str, records: &[RunRecord]) -> Vec<RunRecord> {
     let parameters = ParameterColumns::default();
-    let index = columns::names(&parameters).position(|name| name == column).unwrap();
+    let index = columns::names(&parameters)
+        .position(|name| name == column)
+        .unwrap();
     let line = |mut cells: Vec<String>| {
         cells.remove(index);
         cells.join(",") + "\n"
     };
-    let rows = records
-        .iter()
-        .map(|record| line(columns::cells(record, &parameters).map(|cell| cell.text()).collect()));
+    let rows = records.iter().map(|record| {
+        line(
+            columns::cells(record, &parameters)
+                .map(|cell| cell.text())
+                .collect(),
+        )
+    });
     csv_file::parse(&(line(columns::names(&parameters).collect()) + &rows.collect::<String>()))
         .unwrap()
         .records
@@ -73,22 +104,46 @@ fn a_missing_latency_is_not_fitted_and_never_passes() {
     let records = without("stable_max_ms", &swept(&[25], &[50, 200, 300]));
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, View::new(&LIMITS));
-    assert_eq!(choices(&conclusions), [format!("3d: {:?}", Obstacle::Missing(Metric::Max.def()))]);
+    assert_eq!(
+        choices(&conclusions),
+        [format!("3d: {:?}", Obstacle::Missing(Metric::Max.def()))]
+    );
     let curve = &conclusions.curves()[0];
     assert!(curve.fit(Quantile::Max).is_err() && curve.fit(Quantile::P50).is_ok());
-    assert!(records.iter().all(|record| MetricDef::MAX.of(record).is_none()));
+    assert!(
+        records
+            .iter()
+            .all(|record| MetricDef::MAX.of(record).is_none())
+    );
 }
 
 #[test]
 fn every_measured_column_that_is_missing_stays_empty() {
-    let required = ["batch_timeout_ms", "stable_p50_ms", "repetition", "attempts"];
-    for column in columns::all().iter().filter(|one| one.is_number() && !one.is_setting()) {
+    let required = [
+        "batch_timeout_ms",
+        "stable_p50_ms",
+        "repetition",
+        "attempts",
+    ];
+    for column in columns::all()
+        .iter()
+        .filter(|one| one.is_number() && !one.is_setting())
+    {
         if !required.contains(&column.name) {
             let records = without(column.name, &[example(100, 1)]);
-            assert_eq!(column.cell(&records[0]), columns::Cell::Empty, "{}", column.name);
-            let warnings = conclude(&SweepRuns::from_rows(&records), View::new(&LIMITS)).warnings().to_vec();
+            assert_eq!(
+                column.cell(&records[0]),
+                columns::Cell::Empty,
+                "{}",
+                column.name
+            );
+            let warnings = conclude(&SweepRuns::from_rows(&records), View::new(&LIMITS))
+                .warnings()
+                .to_vec();
             assert!(
-                warnings.iter().all(|one| one.subject == crate::analysis::warning::Subject::Fit),
+                warnings
+                    .iter()
+                    .all(|one| one.subject == crate::analysis::warning::Subject::Fit),
                 "{warnings:?}"
             );
         }
@@ -97,11 +152,18 @@ fn every_measured_column_that_is_missing_stays_empty() {
 
 #[test]
 fn rows_with_different_series_are_different_curves() {
-    let named = |name: &str| example(100, 1).with(|record| record.run.label = Some(name.to_owned()));
+    let named =
+        |name: &str| example(100, 1).with(|record| record.run.label = Some(name.to_owned()));
     let records = without("host", &[named("old"), named("new"), example(100, 1)]);
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, View::new(&[]));
-    assert!(conclusions.series().iter().map(|one| &one.name).eq(["hub", "new", "old"]));
+    assert!(
+        conclusions
+            .series()
+            .iter()
+            .map(|one| &one.name)
+            .eq(["hub", "new", "old"])
+    );
     assert_eq!(records[2].run.label, None);
 }
 

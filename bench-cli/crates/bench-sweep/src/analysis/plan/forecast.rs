@@ -34,13 +34,16 @@ impl<'a> Planner<'a> {
     /// Finds the answer with a batcher, if the node needs fewer messages than any timeout of its own gives.
     pub(super) fn forecast_batcher(&mut self) -> Result<(), Halt> {
         self.batched = self.spec_with_batcher()?;
-        let Some(spec) = self.batched.clone() else { return Ok(()) };
+        let Some(spec) = self.batched.clone() else {
+            return Ok(());
+        };
         let mut is_confirmed = false;
         if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
             for &limits in &self.question.limits {
                 let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
-                is_confirmed |=
-                    self.search_from_probes(&search, None)?.is_none_or(|found| found.is_confirmed);
+                is_confirmed |= self
+                    .search_from_probes(&search, None)?
+                    .is_none_or(|found| found.is_confirmed);
             }
             self.searched.push(Design::BATCHER);
             if !is_confirmed {
@@ -63,21 +66,34 @@ impl<'a> Planner<'a> {
     }
 
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
-        let Some(mut spec) =
-            self.question.batched.clone().filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
+        let Some(mut spec) = self
+            .question
+            .batched
+            .clone()
+            .filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
         else {
             return Ok(None);
         };
         if !self.has_timeouts() {
             return Ok(self.lacks_batching().then_some(spec));
         }
-        let forecast = self.sweep.of_design(Design::BATCHER).map(SweepRuns::attempts).unwrap_or_default();
-        let begun = forecast.first().and_then(|attempt| attempt.record.run.parameters.first());
+        let forecast = self
+            .sweep
+            .of_design(Design::BATCHER)
+            .map(SweepRuns::attempts)
+            .unwrap_or_default();
+        let begun = forecast
+            .first()
+            .and_then(|attempt| attempt.record.run.parameters.first());
         let lacks_answer = self.found.iter().any(|found| !found.is_confirmed);
         let proposed = proposal::timer_behind_batcher(self.sweep).filter(|_| lacks_answer);
-        let measured = self.timer_behind_batcher().or_else(|| self.timer_without_batches());
-        let timer =
-            begun.map(|(_, value)| value.to_string()).or(proposed).or(measured.map(|ms| format!("{ms}ms")));
+        let measured = self
+            .timer_behind_batcher()
+            .or_else(|| self.timer_without_batches());
+        let timer = begun
+            .map(|(_, value)| value.to_string())
+            .or(proposed)
+            .or(measured.map(|ms| format!("{ms}ms")));
         let Some(timer) = timer else { return Ok(None) };
         spec.grid.give(TIMER, &timer)?;
         Ok(Some(spec))
@@ -85,14 +101,20 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the node answers its clients only after its peers. Behind a batcher, they would hardly get an answer.
     fn makes_clients_wait(&self) -> bool {
-        let first = self.look.map(|look| look.record).or(self.sweep.grid().first());
+        let first = self
+            .look
+            .map(|look| look.record)
+            .or(self.sweep.grid().first());
         first.is_some_and(|record| record.causes().of(Habit::ClientWaits).is_some())
             && self.sweep.of_design(Design::BATCHER).is_none()
     }
 
     /// Returns whether a forecast without an answer has shown why: its fresh runs fail or starve, or the node swamps its batcher.
     fn is_forecast_futile(&self) -> bool {
-        let Some(forecast) = self.sweep.of_design(Design::BATCHER).filter(|runs| runs.grid().is_empty())
+        let Some(forecast) = self
+            .sweep
+            .of_design(Design::BATCHER)
+            .filter(|runs| runs.grid().is_empty())
         else {
             return false;
         };
@@ -107,33 +129,50 @@ impl<'a> Planner<'a> {
         if forecast.confirmations.is_empty() && self.batched.as_ref().is_some_and(is_starving) {
             return true;
         }
-        let mut fresh = forecast.checks.iter().flat_map(|check| &check.runs).peekable();
+        let mut fresh = forecast
+            .checks
+            .iter()
+            .flat_map(|check| &check.runs)
+            .peekable();
         match fresh.peek() {
             Some(_) => fresh.all(|record| !record.is_ok()),
-            None => forecast.attempts().iter().any(|attempt| Sample::of(attempt).spoils_forecast()),
+            None => forecast
+                .attempts()
+                .iter()
+                .any(|attempt| Sample::of(attempt).spoils_forecast()),
         }
     }
 
     /// Returns whether a node without a timeout misses no limit but that on messages.
     fn lacks_batching(&self) -> bool {
         match (self.conclude(Design::OWN), self.look) {
-            (Some(conclusions), _) => conclusions.decisions().any(|(_, decision)| decision.needs_batching()),
-            (None, Some(look)) => {
-                self.question.limits.iter().any(|limits| only_lacks_batching(&look, limits))
-            }
+            (Some(conclusions), _) => conclusions
+                .decisions()
+                .any(|(_, decision)| decision.needs_batching()),
+            (None, Some(look)) => self
+                .question
+                .limits
+                .iter()
+                .any(|limits| only_lacks_batching(&look, limits)),
             (None, None) => false,
         }
     }
 
     /// Returns the value for the node's own timer in a forecast, if no value of it alone reaches the limits.
     fn timer_behind_batcher(&self) -> Option<u64> {
-        let mut open = self.found.iter().zip(&self.question.limits).filter(|(found, _)| !found.is_confirmed);
+        let mut open = self
+            .found
+            .iter()
+            .zip(&self.question.limits)
+            .filter(|(found, _)| !found.is_confirmed);
         open.find_map(|(found, limits)| match found.aim {
             // Replies wait in the batcher too, so a short timer would retry even more.
             Aim::TooCostly(ms) if found.line.delays_nothing() => Some(ms),
-            Aim::TooCostly(_) => {
-                self.look.filter(|look| only_lacks_batching(look, limits))?.record.batch_timeout_ms()
-            }
+            Aim::TooCostly(_) => self
+                .look
+                .filter(|look| only_lacks_batching(look, limits))?
+                .record
+                .batch_timeout_ms(),
             Aim::Roomy(_) | Aim::Squeezed(_) | Aim::TooSlow => None,
         })
     }
@@ -143,19 +182,25 @@ impl<'a> Planner<'a> {
     /// The shortest without a bug leaves most time for the batcher.
     fn timer_without_batches(&self) -> Option<u64> {
         let mut attempts = self.sweep.attempts();
-        attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions);
+        attempts.retain(|attempt| {
+            attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions
+        });
         // Later rows must not add a forecast to an answer that has been announced.
         attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
         let runs: Vec<Sample<'_>> = attempts.iter().map(Sample::of).collect();
         let mut missed = self.question.limits.iter();
-        let limits = missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
+        let limits =
+            missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
         let suitable = runs.iter().filter(|run| {
             let causes = run.record.causes();
             causes.of(Habit::SendsOneByOne).is_some()
                 && causes.bug().is_none()
                 && only_lacks_batching(run, limits)
         });
-        suitable.filter_map(|run| run.record.batch_timeout_ms()).min().filter(|_| self.question.is_one_line())
+        suitable
+            .filter_map(|run| run.record.batch_timeout_ms())
+            .min()
+            .filter(|_| self.question.is_one_line())
     }
 
     /// Measures the forecast at the timeouts of its line, after its answer is known.
@@ -174,16 +219,25 @@ impl<'a> Planner<'a> {
         if !(self.chooses_batcher_timeouts() && self.can_probe(spec)) {
             return Ok(spec.clone());
         }
-        let stored = self.sweep.of_design(Design::BATCHER).filter(|runs| !runs.grid().is_empty());
+        let stored = self
+            .sweep
+            .of_design(Design::BATCHER)
+            .filter(|runs| !runs.grid().is_empty());
         let stored = stored.and_then(|runs| runs.spec.as_ref());
-        let repetitions = match (stored.map(|stored| stored.grid.repetitions), freedom.of_runs) {
+        let repetitions = match (
+            stored.map(|stored| stored.grid.repetitions),
+            freedom.of_runs,
+        ) {
             (begun, true) => begun.unwrap_or(LINE_RUNS),
             (begun, false) => spec.grid.repetitions.max(begun.unwrap_or(0)),
         };
         let mut timeouts: Vec<u64> = match stored {
             Some(stored) => {
                 let values = stored.grid.values(&Parameter::BatchTimeout);
-                values.iter().filter_map(|choice| Some(choice.value.size()? as u64)).collect()
+                values
+                    .iter()
+                    .filter_map(|choice| Some(choice.value.size()? as u64))
+                    .collect()
             }
             None => {
                 let center = self.center_of_line(spec)?;
@@ -197,15 +251,25 @@ impl<'a> Planner<'a> {
     /// Returns the forecast's answer within the last of the limits, or else the timeout that came closest.
     fn center_of_line(&self, spec: &SweepSpec) -> anyhow::Result<f64> {
         let conclusions = self.conclude(Design::BATCHER);
-        let answers = conclusions.iter().flat_map(|conclusions| conclusions.decisions());
-        let answer =
-            answers.filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms()).last();
+        let answers = conclusions
+            .iter()
+            .flat_map(|conclusions| conclusions.decisions());
+        let answer = answers
+            .filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
+            .last();
         let limits = self.question.limits[self.question.limits.len() - 1];
         let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
         let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
-        let shortest = probes.iter().filter_map(|probe| probe.record.batch_timeout_ms()).min();
-        Ok(answer.or(aimed).or(shortest).or(search.run.batch_timeout_ms()).unwrap_or(0) as f64)
+        let shortest = probes
+            .iter()
+            .filter_map(|probe| probe.record.batch_timeout_ms())
+            .min();
+        Ok(answer
+            .or(aimed)
+            .or(shortest)
+            .or(search.run.batch_timeout_ms())
+            .unwrap_or(0) as f64)
     }
 
     fn measure_forecast(&self, spec: &SweepSpec) -> Result<(), Halt> {
@@ -224,19 +288,32 @@ impl<'a> Planner<'a> {
     pub(super) fn design_for_tree(&self) -> Option<Design> {
         let freedom = self.question.freedom;
         let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
-        let design = if self.batched.is_some() { Design::BATCHER } else { Design::OWN };
+        let design = if self.batched.is_some() {
+            Design::BATCHER
+        } else {
+            Design::OWN
+        };
         (is_wanted && !self.has_hopeless_bug()).then_some(design)
     }
 
     /// Finds a good timeout on `tree4` within the last of the limits, if the node follows a deeper topology.
     pub(super) fn forecast_tree(&self) -> Result<(), Halt> {
-        let Some(base) = self.design_for_tree() else { return Ok(()) };
-        let Some(conclusions) = self.conclude(base).filter(|conclusions| conclusions.scenarios().len() == 1)
+        let Some(base) = self.design_for_tree() else {
+            return Ok(());
+        };
+        let Some(conclusions) = self
+            .conclude(base)
+            .filter(|conclusions| conclusions.scenarios().len() == 1)
         else {
             return Ok(());
         };
-        let Some((_, decision)) = conclusions.decisions().last() else { return Ok(()) };
-        let Some(start) = decision.start_of_tree().filter(|start| start.is_simulated()) else {
+        let Some((_, decision)) = conclusions.decisions().last() else {
+            return Ok(());
+        };
+        let Some(start) = decision
+            .start_of_tree()
+            .filter(|start| start.is_simulated())
+        else {
             return Ok(());
         };
         let mut run = start.run.clone();
@@ -250,7 +327,9 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let Some(start_ms) = start.batch_timeout_ms() else {
-            return search.whole_runs(&search.spec, Purpose::Grid, TREE_NOTE).map(drop);
+            return search
+                .whole_runs(&search.spec, Purpose::Grid, TREE_NOTE)
+                .map(drop);
         };
         let mut known = search.probe(Vec::new(), TREE_FACTOR * start_ms as f64)?;
         for _ in 0..MAX_CHECKS {
@@ -278,5 +357,7 @@ fn only_lacks_batching(sample: &Sample<'_>, limits: &Limits) -> bool {
     let most = message_storm::most_per_operation(record.settings().node_count) as f64;
     missed.contains(&MetricDef::MSGS_PER_OP)
         && !missed.iter().any(|metric| metric.is_latency())
-        && record.msgs_per_op().is_some_and(|messages| messages <= most)
+        && record
+            .msgs_per_op()
+            .is_some_and(|messages| messages <= most)
 }

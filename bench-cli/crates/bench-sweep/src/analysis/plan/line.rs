@@ -81,11 +81,17 @@ impl Aim {
 
 impl<'a> Sample<'a> {
     pub(super) fn whole(record: &'a RunRecord) -> Sample<'a> {
-        Sample { record, length: None }
+        Sample {
+            record,
+            length: None,
+        }
     }
 
     pub(super) fn of(attempt: &Attempt<'a>) -> Sample<'a> {
-        Sample { record: attempt.record, length: attempt.length }
+        Sample {
+            record: attempt.record,
+            length: attempt.length,
+        }
     }
 
     pub(super) fn is_storm(&self) -> bool {
@@ -95,9 +101,14 @@ impl<'a> Sample<'a> {
     /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
     pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<&'static MetricDef> {
         let mut bounds = limits.goal().bounds;
-        bounds.retain(|(metric, limit)| self.value(metric).is_some_and(|value| value >= factor * limit));
+        bounds.retain(|(metric, limit)| {
+            self.value(metric)
+                .is_some_and(|value| value >= factor * limit)
+        });
         let missed = bounds.into_iter().map(|(metric, _)| metric);
-        missed.filter(|metric| !(metric.is_latency() && self.record.is_late())).collect()
+        missed
+            .filter(|metric| !(metric.is_latency() && self.record.is_late()))
+            .collect()
     }
 
     /// Returns whether this short run shows that a forecast is not worth its runs: the node's clients wait for the batcher,
@@ -111,15 +122,17 @@ impl<'a> Sample<'a> {
         let causes = self.record.causes();
         let bytes_per_second =
             MetricDef::BYTES_PER_OP.of(self.record).unwrap_or(0.0) * self.record.settings().rate;
-        let is_swamped =
-            causes.of(Habit::RepeatsBehindBatcher).is_some() && bytes_per_second > MAX_BYTES_PER_SECOND;
+        let is_swamped = causes.of(Habit::RepeatsBehindBatcher).is_some()
+            && bytes_per_second > MAX_BYTES_PER_SECOND;
         causes.of(Habit::ClientWaits).is_some() || is_swamped
     }
 
     /// Estimates what a run of full length would have measured.
     fn value(&self, metric: &MetricDef) -> Option<f64> {
         let value = metric.of(self.record)?;
-        let Some(short) = self.length else { return Some(value) };
+        let Some(short) = self.length else {
+            return Some(value);
+        };
         let full = Length::of(self.record.settings());
         if !metric.is_latency() {
             if self.record.run.engine == EngineKind::Maelstrom {
@@ -127,12 +140,19 @@ impl<'a> Sample<'a> {
                 return Some(value * (full.stretch() / short.stretch()).min(1.0));
             }
             let stretch = full.operations.div_duration_f64(short.operations);
-            return Some(value * self.record.cost_factor_of_longer_run(stretch).unwrap_or(1.0));
+            return Some(
+                value
+                    * self
+                        .record
+                        .cost_factor_of_longer_run(stretch)
+                        .unwrap_or(1.0),
+            );
         }
         // Reads end with the operations, so the values of the last `median` look faster than they are. That lowers the
         // median of published nodes by about a quarter of their share.
         let median = MetricDef::MEDIAN.of(self.record)? / 1000.0;
-        let excess_share = median / short.operations.as_secs_f64() - median / full.operations.as_secs_f64();
+        let excess_share =
+            median / short.operations.as_secs_f64() - median / full.operations.as_secs_f64();
         Some(value * (1.0 + excess_share.min(1.0) / 4.0))
     }
 }
@@ -140,8 +160,12 @@ impl<'a> Sample<'a> {
 impl Line {
     pub(super) fn new(samples: &[Sample<'_>], limits: &Limits) -> Line {
         let mut by_timeout: BTreeMap<u64, Vec<Sample<'_>>> = BTreeMap::new();
-        let mut line =
-            Line { points: Vec::new(), failed_ms: Vec::new(), ceiling_ms: f64::INFINITY, floor_ms: 0.0 };
+        let mut line = Line {
+            points: Vec::new(),
+            failed_ms: Vec::new(),
+            ceiling_ms: f64::INFINITY,
+            floor_ms: 0.0,
+        };
         for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {
@@ -154,25 +178,44 @@ impl Line {
             }
         }
         let timeouts: Vec<f64> = by_timeout.keys().map(|ms| *ms as f64).collect();
-        let groups: Vec<Vec<Sample<'_>>> =
-            by_timeout.into_values().map(|group| best_evidence(group, limits)).collect();
+        let groups: Vec<Vec<Sample<'_>>> = by_timeout
+            .into_values()
+            .map(|group| best_evidence(group, limits))
+            .collect();
         for (&ms, group) in timeouts.iter().zip(&groups) {
             let messages = mean(group, MetricDef::MSGS_PER_OP);
             let median_ms = mean(group, MetricDef::MEDIAN);
-            line.points.push(Point { ms, latency: 0.0, cost: 0.0, messages, median_ms });
+            line.points.push(Point {
+                ms,
+                latency: 0.0,
+                cost: 0.0,
+                messages,
+                median_ms,
+            });
         }
-        let room = samples.first().map_or(0.0, |sample| room_for_maelstrom(sample.record.run.engine));
+        let room = samples
+            .first()
+            .map_or(0.0, |sample| room_for_maelstrom(sample.record.run.engine));
         let along_timeout = [timeouts.into_iter().enumerate().collect()];
         for (metric, limit) in limits.goal().bounds {
             let runs: Vec<Vec<f64>> = groups.iter().map(|group| values(group, metric)).collect();
-            let lines = if metric.is_latency() { &along_timeout[..] } else { &[] };
+            let lines = if metric.is_latency() {
+                &along_timeout[..]
+            } else {
+                &[]
+            };
             for (point, ceiling) in line.points.iter_mut().zip(ceilings(&runs, room, lines)) {
-                let load = if metric.is_latency() { &mut point.latency } else { &mut point.cost };
+                let load = if metric.is_latency() {
+                    &mut point.latency
+                } else {
+                    &mut point.cost
+                };
                 *load = load.max(ceiling / limit);
             }
         }
         line.distrust_cheap_estimates(&groups, limits);
-        line.points.retain(|point| point.latency.is_finite() && point.cost.is_finite());
+        line.points
+            .retain(|point| point.latency.is_finite() && point.cost.is_finite());
         line
     }
 
@@ -194,7 +237,11 @@ impl Line {
 
     /// Finds the best timeout from `shortest_ms` to `longest_ms`.
     pub(super) fn aim(&self, shortest_ms: u64, longest_ms: u64) -> Aim {
-        let Some(fastest) = self.points.iter().min_by(|a, b| a.latency.total_cmp(&b.latency)) else {
+        let Some(fastest) = self
+            .points
+            .iter()
+            .min_by(|a, b| a.latency.total_cmp(&b.latency))
+        else {
             return Aim::TooSlow;
         };
         if self.ceiling_ms <= self.points[0].ms / MIN_BASE {
@@ -205,15 +252,16 @@ impl Line {
             let timeouts = round_timeouts()
                 .skip_while(|ms| *ms < shortest_ms || *ms as f64 <= self.floor_ms)
                 .take_while(move |ms| *ms as f64 <= longest);
-            timeouts
-                .filter(move |ms| self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64))
+            timeouts.filter(move |ms| {
+                self.latency_at(*ms as f64) <= load && !self.is_near_failure(*ms as f64)
+            })
         };
         let roomy = possible(AIMED_LOAD).last();
         if let Some(ms) = roomy.filter(|ms| self.cost_at(*ms as f64) < 1.0) {
             return Aim::Roomy(ms);
         }
-        let squeezed =
-            possible(MAX_SQUEEZED_LOAD).min_by(|a, b| self.load_at(*a).total_cmp(&self.load_at(*b)));
+        let squeezed = possible(MAX_SQUEEZED_LOAD)
+            .min_by(|a, b| self.load_at(*a).total_cmp(&self.load_at(*b)));
         match (squeezed, roomy) {
             (Some(ms), _) if self.load_at(ms) <= MAX_SQUEEZED_LOAD => Aim::Squeezed(ms),
             (_, Some(ms)) => Aim::TooCostly(ms),
@@ -223,26 +271,45 @@ impl Line {
 
     /// Returns a bound on the timeouts whose latency is within `load`, for where the line misleads.
     fn longest_possible(&self, fastest: &Point, load: f64) -> f64 {
-        let reach = self.points.last().map_or(0.0, |last| last.ms.max(1.0) * MAX_REACH);
+        let reach = self
+            .points
+            .last()
+            .map_or(0.0, |last| last.ms.max(1.0) * MAX_REACH);
         // Latency falls at most in proportion to the timeout. So a fast run below a slow one may have been luck.
-        let too_slow =
-            self.points.iter().filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
+        let too_slow = self
+            .points
+            .iter()
+            .filter(|point| point.ms >= fastest.ms && point.latency > load.max(1.0));
         let below_slow = too_slow.map(|point| point.ms * load / point.latency);
-        below_slow.chain(self.below_failures()).fold(reach.min(self.ceiling_ms), f64::min)
+        below_slow
+            .chain(self.below_failures())
+            .fold(reach.min(self.ceiling_ms), f64::min)
     }
 
     /// Returns the timeout halfway to the failures, if the node fails at several beyond all that were correct.
     fn below_failures(&self) -> Option<f64> {
-        let correct =
-            self.points.iter().filter(|point| point.latency < 1.0 && !self.failed_ms.contains(&point.ms));
+        let correct = self
+            .points
+            .iter()
+            .filter(|point| point.latency < 1.0 && !self.failed_ms.contains(&point.ms));
         let longest_correct = correct.map(|point| point.ms).fold(0.0, f64::max);
-        let beyond: Vec<f64> = self.failed_ms.iter().copied().filter(|ms| *ms > longest_correct).collect();
+        let beyond: Vec<f64> = self
+            .failed_ms
+            .iter()
+            .copied()
+            .filter(|ms| *ms > longest_correct)
+            .collect();
         let shortest = beyond.iter().copied().reduce(f64::min)?;
-        beyond.iter().any(|ms| *ms != shortest).then(|| f64::midpoint(longest_correct, shortest))
+        beyond
+            .iter()
+            .any(|ms| *ms != shortest)
+            .then(|| f64::midpoint(longest_correct, shortest))
     }
 
     fn is_near_failure(&self, ms: f64) -> bool {
-        self.failed_ms.iter().any(|failed| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms))
+        self.failed_ms
+            .iter()
+            .any(|failed| (failed / FAILURE_RADIUS..=failed * FAILURE_RADIUS).contains(&ms))
     }
 
     pub(super) fn load_at(&self, ms: u64) -> f64 {
@@ -280,7 +347,8 @@ impl Line {
             Some((near, Some(far))) => {
                 let share = (ticks(ms) - ticks(near.ms)) / (ticks(far.ms) - ticks(near.ms));
                 let proportional = figure(near) * (ticks(ms) / ticks(near.ms)).min(1.0);
-                (figure(near) + share * (figure(far) - figure(near))).max(proportional.min(figure(far)))
+                (figure(near) + share * (figure(far) - figure(near)))
+                    .max(proportional.min(figure(far)))
             }
             Some((near, None)) => figure(near) * ticks(ms) / ticks(near.ms),
             None => f64::INFINITY,
@@ -291,11 +359,21 @@ impl Line {
     fn nearest(&self, ms: f64) -> Option<(&Point, Option<&Point>)> {
         let (first, last) = self.points.first().zip(self.points.last())?;
         if ms <= first.ms {
-            return Some((first, self.points.iter().find(|point| point.ms > first.ms.max(1.0) * MIN_BASE)));
+            return Some((
+                first,
+                self.points
+                    .iter()
+                    .find(|point| point.ms > first.ms.max(1.0) * MIN_BASE),
+            ));
         }
         match self.points.windows(2).find(|pair| ms <= pair[1].ms) {
             Some(pair) => Some((&pair[0], Some(&pair[1]))),
-            None => Some((last, self.points.iter().rfind(|point| point.ms * MIN_BASE < last.ms))),
+            None => Some((
+                last,
+                self.points
+                    .iter()
+                    .rfind(|point| point.ms * MIN_BASE < last.ms),
+            )),
         }
     }
 
@@ -304,11 +382,13 @@ impl Line {
         const MAX_GAP: f64 = 2.0;
         const NEAR: f64 = 1.15;
         let ms = ms as f64;
-        self.points
-            .windows(2)
-            .any(|pair| (pair[0].ms..=pair[1].ms).contains(&ms) && pair[1].ms <= MAX_GAP * pair[0].ms)
-            || self.points.len() > 1
-                && self.points.iter().any(|point| (point.ms / NEAR..=point.ms * NEAR).contains(&ms))
+        self.points.windows(2).any(|pair| {
+            (pair[0].ms..=pair[1].ms).contains(&ms) && pair[1].ms <= MAX_GAP * pair[0].ms
+        }) || self.points.len() > 1
+            && self
+                .points
+                .iter()
+                .any(|point| (point.ms / NEAR..=point.ms * NEAR).contains(&ms))
     }
 
     /// Returns whether the runs show that the timer delays no value: over a wide range, the median does not rise.
@@ -316,9 +396,12 @@ impl Line {
         const MIN_RANGE: f64 = 3.0;
         /// A value that waits for a timer waits half its period on average. This is a tenth of that.
         const MAX_SLOPE: f64 = 0.05;
-        let [first, .., last] = &self.points[..] else { return false };
+        let [first, .., last] = &self.points[..] else {
+            return false;
+        };
         // Long timeouts need a smaller ratio: waiting half of their difference would already double the median.
-        let is_wide = last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
+        let is_wide =
+            last.ms >= MIN_RANGE * first.ms || last.ms - first.ms >= 2.0 * first.median_ms;
         is_wide && last.median_ms - first.median_ms < MAX_SLOPE * (last.ms - first.ms)
     }
 }
@@ -330,13 +413,20 @@ fn best_evidence<'a>(mut samples: Vec<Sample<'a>>, limits: &Limits) -> Vec<Sampl
     }
     let evidence = limits.evidence(samples.iter().map(|sample| sample.record));
     if !evidence.is_empty() {
-        samples.retain(|sample| evidence.iter().any(|record| std::ptr::eq(*record, sample.record)));
+        samples.retain(|sample| {
+            evidence
+                .iter()
+                .any(|record| std::ptr::eq(*record, sample.record))
+        });
     }
     samples
 }
 
 fn values(samples: &[Sample<'_>], metric: &MetricDef) -> Vec<f64> {
-    samples.iter().filter_map(|sample| sample.value(metric)).collect()
+    samples
+        .iter()
+        .filter_map(|sample| sample.value(metric))
+        .collect()
 }
 
 fn mean(samples: &[Sample<'_>], metric: &MetricDef) -> f64 {
@@ -348,7 +438,11 @@ fn mean(samples: &[Sample<'_>], metric: &MetricDef) -> f64 {
 pub(crate) fn room_for_maelstrom(measured_on: EngineKind) -> f64 {
     /// Its medians are mostly within 3 % of ours, and were 7 % higher at worst.
     const ROOM: f64 = 0.05;
-    if measured_on == EngineKind::Maelstrom { 0.0 } else { ROOM }
+    if measured_on == EngineKind::Maelstrom {
+        0.0
+    } else {
+        ROOM
+    }
 }
 
 /// Returns the distance between the timeouts that a person would write, around `ms`.

@@ -19,7 +19,11 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn row_as_written(&self) -> Option<&'a RunRecord> {
-        let mut rows = self.sweep.grid().iter().filter(|row| row.run.repetition == 1);
+        let mut rows = self
+            .sweep
+            .grid()
+            .iter()
+            .filter(|row| row.run.repetition == 1);
         rows.find(|row| self.is_as_written(&row.run))
     }
 
@@ -29,7 +33,11 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a whole run of the node as it is written would take minutes, and the user has not asked for it.
     pub(super) fn is_storm_as_written(&self) -> bool {
-        let simulated = self.sweep.simulated.as_deref().and_then(|simulated| simulated.storm());
+        let simulated = self
+            .sweep
+            .simulated
+            .as_deref()
+            .and_then(|simulated| simulated.storm());
         let is_storm = self.look.is_some_and(|look| look.is_storm())
             || simulated.is_some_and(|storm| self.is_as_written(&storm.run));
         self.question.freedom.of_runs && is_storm
@@ -50,24 +58,34 @@ impl<'a> Planner<'a> {
                 runs.retain(|run| self.is_as_written(run));
                 Ok(runs)
             }
-            (Some(_), None) if !self.is_storm_as_written() => Ok(Vec::from_iter(self.run_as_written()?)),
+            (Some(_), None) if !self.is_storm_as_written() => {
+                Ok(Vec::from_iter(self.run_as_written()?))
+            }
             (Some(_), _) => Ok(Vec::new()),
         }
     }
 
     pub(super) fn listed(&self) -> Result<(), Halt> {
         let runs = self.missing_listed()?;
-        if runs.is_empty() { Ok(()) } else { Halt::run("", self.rows(runs)) }
+        if runs.is_empty() {
+            Ok(())
+        } else {
+            Halt::run("", self.rows(runs))
+        }
     }
 
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
         let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
-        Batch { is_for_answer: self.question.freedom.skips_rest, ..batch }
+        Batch {
+            is_for_answer: self.question.freedom.skips_rest,
+            ..batch
+        }
     }
 
     /// Halts until `sweep.csv` has a row, without which no other command can read the sweep.
     pub(super) fn first_row(&self) -> Result<(), Halt> {
-        self.cheap_row(false)?.map_or(Ok(()), |batch| Halt::run("", batch))
+        self.cheap_row(false)?
+            .map_or(Ok(()), |batch| Halt::run("", batch))
     }
 
     /// Returns a listed run if there is no row yet: the node as it is written, unless that would hold up a check.
@@ -75,35 +93,64 @@ impl<'a> Planner<'a> {
         if !self.sweep.grid().is_empty() {
             return Ok(None);
         }
-        let is_slow =
-            self.is_storm_as_written() || is_checking && self.abridged.is_none() && self.look_exceeds(2.0);
+        let is_slow = self.is_storm_as_written()
+            || is_checking && self.abridged.is_none() && self.look_exceeds(2.0);
         let mut runs = self.question.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
-        let written = if is_slow { None } else { self.run_as_written()? };
-        Ok(written.or_else(|| runs.get(runs.len() / 2).cloned()).map(|run| self.rows(vec![run])))
+        let written = if is_slow {
+            None
+        } else {
+            self.run_as_written()?
+        };
+        Ok(written
+            .or_else(|| runs.get(runs.len() / 2).cloned())
+            .map(|run| self.rows(vec![run])))
     }
 
     /// Measures the values of the source, if the grid lacks them.
     pub(super) fn as_written(&self) -> Result<(), Halt> {
-        let Question { spec, can_search, .. } = self.question;
-        if self.question.written.is_empty() || !can_search || !self.sweep.grid().iter().any(RunRecord::is_ok)
+        let Question {
+            spec, can_search, ..
+        } = self.question;
+        if self.question.written.is_empty()
+            || !can_search
+            || !self.sweep.grid().iter().any(RunRecord::is_ok)
         {
             return Ok(());
         }
         let mut written = spec.clone();
         for (parameter, choices) in &mut written.grid.axes {
-            let Some((_, value)) = self.question.written.iter().find(|(name, _)| name == parameter.name())
+            let Some((_, value)) = self
+                .question
+                .written
+                .iter()
+                .find(|(name, _)| name == parameter.name())
             else {
                 continue;
             };
             // The node gets a value as the user has spelled it.
-            let listed = choices.iter().find(|choice| choice.value == *value).cloned();
+            let listed = choices
+                .iter()
+                .find(|choice| choice.value == *value)
+                .cloned();
             *choices = vec![listed.unwrap_or_else(|| Choice::from(value.clone()))];
         }
-        let listed: HashSet<_> = self.sweep.grid().iter().map(|row| row.run.configuration()).collect();
-        let measured: HashSet<_> = self.sweep.as_written().iter().map(|record| record.run.slot()).collect();
+        let listed: HashSet<_> = self
+            .sweep
+            .grid()
+            .iter()
+            .map(|row| row.run.configuration())
+            .collect();
+        let measured: HashSet<_> = self
+            .sweep
+            .as_written()
+            .iter()
+            .map(|record| record.run.slot())
+            .collect();
         let mut runs = written.runs()?;
-        runs.retain(|run| !listed.contains(&run.configuration()) && !measured.contains(&run.slot()));
+        runs.retain(|run| {
+            !listed.contains(&run.configuration()) && !measured.contains(&run.slot())
+        });
         if runs.is_empty() {
             return Ok(());
         }

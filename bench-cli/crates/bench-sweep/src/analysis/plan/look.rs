@@ -25,7 +25,11 @@ impl<'a> Planner<'a> {
     fn exceeds(&self, sample: Sample<'_>, factor: f64) -> bool {
         let mut limits = self.question.limits.iter();
         sample.is_storm()
-            || limits.all(|limits| sample.missed(limits, factor).contains(&MetricDef::MSGS_PER_OP))
+            || limits.all(|limits| {
+                sample
+                    .missed(limits, factor)
+                    .contains(&MetricDef::MSGS_PER_OP)
+            })
     }
 
     /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
@@ -43,16 +47,23 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the look shows that no value waits for the node's timer, if it has one.
     pub(super) fn looks_unbatched(&self) -> bool {
-        !self.has_timeouts() || self.look.is_some_and(|look| routes_show_idle_timer(&[look.record]))
+        !self.has_timeouts()
+            || self
+                .look
+                .is_some_and(|look| routes_show_idle_timer(&[look.record]))
     }
 
     /// Returns a short run of the node as it is written, or its first row where that costs little more.
     pub(super) fn look(&self) -> Result<Option<Sample<'a>>, Halt> {
         let Question { spec, limits, .. } = self.question;
-        let Some(whole) = self.run_as_written()? else { return Ok(None) };
+        let Some(whole) = self.run_as_written()? else {
+            return Ok(None);
+        };
         let short = ShortRun::Look.of(&whole, spec.seed);
         let search = Search::new(self.sweep, Design::OWN, spec.clone(), limits[0])?;
-        let look = search.short_sample(&short).or(self.row_as_written().map(Sample::whole));
+        let look = search
+            .short_sample(&short)
+            .or(self.row_as_written().map(Sample::whole));
         // The first check then brings the row along.
         let has_proposal = self.has_timeouts() && search.proposed_ms.is_some();
         if look.is_some() || has_proposal || !self.sweep.searched.is_empty() {
@@ -63,16 +74,24 @@ impl<'a> Planner<'a> {
             self.rows(vec![whole])
         } else {
             let max_messages = Some(max_messages(&short, &whole, limits));
-            Batch { max_messages, ..Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])? }
+            Batch {
+                max_messages,
+                ..Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
+            }
         };
         Halt::run("look: the node as it is written", batch)
     }
 
     /// Repeats at full length what a short run has found wrong, and ends the sweep if that fails too.
     pub(super) fn examine_failure(&mut self) -> Result<(), Halt> {
-        let Some(run) = self.run_as_written()? else { return Ok(()) };
+        let Some(run) = self.run_as_written()? else {
+            return Ok(());
+        };
         let Some(row) = self.row_as_written() else {
-            return Halt::run("look: the node as it is written, at full length", self.rows(vec![run]));
+            return Halt::run(
+                "look: the node as it is written, at full length",
+                self.rows(vec![run]),
+            );
         };
         if row.has_failed() && self.question.ends_at_failure {
             self.abridge(Abridged::Fails);
@@ -90,7 +109,11 @@ impl<'a> Planner<'a> {
             }
             _ => {}
         }
-        if self.abridged.is_some() { Ok(()) } else { self.listed() }
+        if self.abridged.is_some() {
+            Ok(())
+        } else {
+            self.listed()
+        }
     }
 
     /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
@@ -103,7 +126,9 @@ impl<'a> Planner<'a> {
         let decisions = conclusions.iter().flat_map(Conclusions::decisions);
         let mut too_close =
             decisions.filter_map(|(_, decision)| decision.as_it_is().and(decision.too_close()));
-        let Some(node) = too_close.find(|node| node.judgement.is_within_limits()) else { return Ok(()) };
+        let Some(node) = too_close.find(|node| node.judgement.is_within_limits()) else {
+            return Ok(());
+        };
         let further = (node.runs.len() - node.listed.len()) as u32;
         if further as usize >= MAX_FRESH_RUNS {
             return Ok(());
@@ -111,8 +136,15 @@ impl<'a> Planner<'a> {
         let mut spec = self.question.spec.clone();
         spec.grid.repetitions += (further / FRESH_RUNS + 1) * FRESH_RUNS;
         let mut runs = spec.runs()?;
-        runs.retain(|run| node.runs.iter().all(|done| done.run.repetition != run.repetition));
+        runs.retain(|run| {
+            node.runs
+                .iter()
+                .all(|done| done.run.repetition != run.repetition)
+        });
         let batch = Batch::like(Design::OWN, Purpose::Search, &spec, runs)?;
-        Halt::run("check: more runs, since the first are close to a limit", batch)
+        Halt::run(
+            "check: more runs, since the first are close to a limit",
+            batch,
+        )
     }
 }

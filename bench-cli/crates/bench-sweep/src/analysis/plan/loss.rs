@@ -15,7 +15,9 @@ const NOISE: f64 = 1.5;
 pub(super) fn loses_at_any_timeout(probes: &[Sample<'_>]) -> bool {
     let mut runs: Vec<&RunRecord> = probes.iter().map(|probe| probe.record).collect();
     runs.sort_by_key(|run| run.run.batch_timeout);
-    let [shortest, .., longest] = runs[..] else { return false };
+    let [shortest, .., longest] = runs[..] else {
+        return false;
+    };
     let timeouts = shortest.batch_timeout_ms().zip(longest.batch_timeout_ms());
     runs.iter().all(|run| run.has_lost_values())
         && timeouts.is_some_and(|(shortest, longest)| MUCH_SHORTER * shortest <= longest)
@@ -25,12 +27,16 @@ pub(super) fn loses_at_any_timeout(probes: &[Sample<'_>]) -> bool {
 fn is_same_loss(shorter: &RunRecord, longer: &RunRecord) -> bool {
     match lost_share(shorter).zip(lost_share(longer)) {
         Some((now, before)) => NOISE * now >= before && 1.0 - now <= NOISE * (1.0 - before),
-        None => [shorter, longer].iter().all(|run| run.causes().of(Habit::OmitsValue).is_some()),
+        None => [shorter, longer]
+            .iter()
+            .all(|run| run.causes().of(Habit::OmitsValue).is_some()),
     }
 }
 
 /// Returns `None` if the checker has overlooked the loss, or if no value has arrived, which shows no trend.
 fn lost_share(run: &RunRecord) -> Option<f64> {
-    let metrics = run.metrics().filter(|metrics| metrics.lost_count > 0 && metrics.stable_count > 0)?;
+    let metrics = run
+        .metrics()
+        .filter(|metrics| metrics.lost_count > 0 && metrics.stable_count > 0)?;
     Some(metrics.lost_count as f64 / (metrics.lost_count + metrics.stable_count) as f64)
 }

@@ -192,7 +192,10 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda>
                 continue;
             }
         };
-        return Ok(Agenda { revisions, ..planner.into_plan(wave) });
+        return Ok(Agenda {
+            revisions,
+            ..planner.into_plan(wave)
+        });
     }
 }
 
@@ -211,7 +214,13 @@ impl Question {
 
     /// Returns whether the sweep may have other runs than its listed ones.
     pub fn has_follow_up(&self) -> bool {
-        let Question { spec, can_search, batched, limits, .. } = self;
+        let Question {
+            spec,
+            can_search,
+            batched,
+            limits,
+            ..
+        } = self;
         !limits.is_empty() && (*can_search || batched.is_some() || is_tried_with_partitions(spec))
     }
 
@@ -223,10 +232,14 @@ impl Question {
     pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
         if self.freedom.of_timeouts {
             return !self.freedom.skips_rest
-                && DEFAULT_BATCH_TIMEOUTS.split(',').any(|listed| listed.parse() == Ok(ms));
+                && DEFAULT_BATCH_TIMEOUTS
+                    .split(',')
+                    .any(|listed| listed.parse() == Ok(ms));
         }
         let listed = self.spec.grid.values(&Parameter::BatchTimeout);
-        listed.iter().any(|choice| choice.value.size() == Some(ms as f64))
+        listed
+            .iter()
+            .any(|choice| choice.value.size() == Some(ms as f64))
     }
 
     /// Returns whether an answer can come before runs that `--answer-only` would skip.
@@ -240,18 +253,27 @@ impl Question {
     pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<Question> {
         let spec = attempts.spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
-            || attempts.batcher_timeouts.as_ref().is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
+            || attempts
+                .batcher_timeouts
+                .as_ref()
+                .is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
         let batched = match &attempts.batcher_timeouts {
             Some(timeouts) => spec.behind_batcher(timeouts).ok(),
             // Only the source can tell how a timer gets its value in a forecast, until that has begun.
-            None => attempts.of_design(Design::BATCHER).and_then(|forecast| forecast.spec.clone()),
+            None => attempts
+                .of_design(Design::BATCHER)
+                .and_then(|forecast| forecast.spec.clone()),
         };
         Some(Question {
             is_listed: attempts.gaps.grid.is_some(),
             limits: limits.to_vec(),
             written: attempts.written.clone(),
-            freedom: attempts.freedom.unwrap_or(Freedom { of_timeouts: has_defaults, ..Freedom::default() }),
-            can_search: attempts.tuned.is_none() && (attempts.patch_base.is_some() || spec.has_batcher()),
+            freedom: attempts.freedom.unwrap_or(Freedom {
+                of_timeouts: has_defaults,
+                ..Freedom::default()
+            }),
+            can_search: attempts.tuned.is_none()
+                && (attempts.patch_base.is_some() || spec.has_batcher()),
             batched,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,

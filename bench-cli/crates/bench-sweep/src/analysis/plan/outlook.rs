@@ -32,7 +32,10 @@ impl Missing {
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let gaps = &sweep.gaps;
         let question = Question::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
-        let mut missing = match (gaps.search, question.and_then(|question| plan(&question, sweep).ok())) {
+        let mut missing = match (
+            gaps.search,
+            question.and_then(|question| plan(&question, sweep).ok()),
+        ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
             (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
@@ -75,7 +78,10 @@ impl Planner<'_> {
             _ if batch.design.tree4 => Missing::Tree,
             Purpose::Grid if batch.design.batcher => {
                 let planned = batch.spec.run_count();
-                Missing::Forecast(RunCount { done: planned - batch.runs.len(), planned })
+                Missing::Forecast(RunCount {
+                    done: planned - batch.runs.len(),
+                    planned,
+                })
             }
             Purpose::Grid => self.listed_step().0,
             Purpose::AsWritten => Missing::AsWritten,
@@ -87,19 +93,36 @@ impl Planner<'_> {
     fn listed_step(&self) -> (Missing, usize) {
         let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
-        let is_skipped = self.question.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
+        let is_skipped =
+            self.question.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
         if is_skipped {
             left = usize::from(self.row_as_written().is_none());
         }
         // The stored grid may have runs that no command has asked for.
-        let count = if is_skipped || self.abridged.is_some() { None } else { self.sweep.gaps.grid };
-        (Missing::Listed(count.unwrap_or(RunCount { done, planned: done + left })), left)
+        let count = if is_skipped || self.abridged.is_some() {
+            None
+        } else {
+            self.sweep.gaps.grid
+        };
+        (
+            Missing::Listed(count.unwrap_or(RunCount {
+                done,
+                planned: done + left,
+            })),
+            left,
+        )
     }
 
     /// Guesses the later steps, each with its runs of full length.
     fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
-        let Question { freedom, can_search, limits, .. } = self.question;
-        let runs_in_wave = |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
+        let Question {
+            freedom,
+            can_search,
+            limits,
+            ..
+        } = self.question;
+        let runs_in_wave =
+            |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
         let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
@@ -108,10 +131,17 @@ impl Planner<'_> {
             || may_batch && self.chooses_batcher_timeouts())
             && !limits.is_empty();
         let follows_check = wave.batches[0].purpose == Purpose::Partitions
-            && self.sweep.attempts().iter().any(|attempt| attempt.purpose == Purpose::Check);
+            && self
+                .sweep
+                .attempts()
+                .iter()
+                .any(|attempt| attempt.purpose == Purpose::Check);
         if will_search && !self.is_answered && !is_checking && !follows_check {
             // The last runs are those with partitions, or stand for the probes.
-            steps.push((Missing::Search, limits.len() * (FRESH_RUNS as usize + Cuts::ALL.len())));
+            steps.push((
+                Missing::Search,
+                limits.len() * (FRESH_RUNS as usize + Cuts::ALL.len()),
+            ));
         }
         let (listed, left) = self.listed_step();
         let left = left.saturating_sub(runs_in_wave(|batch| {
@@ -123,11 +153,21 @@ impl Planner<'_> {
         let has_line = runs_in_wave(|batch| {
             batch.design.tree4 || batch.design.batcher && batch.purpose == Purpose::Grid
         }) > 0
-            || self.sweep.of_design(Design::BATCHER).is_some_and(|forecast| !forecast.grid().is_empty());
-        if let Some(batched) =
-            self.question.batched.as_ref().filter(|_| may_batch && !has_line && !freedom.skips_rest)
+            || self
+                .sweep
+                .of_design(Design::BATCHER)
+                .is_some_and(|forecast| !forecast.grid().is_empty());
+        if let Some(batched) = self
+            .question
+            .batched
+            .as_ref()
+            .filter(|_| may_batch && !has_line && !freedom.skips_rest)
         {
-            let repetitions = if freedom.of_runs { LINE_RUNS } else { batched.grid.repetitions };
+            let repetitions = if freedom.of_runs {
+                LINE_RUNS
+            } else {
+                batched.grid.repetitions
+            };
             let planned = if self.chooses_batcher_timeouts() {
                 LINE_TIMEOUTS * repetitions as usize
             } else {
@@ -145,7 +185,10 @@ impl Planner<'_> {
 
     fn expects_tree(&self) -> bool {
         let attempts = self.sweep.attempts();
-        let first = attempts.iter().map(|attempt| attempt.record).find(|record| record.is_ok());
+        let first = attempts
+            .iter()
+            .map(|attempt| attempt.record)
+            .find(|record| record.is_ok());
         self.design_for_tree().is_some()
             && self.question.has_follow_up()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))

@@ -13,7 +13,13 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 impl Planner<'_> {
     /// Fills a wave of whole runs with those that the answer needs too, which saves a round.
     pub(super) fn add_further_runs(&self, wave: &mut Wave) -> anyhow::Result<()> {
-        let Batch { design, purpose, spec, runs, .. } = wave.batches[0].clone();
+        let Batch {
+            design,
+            purpose,
+            spec,
+            runs,
+            ..
+        } = wave.batches[0].clone();
         if purpose == Purpose::Check {
             let runs = self.missing_partitions(design, &runs[0], &spec.limits[0]);
             let spec = SweepSpec {
@@ -24,39 +30,74 @@ impl Planner<'_> {
             let with_partitions = batches(design, &spec, &runs)?;
             // These take seconds, and can spare Maelstrom minutes.
             if spec.engine == EngineKind::Maelstrom && !with_partitions.is_empty() {
-                *wave = Wave { note: format!("{}, with partitions", wave.note), batches: with_partitions };
+                *wave = Wave {
+                    note: format!("{}, with partitions", wave.note),
+                    batches: with_partitions,
+                };
                 return Ok(());
             }
             wave.batches.extend(with_partitions);
         }
         if matches!(purpose, Purpose::Check | Purpose::Search) {
-            wave.batches.extend(self.cheap_row(purpose == Purpose::Check)?);
+            wave.batches
+                .extend(self.cheap_row(purpose == Purpose::Check)?);
         }
         Ok(())
     }
 
     /// Gives the source, as it is written, the partitions in which another value has failed, or may have been lucky.
     pub(super) fn blame(&self) -> Result<(), Halt> {
-        let Question { spec, written, can_search, .. } = self.question;
+        let Question {
+            spec,
+            written,
+            can_search,
+            ..
+        } = self.question;
         let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
-        let lucky = if is_under_way { self.sweep.slower_than_partitions() } else { None };
+        let lucky = if is_under_way {
+            self.sweep.slower_than_partitions()
+        } else {
+            None
+        };
         if !can_search || written.is_empty() {
             return Ok(());
         }
-        let mut as_written: Vec<RunSpec> =
-            self.sweep.as_written().iter().map(|record| record.run.clone()).collect();
+        let mut as_written: Vec<RunSpec> = self
+            .sweep
+            .as_written()
+            .iter()
+            .map(|record| record.run.clone())
+            .collect();
         as_written.extend(self.run_as_written()?);
         for doubtful in self.sweep.failed_with_partitions().chain(lucky) {
-            let RunSpec { settings, seed, engine, .. } = &doubtful.record.run;
-            let mut runs = as_written.iter().filter_map(|run| Cuts::of(&doubtful.record.run).apply(run));
-            let Some(run) = runs.find(|run| run.settings == *settings && seed.is_some()) else { continue };
+            let RunSpec {
+                settings,
+                seed,
+                engine,
+                ..
+            } = &doubtful.record.run;
+            let mut runs = as_written
+                .iter()
+                .filter_map(|run| Cuts::of(&doubtful.record.run).apply(run));
+            let Some(run) = runs.find(|run| run.settings == *settings && seed.is_some()) else {
+                continue;
+            };
             match self.sweep.partitioned(&run) {
                 // One failure of the source settles it.
                 Some(record) if !record.is_ok() => break,
                 Some(_) => {}
                 None => {
                     let note = format!("check: as it is written, with {}", Cuts::describe(&run));
-                    return halt(note, Design::OWN, spec, &[RunSpec { seed: *seed, engine: *engine, ..run }]);
+                    return halt(
+                        note,
+                        Design::OWN,
+                        spec,
+                        &[RunSpec {
+                            seed: *seed,
+                            engine: *engine,
+                            ..run
+                        }],
+                    );
                 }
             }
         }
@@ -66,11 +107,19 @@ impl Planner<'_> {
     /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
     pub(super) fn partitions(&self, design: Design, spec: &SweepSpec) -> Result<(), Halt> {
         let mut runs = Vec::new();
-        for (_, decision) in self.conclude(design).iter().flat_map(Conclusions::decisions) {
-            let best = decision.recommendation().map(|answer| &answer.best).or(decision.too_close());
+        for (_, decision) in self
+            .conclude(design)
+            .iter()
+            .flat_map(Conclusions::decisions)
+        {
+            let best = decision
+                .recommendation()
+                .map(|answer| &answer.best)
+                .or(decision.too_close());
             let best = best.filter(|best| best.confirmation.is_some() || !self.awaits_grid(design));
-            for run in
-                best.iter().flat_map(|best| self.missing_partitions(design, best.run(), decision.limits()))
+            for run in best
+                .iter()
+                .flat_map(|best| self.missing_partitions(design, best.run(), decision.limits()))
             {
                 if !runs.contains(&run) {
                     runs.push(run);
@@ -85,8 +134,10 @@ impl Planner<'_> {
         let Question { spec, limits, .. } = self.question;
         let has_failed = self.row_as_written().is_some_and(|row| row.has_failed());
         let challenge = limits.iter().find(|limits| !limits.challenge().is_empty());
-        let Some((run, limits)) =
-            self.run_as_written()?.zip(challenge).filter(|_| !has_failed && !self.floods())
+        let Some((run, limits)) = self
+            .run_as_written()?
+            .zip(challenge)
+            .filter(|_| !has_failed && !self.floods())
         else {
             return Ok(());
         };
@@ -97,7 +148,10 @@ impl Planner<'_> {
         let mut batches = batches(Design::OWN, spec, &runs)?;
         // A loss can be told only once there is a row.
         batches.extend(self.cheap_row(false)?);
-        Err(Halt::Run(Wave { note: "check: as it is written, with partitions".to_owned(), batches }))
+        Err(Halt::Run(Wave {
+            note: "check: as it is written, with partitions".to_owned(),
+            batches,
+        }))
     }
 
     fn awaits_grid(&self, design: Design) -> bool {
@@ -113,7 +167,8 @@ impl Planner<'_> {
 
         let mut missing = Vec::new();
         for mut run in Cuts::ALL.iter().filter_map(|cuts| cuts.apply(run)) {
-            let Some(repetition) = made.map_or(Some(1), |made| made.next_with_partitions(&run)) else {
+            let Some(repetition) = made.map_or(Some(1), |made| made.next_with_partitions(&run))
+            else {
                 continue;
             };
             // Where simulated time is missing, its runs fall back to real time.
@@ -122,7 +177,11 @@ impl Planner<'_> {
             }
             run.repetition = repetition;
             // All values meet the same cuts.
-            let of_any_value = RunSpec { batch_timeout: None, parameters: Vec::new(), ..run.clone() };
+            let of_any_value = RunSpec {
+                batch_timeout: None,
+                parameters: Vec::new(),
+                ..run.clone()
+            };
             run.seed = Some(of_any_value.seed_from(self.question.spec.seed));
             missing.push(run);
         }
@@ -130,11 +189,19 @@ impl Planner<'_> {
     }
 }
 
-fn halt(note: impl Into<String>, design: Design, spec: &SweepSpec, runs: &[RunSpec]) -> Result<(), Halt> {
+fn halt(
+    note: impl Into<String>,
+    design: Design,
+    spec: &SweepSpec,
+    runs: &[RunSpec],
+) -> Result<(), Halt> {
     if runs.is_empty() {
         return Ok(());
     }
-    Err(Halt::Run(Wave { note: note.into(), batches: batches(design, spec, runs)? }))
+    Err(Halt::Run(Wave {
+        note: note.into(),
+        batches: batches(design, spec, runs)?,
+    }))
 }
 
 /// Divides `runs`, which try configurations of `spec`, among their folders.
@@ -142,15 +209,32 @@ fn batches(design: Design, spec: &SweepSpec, runs: &[RunSpec]) -> anyhow::Result
     let mut batches = Vec::new();
     // The long cut finds more losses, and so comes first.
     for cuts in [Cuts::Long, Cuts::Short] {
-        let runs: Vec<RunSpec> = runs.iter().filter(|run| Cuts::of(run) == cuts).cloned().collect();
-        let Some(engine) = runs.first().map(|run| run.engine) else { continue };
+        let runs: Vec<RunSpec> = runs
+            .iter()
+            .filter(|run| Cuts::of(run) == cuts)
+            .cloned()
+            .collect();
+        let Some(engine) = runs.first().map(|run| run.engine) else {
+            continue;
+        };
         let folder = match cuts {
             Cuts::Long => Design::LONG_CUT_FOLDER,
             Cuts::Short if spec.engine == EngineKind::Maelstrom => Design::SHORT_CUTS_FOLDER,
             Cuts::Short => Design::PARTITIONS_FOLDER,
         };
-        let batch = Batch::like(design, Purpose::Partitions, &SweepSpec { engine, ..spec.clone() }, runs)?;
-        batches.push(Batch { folder: design.folder().join(folder), ..batch });
+        let batch = Batch::like(
+            design,
+            Purpose::Partitions,
+            &SweepSpec {
+                engine,
+                ..spec.clone()
+            },
+            runs,
+        )?;
+        batches.push(Batch {
+            folder: design.folder().join(folder),
+            ..batch
+        });
     }
     Ok(batches)
 }

@@ -22,12 +22,16 @@ pub struct Proposal {
 impl Proposal {
     /// Lists what the simulated part of `sweep` recommends within each of `limits`.
     pub fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Proposal> {
-        let Some(simulated) = finished(sweep) else { return Vec::new() };
+        let Some(simulated) = finished(sweep) else {
+            return Vec::new();
+        };
         let conclusions = conclude(simulated, View::new(limits));
         let mut proposals = Vec::new();
         for of_design in [&conclusions].into_iter().chain(conclusions.with_batcher()) {
             for (_, decision) in of_design.decisions() {
-                let Some(answer) = decision.recommendation().filter(|answer| answer.confirmation.is_some())
+                let Some(answer) = decision
+                    .recommendation()
+                    .filter(|answer| answer.confirmation.is_some())
                 else {
                     continue;
                 };
@@ -46,7 +50,10 @@ impl Proposal {
     /// Returns whether `sweep` goes on, and its runs have neither confirmed nor refuted this value.
     pub fn is_open(&self, sweep: &SweepRuns) -> bool {
         let bounds = self.limits.goal().bounds;
-        let checks = sweep.of_design(self.design).into_iter().flat_map(|runs| &runs.checks);
+        let checks = sweep
+            .of_design(self.design)
+            .into_iter()
+            .flat_map(|runs| &runs.checks);
         let mut checks = checks.filter(|check| check.goal.bounds == bounds);
         let is_unchecked = checks.all(|check| {
             Some(check.timeout_ms()) == self.run.batch_timeout_ms()
@@ -58,7 +65,10 @@ impl Proposal {
 }
 
 fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
-    sweep.simulated.as_deref().filter(|simulated| simulated.gaps.search.is_none())
+    sweep
+        .simulated
+        .as_deref()
+        .filter(|simulated| simulated.gaps.search.is_none())
 }
 
 /// Returns the timeout that Maelstrom checks first: the simulated answer, or else the one that came closest.
@@ -78,6 +88,12 @@ fn best_run<'a>(decision: &Decision<'a>) -> Option<&'a RunSpec> {
 /// Returns the value that the simulated forecast has given to the node's own timer.
 pub(super) fn timer_behind_batcher(sweep: &SweepRuns) -> Option<String> {
     let attempts = finished(sweep)?.of_design(Design::BATCHER)?.attempts();
-    let (_, value) = attempts.first()?.record.run.parameters.iter().find(|(name, _)| name == TIMER)?;
+    let (_, value) = attempts
+        .first()?
+        .record
+        .run
+        .parameters
+        .iter()
+        .find(|(name, _)| name == TIMER)?;
     Some(value.to_string())
 }

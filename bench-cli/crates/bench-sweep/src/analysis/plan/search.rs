@@ -81,7 +81,8 @@ impl<'a> Search<'a> {
     pub(super) fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| attempt.retried.is_none() && attempt.design == self.design);
-        attempts.retain(|attempt| purposes.contains(&attempt.purpose) && self.has(&attempt.record.run));
+        attempts
+            .retain(|attempt| purposes.contains(&attempt.purpose) && self.has(&attempt.record.run));
         attempts.iter().map(Sample::of).collect()
     }
 
@@ -89,7 +90,9 @@ impl<'a> Search<'a> {
     pub(super) fn short_sample(&self, short: &RunSpec) -> Option<Sample<'a>> {
         self.samples(&[Purpose::Probe]).into_iter().find(|sample| {
             sample.record.run.batch_timeout == short.batch_timeout
-                && sample.length.is_some_and(|length| length.operations == short.settings.time_limit)
+                && sample
+                    .length
+                    .is_some_and(|length| length.operations == short.settings.time_limit)
         })
     }
 
@@ -102,15 +105,20 @@ impl<'a> Search<'a> {
         };
         match line.aim(1, bound) {
             // Such a timer may be longer than any latency, if values that a partition held up still arrive in time.
-            Aim::TooCostly(_) if line.delays_nothing() => {
-                line.aim(1, bound.max(self.run.settings.recovery.as_millis() as u64 / 2))
-            }
+            Aim::TooCostly(_) if line.delays_nothing() => line.aim(
+                1,
+                bound.max(self.run.settings.recovery.as_millis() as u64 / 2),
+            ),
             aim => aim,
         }
     }
 
     /// Probes around `center_ms`, and then nearer to where the line points. Returns `known` with the probes.
-    pub(super) fn probe(&self, mut known: Vec<Sample<'a>>, center_ms: f64) -> Result<Vec<Sample<'a>>, Halt> {
+    pub(super) fn probe(
+        &self,
+        mut known: Vec<Sample<'a>>,
+        center_ms: f64,
+    ) -> Result<Vec<Sample<'a>>, Halt> {
         const WIDE: f64 = 1.33;
         const NARROW: f64 = 1.1;
         let mut next = (center_ms, WIDE);
@@ -119,12 +127,19 @@ impl<'a> Search<'a> {
                 break;
             }
             let (center, spread) = next;
-            let longest =
-                self.limits.timeout_bound_ms().map_or(f64::INFINITY, |bound| center.max(bound as f64));
-            let mut timeouts = vec![rounded(center / spread), rounded((center * spread).min(longest))];
+            let longest = self
+                .limits
+                .timeout_bound_ms()
+                .map_or(f64::INFINITY, |bound| center.max(bound as f64));
+            let mut timeouts = vec![
+                rounded(center / spread),
+                rounded((center * spread).min(longest)),
+            ];
             timeouts.dedup();
             // The longer probe of a node that swamps its batcher would take minutes, so the shorter one comes first.
-            if self.design == Design::BATCHER && self.run.engine == EngineKind::Simulated && known.is_empty()
+            if self.design == Design::BATCHER
+                && self.run.engine == EngineKind::Simulated
+                && known.is_empty()
             {
                 let first = self.probes_at(&timeouts[..1])?;
                 if first.iter().any(Sample::spoils_forecast) {
@@ -133,7 +148,10 @@ impl<'a> Search<'a> {
             }
             known.extend(self.probes_at(&timeouts)?);
             let line = Line::new(&known, &self.limits);
-            next = match (self.aim(&line).timeout_ms(), line.failed_ms.iter().copied().reduce(f64::min)) {
+            next = match (
+                self.aim(&line).timeout_ms(),
+                line.failed_ms.iter().copied().reduce(f64::min),
+            ) {
                 (Some(ms), _) if line.covers(ms) || !self.is_worth_a_probe(ms) => break,
                 (Some(ms), _) => (ms as f64, NARROW),
                 // A shorter timeout may bring in the values that were missing.
@@ -150,7 +168,11 @@ impl<'a> Search<'a> {
     }
 
     fn is_worth_a_probe(&self, ms: u64) -> bool {
-        saves_time(&self.run) && self.limits.timeout_bound_ms().is_none_or(|bound| ms <= bound)
+        saves_time(&self.run)
+            && self
+                .limits
+                .timeout_bound_ms()
+                .is_none_or(|bound| ms <= bound)
     }
 
     pub(super) fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
@@ -167,19 +189,39 @@ impl<'a> Search<'a> {
             return Ok(samples);
         }
         let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
-        let note = format!("search: try {} ms in short runs{}", timeouts.join(" and "), self.design.suffix());
-        let max_messages = missing.iter().map(|short| max_messages(short, &self.run, &[self.limits])).max();
+        let note = format!(
+            "search: try {} ms in short runs{}",
+            timeouts.join(" and "),
+            self.design.suffix()
+        );
+        let max_messages = missing
+            .iter()
+            .map(|short| max_messages(short, &self.run, &[self.limits]))
+            .max();
         let batch = Batch::like(self.design, Purpose::Probe, &self.spec, missing)?;
-        Halt::run(note, Batch { max_messages, ..batch })
+        Halt::run(
+            note,
+            Batch {
+                max_messages,
+                ..batch
+            },
+        )
     }
 
     /// Returns a whole run at the most promising timeout, if `probes` point to none that passes. They cannot decide that.
     pub(super) fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
         let line = Line::new(probes, &self.limits);
         let aim = self.aim(&line);
-        let timeouts = line.points.iter().map(|point| point.ms as u64).chain(aim.timeout_ms());
+        let timeouts = line
+            .points
+            .iter()
+            .map(|point| point.ms as u64)
+            .chain(aim.timeout_ms());
         let closest = timeouts.min_by(|a, b| line.load_at(*a).total_cmp(&line.load_at(*b)));
-        let shortest_listed = self.run.batch_timeout_ms().filter(|ms| line.load_at(*ms) < FAR_OFF);
+        let shortest_listed = self
+            .run
+            .batch_timeout_ms()
+            .filter(|ms| line.load_at(*ms) < FAR_OFF);
         let promising = match aim {
             // Latency may begin to fall only below the probes, as for a batch that is full before its time.
             Aim::TooSlow => shortest_listed.or(closest),
@@ -187,9 +229,15 @@ impl<'a> Search<'a> {
             Aim::Roomy(_) | Aim::Squeezed(_) => None,
         };
         let Some(ms) = promising else { return Ok(None) };
-        let purpose = if self.written_ms == Some(ms) { Purpose::Grid } else { Purpose::Search };
+        let purpose = if self.written_ms == Some(ms) {
+            Purpose::Grid
+        } else {
+            Purpose::Search
+        };
         let note = format!("search: {ms} ms in a whole run");
-        Ok(self.whole_runs(&at_timeouts(&self.spec, &[ms], 1), purpose, &note)?.pop())
+        Ok(self
+            .whole_runs(&at_timeouts(&self.spec, &[ms], 1), purpose, &note)?
+            .pop())
     }
 
     /// Returns the runs of `spec`. Halts to make the missing ones, for `purpose`.
@@ -201,20 +249,37 @@ impl<'a> Search<'a> {
     ) -> Result<Vec<Sample<'a>>, Halt> {
         let mut missing = spec.runs()?;
         let mut samples = self.samples(&[Purpose::Grid, Purpose::Search, Purpose::AsWritten]);
-        samples.retain(|sample| missing.iter().any(|run| run.slot() == sample.record.run.slot()));
-        missing.retain(|run| samples.iter().all(|sample| sample.record.run.slot() != run.slot()));
+        samples.retain(|sample| {
+            missing
+                .iter()
+                .any(|run| run.slot() == sample.record.run.slot())
+        });
+        missing.retain(|run| {
+            samples
+                .iter()
+                .all(|sample| sample.record.run.slot() != run.slot())
+        });
         if missing.is_empty() {
             return Ok(samples);
         }
-        Halt::run(note, Batch::new(self.design, purpose, spec.clone(), missing))
+        Halt::run(
+            note,
+            Batch::new(self.design, purpose, spec.clone(), missing),
+        )
     }
 
     /// Lists the checks on this line within these limits, oldest first.
     pub(super) fn checks(&self) -> Vec<&'a Check> {
-        let checks = self.sweep.of_design(self.design).into_iter().flat_map(|runs| &runs.checks);
+        let checks = self
+            .sweep
+            .of_design(self.design)
+            .into_iter()
+            .flat_map(|runs| &runs.checks);
         let bounds = self.limits.goal().bounds;
         checks
-            .filter(|check| check.goal.bounds == bounds && check.planned().is_ok_and(|run| self.has(&run)))
+            .filter(|check| {
+                check.goal.bounds == bounds && check.planned().is_ok_and(|run| self.has(&run))
+            })
             .collect()
     }
 
@@ -225,8 +290,11 @@ impl<'a> Search<'a> {
             known.extend(self.fresh_runs(check)?.into_iter().map(Sample::whole));
         }
         let failures = self.sweep.failures();
-        let failed_checks =
-            checks.iter().filter(|check| in_order(&check.runs).first().is_some_and(|run| run.has_failed()));
+        let failed_checks = checks.iter().filter(|check| {
+            in_order(&check.runs)
+                .first()
+                .is_some_and(|run| run.has_failed())
+        });
         let failed_checks: Vec<u64> = failed_checks.map(|check| check.timeout_ms()).collect();
         let line = self.safe_line(&known, &failures, &failed_checks)?;
         let aim = self.aim(&line);
@@ -237,15 +305,20 @@ impl<'a> Search<'a> {
                 confirmed.push(check);
             }
         }
-        confirmed
-            .sort_by(|a, b| self.score(&line, b.timeout_ms()).total_cmp(&self.score(&line, a.timeout_ms())));
+        confirmed.sort_by(|a, b| {
+            self.score(&line, b.timeout_ms())
+                .total_cmp(&self.score(&line, a.timeout_ms()))
+        });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on =
-            failed_checks.len() < MAX_FAILED_CHECKS && checks.len() < MAX_CHECKS && !self.is_starving();
+        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS
+            && checks.len() < MAX_CHECKS
+            && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
             _ if checks.is_empty()
-                && self.proposed_ms.is_some_and(|ms| !line.failed_ms.contains(&(ms as f64))) =>
+                && self
+                    .proposed_ms
+                    .is_some_and(|ms| !line.failed_ms.contains(&(ms as f64))) =>
             {
                 self.proposed_ms
             }
@@ -257,7 +330,11 @@ impl<'a> Search<'a> {
             Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
             }
-            _ => Ok(Found { is_confirmed: best.is_some(), aim, line }),
+            _ => Ok(Found {
+                is_confirmed: best.is_some(),
+                aim,
+                line,
+            }),
         }
     }
 
@@ -268,17 +345,26 @@ impl<'a> Search<'a> {
         let first_misses: Vec<&RunRecord> = self
             .checks()
             .into_iter()
-            .filter_map(|check| in_order(&check.runs).into_iter().find(|run| self.is_too_slow(run, 1.0)))
+            .filter_map(|check| {
+                in_order(&check.runs)
+                    .into_iter()
+                    .find(|run| self.is_too_slow(run, 1.0))
+            })
             .collect();
         self.design.batcher
             && first_misses.len() >= MAX_FAILED_CHECKS
-            && first_misses.iter().any(|run| self.is_too_slow(run, CLEAR_MISS))
+            && first_misses
+                .iter()
+                .any(|run| self.is_too_slow(run, CLEAR_MISS))
     }
 
     /// Returns whether `run` has failed, or exceeds a limit on latency by `factor`.
     fn is_too_slow(&self, run: &RunRecord, factor: f64) -> bool {
         run.has_failed()
-            || Sample::whole(run).missed(&self.limits, factor).iter().any(|metric| metric.is_latency())
+            || Sample::whole(run)
+                .missed(&self.limits, factor)
+                .iter()
+                .any(|metric| metric.is_latency())
     }
 
     /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.
@@ -289,9 +375,17 @@ impl<'a> Search<'a> {
         failed_checks_ms: &[u64],
     ) -> anyhow::Result<Line> {
         let mut line = Line::new(known, &self.limits);
-        let failed = failures.iter().filter(|failure| failure.kind != FailureKind::NoResult);
-        let failed = failed.map(|failure| &failure.attempt.record.run).filter(|run| self.has(run));
-        line.failed_ms.extend(failed.filter_map(RunSpec::batch_timeout_ms).map(|ms| ms as f64));
+        let failed = failures
+            .iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult);
+        let failed = failed
+            .map(|failure| &failure.attempt.record.run)
+            .filter(|run| self.has(run));
+        line.failed_ms.extend(
+            failed
+                .filter_map(RunSpec::batch_timeout_ms)
+                .map(|ms| ms as f64),
+        );
         for &ms in self.broken_by_patch().iter().chain(failed_checks_ms) {
             line.failed_ms.push(ms as f64);
             // The line cannot tell where failures begin, so go halfway to the source's own timeout.
@@ -300,11 +394,21 @@ impl<'a> Search<'a> {
             }
         }
         // A node that gives up after some ticks gives up sooner at a shorter timeout.
-        let broken = self.broken_by_patch().into_iter().filter(|ms| Some(*ms) < self.written_ms);
+        let broken = self
+            .broken_by_patch()
+            .into_iter()
+            .filter(|ms| Some(*ms) < self.written_ms);
         line.floor_ms = broken.max().unwrap_or(0) as f64;
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
-        if known.iter().any(|sample| sample.record.causes().of(Habit::ClientWaits).is_some())
-            && let Some(longest) = self.spec.runs()?.iter().filter_map(RunSpec::batch_timeout_ms).max()
+        if known
+            .iter()
+            .any(|sample| sample.record.causes().of(Habit::ClientWaits).is_some())
+            && let Some(longest) = self
+                .spec
+                .runs()?
+                .iter()
+                .filter_map(RunSpec::batch_timeout_ms)
+                .max()
         {
             line.ceiling_ms = line.ceiling_ms.min(longest as f64);
         }
@@ -314,11 +418,17 @@ impl<'a> Search<'a> {
     /// Returns the runs of `check` up to its first miss. Later ones depend on how many ran at a time.
     fn fresh_runs(&self, check: &'a Check) -> Result<Vec<&'a RunRecord>, Halt> {
         let runs = in_order(&check.runs);
-        if let Some(count) = (1..=runs.len()).find(|count| is_ruled_out(&runs[..*count], &self.limits)) {
+        if let Some(count) =
+            (1..=runs.len()).find(|count| is_ruled_out(&runs[..*count], &self.limits))
+        {
             return Ok(runs[..count].to_vec());
         }
         if runs.len() < check.spec.run_count() {
-            return Err(Halt::Run(self.check_wave(check.spec.clone(), &check.folder, &check.runs)?));
+            return Err(Halt::Run(self.check_wave(
+                check.spec.clone(),
+                &check.folder,
+                &check.runs,
+            )?));
         }
         Ok(runs)
     }
@@ -349,8 +459,13 @@ impl<'a> Search<'a> {
         }
         match rule(&check.runs, self.room(ms, line), &self.limits, judge) {
             Ruling::NeedsMoreRuns => {
-                let longer = at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
-                Err(Halt::Run(self.check_wave(longer, &check.folder, &check.runs)?))
+                let longer =
+                    at_timeouts(&check.spec, &[ms], check.spec.grid.repetitions + FRESH_RUNS);
+                Err(Halt::Run(self.check_wave(
+                    longer,
+                    &check.folder,
+                    &check.runs,
+                )?))
             }
             ruling => Ok(ruling == Ruling::Confirmed),
         }
@@ -368,21 +483,41 @@ impl<'a> Search<'a> {
     /// Returns whether a somewhat shorter timeout was too slow. The fresh runs at `ms` were then lucky.
     fn is_contradicted(&self, ms: u64, known: &[Sample<'_>]) -> bool {
         let goal = self.limits.goal();
-        let shorter = known.iter().filter(|sample| sample.length.is_none()).map(|sample| sample.record);
-        let shorter = shorter
-            .filter(|record| record.batch_timeout_ms().is_some_and(|other| (ms / 2..ms).contains(&other)));
+        let shorter = known
+            .iter()
+            .filter(|sample| sample.length.is_none())
+            .map(|sample| sample.record);
+        let shorter = shorter.filter(|record| {
+            record
+                .batch_timeout_ms()
+                .is_some_and(|other| (ms / 2..ms).contains(&other))
+        });
         shorter
             .filter(|record| record.is_ok() && !record.is_late())
-            .any(|record| goal.missed_by(&[record]).iter().any(|metric| metric.is_latency()))
+            .any(|record| {
+                goal.missed_by(&[record])
+                    .iter()
+                    .any(|metric| metric.is_latency())
+            })
     }
 
     /// Returns the messages by which timeouts compete. The source's own wins a tie.
     fn score(&self, line: &Line, ms: u64) -> f64 {
-        let handicap = if self.written_ms == Some(ms) { 1.0 - MIN_GAIN } else { 1.0 };
+        let handicap = if self.written_ms == Some(ms) {
+            1.0 - MIN_GAIN
+        } else {
+            1.0
+        };
         line.messages_at(ms) * handicap
     }
 
-    fn next_to_check(&self, aim: Aim, line: &Line, known: &[Sample<'_>], best: Option<u64>) -> Option<u64> {
+    fn next_to_check(
+        &self,
+        aim: Aim,
+        line: &Line,
+        known: &[Sample<'_>],
+        best: Option<u64>,
+    ) -> Option<u64> {
         let aimed = match aim {
             Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(self.earlier_near(ms, line).unwrap_or(ms)),
             Aim::TooCostly(_) | Aim::TooSlow => None,
@@ -402,9 +537,12 @@ impl<'a> Search<'a> {
             .into_iter()
             .chain(aimed)
             .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
-        let Some(best) = best else { return (written.is_some() || !has_no_effect(line)).then_some(next) };
+        let Some(best) = best else {
+            return (written.is_some() || !has_no_effect(line)).then_some(next);
+        };
         // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
-        let share = (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
+        let share =
+            (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
     }
 
@@ -419,40 +557,72 @@ impl<'a> Search<'a> {
 
     /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.
     fn may_pass(&self, ms: u64, line: &Line, known: &[Sample<'_>]) -> bool {
-        let mut samples =
-            known.iter().filter(|sample| sample.record.batch_timeout_ms() == Some(ms)).peekable();
+        let mut samples = known
+            .iter()
+            .filter(|sample| sample.record.batch_timeout_ms() == Some(ms))
+            .peekable();
         let is_too_costly = full_runs_at(known, ms).is_empty() && line.is_too_costly(ms);
         samples.peek().is_some()
             && !is_too_costly
             && !line.failed_ms.contains(&(ms as f64))
-            && samples.all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
+            && samples
+                .all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
     }
 
     /// Halts unless the stored confirmations among `checks` are those that are `confirmed`, in this order.
     fn ensure_stored(&self, checks: &[&Check], confirmed: &[&Check]) -> Result<(), Halt> {
         let confirmed: Vec<PathBuf> = confirmed.iter().map(|check| check.folder.clone()).collect();
-        let stored = self.sweep.of_design(self.design).into_iter().flat_map(|runs| &runs.confirmations);
-        let mut stored: Vec<PathBuf> = stored.map(|confirmation| confirmation.check.clone()).collect();
+        let stored = self
+            .sweep
+            .of_design(self.design)
+            .into_iter()
+            .flat_map(|runs| &runs.confirmations);
+        let mut stored: Vec<PathBuf> = stored
+            .map(|confirmation| confirmation.check.clone())
+            .collect();
         stored.retain(|folder| checks.iter().any(|check| check.folder == *folder));
         if stored == confirmed {
             return Ok(());
         }
         stored.retain(|folder| !confirmed.contains(folder));
-        Err(Halt::Revise(Revision { design: self.design, limits: self.limits, confirmed, withdrawn: stored }))
+        Err(Halt::Revise(Revision {
+            design: self.design,
+            limits: self.limits,
+            confirmed,
+            withdrawn: stored,
+        }))
     }
 
     /// Starts a check, whose seeds differ from those of the grid and of earlier checks.
     fn new_check(&self, ms: u64) -> anyhow::Result<Wave> {
-        let number = self.sweep.of_design(self.design).map_or(0, |runs| runs.checks.len()) + 1;
+        let number = self
+            .sweep
+            .of_design(self.design)
+            .map_or(0, |runs| runs.checks.len())
+            + 1;
         let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
-        spec.seed = spec.seed.wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
+        spec.seed = spec
+            .seed
+            .wrapping_sub(u64::from(FRESH_RUNS) * number as u64);
         spec.limits = vec![self.limits];
-        self.check_wave(spec, &Path::new(Design::SEARCH_FOLDER).join(Check::folder_name(number)), &[])
+        self.check_wave(
+            spec,
+            &Path::new(Design::SEARCH_FOLDER).join(Check::folder_name(number)),
+            &[],
+        )
     }
 
-    fn check_wave(&self, spec: SweepSpec, folder: &Path, done: &[RunRecord]) -> anyhow::Result<Wave> {
+    fn check_wave(
+        &self,
+        spec: SweepSpec,
+        folder: &Path,
+        done: &[RunRecord],
+    ) -> anyhow::Result<Wave> {
         let mut runs = spec.runs()?;
-        runs.retain(|run| done.iter().all(|record| record.run.repetition != run.repetition));
+        runs.retain(|run| {
+            done.iter()
+                .all(|record| record.run.repetition != run.repetition)
+        });
         let note = format!(
             "check: {} ms{}",
             spec.first_run()?.batch_timeout_ms().unwrap_or(0),
@@ -461,7 +631,11 @@ impl<'a> Search<'a> {
         let batch = Batch::new(self.design, Purpose::Check, spec, runs);
         Ok(Wave::new(
             note,
-            Batch { folder: self.design.folder().join(folder), ends_at_miss: Some(self.limits), ..batch },
+            Batch {
+                folder: self.design.folder().join(folder),
+                ends_at_miss: Some(self.limits),
+                ..batch
+            },
         ))
     }
 }
@@ -476,22 +650,35 @@ fn last_chance(rejected: &[&Check], line: &Line) -> Option<u64> {
 
 /// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.
 fn has_no_effect(line: &Line) -> bool {
-    let [first, .., last] = &line.points[..] else { return false };
+    let [first, .., last] = &line.points[..] else {
+        return false;
+    };
     line.delays_nothing() && last.messages > first.messages * (1.0 - MIN_GAIN)
 }
 
 fn full_runs_at<'a>(samples: &[Sample<'a>], ms: u64) -> Vec<&'a RunRecord> {
-    let full = samples.iter().filter(|sample| sample.length.is_none()).map(|sample| sample.record);
-    full.filter(|record| record.is_result() && record.batch_timeout_ms() == Some(ms)).collect()
+    let full = samples
+        .iter()
+        .filter(|sample| sample.length.is_none())
+        .map(|sample| sample.record);
+    full.filter(|record| record.is_result() && record.batch_timeout_ms() == Some(ms))
+        .collect()
 }
 
 /// Returns the repetitions from the first on, up to one that is missing.
 fn in_order(runs: &[RunRecord]) -> Vec<&RunRecord> {
-    (1..).map_while(|repetition| runs.iter().find(|record| record.run.repetition == repetition)).collect()
+    (1..)
+        .map_while(|repetition| {
+            runs.iter()
+                .find(|record| record.run.repetition == repetition)
+        })
+        .collect()
 }
 
 fn is_ruled_out(runs: &[&RunRecord], limits: &Limits) -> bool {
-    Judge::default().judge(limits, runs, NextRun::Unknown).is_ruled_out()
+    Judge::default()
+        .judge(limits, runs, NextRun::Unknown)
+        .is_ruled_out()
 }
 
 /// Returns whether the `runs` of a check so far have decided against its timeout.

@@ -27,12 +27,18 @@ pub(super) enum ShortRun {
 impl ShortRun {
     pub(super) fn of(self, run: &RunSpec, seed: u64) -> RunSpec {
         let whole = run.settings.time_limit.as_secs_f64();
-        let share = if self == ShortRun::Look { SHARE / 2.0 } else { SHARE };
+        let share = if self == ShortRun::Look {
+            SHARE / 2.0
+        } else {
+            SHARE
+        };
         let timeouts = (run.batch_timeout.unwrap_or_default() * MIN_TIMEOUTS).as_secs_f64();
-        let seconds =
-            timeouts.clamp(share * whole, 2.0 * SHARE * whole).max(MIN_OPERATIONS / run.settings.rate);
+        let seconds = timeouts
+            .clamp(share * whole, 2.0 * SHARE * whole)
+            .max(MIN_OPERATIONS / run.settings.rate);
         let mut short = run.clone();
-        short.settings.time_limit = Duration::from_secs(seconds.ceil() as u64).min(run.settings.time_limit);
+        short.settings.time_limit =
+            Duration::from_secs(seconds.ceil() as u64).min(run.settings.time_limit);
         short.seed = run.engine.takes_seed().then(|| short.seed_from(seed));
         short
     }
@@ -45,7 +51,10 @@ pub(super) fn saves_time(whole: &RunSpec) -> bool {
 
 /// Returns the messages at which `short` ends: it is far off, and even `whole` would miss every limit with so many.
 pub(super) fn max_messages(short: &RunSpec, whole: &RunSpec, limits: &[Limits]) -> u64 {
-    let limit = limits.iter().map(|limits| limits.msgs_per_op.unwrap_or(f64::INFINITY)).fold(0.0, f64::max);
+    let limit = limits
+        .iter()
+        .map(|limits| limits.msgs_per_op.unwrap_or(f64::INFINITY))
+        .fold(0.0, f64::max);
     let operations = short.settings.rate * short.settings.time_limit.as_secs_f64();
     budget::MIN_MESSAGES
         .max((limit * max_operations(&whole.settings).max(FAR_OFF * operations)).ceil() as u64)

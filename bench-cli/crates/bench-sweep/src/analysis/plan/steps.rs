@@ -59,7 +59,8 @@ impl<'a> Planner<'a> {
             self.as_written()?;
             self.search_after_grid(Design::OWN, spec)?;
         }
-        if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm)) || !self.question.has_follow_up()
+        if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm))
+            || !self.question.has_follow_up()
         {
             return Ok(());
         }
@@ -78,7 +79,13 @@ impl<'a> Planner<'a> {
 
     /// Returns whether short runs can stand in for the grid: it is one line, whose timeouts the user has not chosen.
     pub(super) fn begins_with_answer(&self) -> bool {
-        let Question { spec, freedom, can_search, batched, .. } = self.question;
+        let Question {
+            spec,
+            freedom,
+            can_search,
+            batched,
+            ..
+        } = self.question;
         let is_open = if self.has_timeouts() {
             *can_search && freedom.of_timeouts
         } else {
@@ -97,18 +104,30 @@ impl<'a> Planner<'a> {
             && is_steady
             && spec.grid.sample.is_none()
             && !limits.is_empty()
-            && limits.iter().all(|limits| limits.timeout_bound_ms().is_some())
+            && limits
+                .iter()
+                .all(|limits| limits.timeout_bound_ms().is_some())
     }
 
     pub(super) fn has_timeouts(&self) -> bool {
-        !self.question.spec.grid.values(&Parameter::BatchTimeout).is_empty()
+        !self
+            .question
+            .spec
+            .grid
+            .values(&Parameter::BatchTimeout)
+            .is_empty()
     }
 
     fn written_ms(&self) -> Option<u64> {
-        self.question.written.iter().find_map(|(name, value)| match value {
-            Value::Duration(timeout) if name == BATCH_TIMEOUT => Some(timeout.as_millis() as u64),
-            _ => None,
-        })
+        self.question
+            .written
+            .iter()
+            .find_map(|(name, value)| match value {
+                Value::Duration(timeout) if name == BATCH_TIMEOUT => {
+                    Some(timeout.as_millis() as u64)
+                }
+                _ => None,
+            })
     }
 
     /// Leaves out the listed runs, unless the user has asked for them.
@@ -128,7 +147,11 @@ impl<'a> Planner<'a> {
     }
 
     fn earlier_answer_ms(&self, limits: &Limits) -> Option<u64> {
-        if self.question.limits.last() == Some(limits) { self.question.earlier_answer_ms } else { None }
+        if self.question.limits.last() == Some(limits) {
+            self.question.earlier_answer_ms
+        } else {
+            None
+        }
     }
 
     fn look_and_search(&mut self) -> Result<(), Halt> {
@@ -152,7 +175,8 @@ impl<'a> Planner<'a> {
             return self.measure_without_timeout();
         }
         for &limits in &self.question.limits {
-            self.found.extend(self.search_from_probes(&self.own_search(limits)?, start)?);
+            self.found
+                .extend(self.search_from_probes(&self.own_search(limits)?, start)?);
         }
         self.searched.push(Design::OWN);
         if self.found.iter().any(|found| found.line.points.is_empty()) {
@@ -202,7 +226,11 @@ impl<'a> Planner<'a> {
         };
         let needs_probes = search.proposed_ms.is_none();
         let Some(runs) = self.sweep.of_design(search.design) else {
-            let known = if needs_probes { search.probe(Vec::new(), center_ms)? } else { Vec::new() };
+            let known = if needs_probes {
+                search.probe(Vec::new(), center_ms)?
+            } else {
+                Vec::new()
+            };
             return search.confirm(known).map(Some);
         };
         if self.has_ended(search, runs) {
@@ -211,8 +239,12 @@ impl<'a> Planner<'a> {
         // A part of the grid would make the next step depend on when the sweep was stopped.
         let has_grid = !runs.grid().is_empty()
             && missing_rows(runs, runs.spec.as_ref().unwrap_or(&search.spec))?.is_empty();
-        let mut known =
-            search.samples(&[Purpose::Probe, Purpose::Search, Purpose::AsWritten, Purpose::Confirm]);
+        let mut known = search.samples(&[
+            Purpose::Probe,
+            Purpose::Search,
+            Purpose::AsWritten,
+            Purpose::Confirm,
+        ]);
         if has_grid {
             known.extend(search.samples(&[Purpose::Grid]));
         } else if search.checks().is_empty() && needs_probes {
@@ -232,14 +264,22 @@ impl<'a> Planner<'a> {
     /// Returns whether a finished command has made this search, and nothing has contradicted its answer since.
     fn has_ended(&self, search: &Search<'_>, runs: &SweepRuns) -> bool {
         let bounds = search.limits.goal().bounds;
-        if !runs.searched.iter().any(|searched| searched.bounds == bounds) {
+        if !runs
+            .searched
+            .iter()
+            .any(|searched| searched.bounds == bounds)
+        {
             return false;
         }
         let checks = search.checks();
-        let was_confirmed =
-            runs.confirmations.iter().any(|old| checks.iter().any(|check| check.folder == old.check));
+        let was_confirmed = runs
+            .confirmations
+            .iter()
+            .any(|old| checks.iter().any(|check| check.folder == old.check));
         let conclusions = conclude(runs, View::new(std::slice::from_ref(&search.limits)));
-        let mut candidates = conclusions.decisions().flat_map(|(_, decision)| decision.candidates());
+        let mut candidates = conclusions
+            .decisions()
+            .flat_map(|(_, decision)| decision.candidates());
         !was_confirmed
             || candidates.any(|candidate| {
                 candidate.confirmation.is_some()
@@ -249,24 +289,47 @@ impl<'a> Planner<'a> {
     }
 
     /// Searches the most promising series of each decision on the finished grid of `design`.
-    pub(super) fn search_after_grid(&mut self, design: Design, spec: &SweepSpec) -> Result<(), Halt> {
-        let Question { freedom, can_search, limits, .. } = self.question;
-        let Some(runs) = self.sweep.of_design(design).filter(|_| *can_search || design.batcher) else {
+    pub(super) fn search_after_grid(
+        &mut self,
+        design: Design,
+        spec: &SweepSpec,
+    ) -> Result<(), Halt> {
+        let Question {
+            freedom,
+            can_search,
+            limits,
+            ..
+        } = self.question;
+        let Some(runs) = self
+            .sweep
+            .of_design(design)
+            .filter(|_| *can_search || design.batcher)
+        else {
             return Ok(());
         };
         let mut rows = SweepRuns::from_rows(runs.grid());
         rows.add(
             Purpose::AsWritten,
-            runs.as_written().into_iter().filter(|row| !runs.grid().contains(row)).cloned(),
+            runs.as_written()
+                .into_iter()
+                .filter(|row| !runs.grid().contains(row))
+                .cloned(),
         );
         rows.written.clone_from(&runs.written);
         for (_, decision) in conclude(&rows, View::new(limits)).decisions() {
             if !is_worth_a_search(decision, freedom.of_timeouts) {
                 continue;
             }
-            let Some(search) = self.best_series(decision, design, spec)? else { continue };
+            let Some(search) = self.best_series(decision, design, spec)? else {
+                continue;
+            };
             if !self.has_ended(&search, runs) {
-                let whole = [Purpose::Grid, Purpose::AsWritten, Purpose::Search, Purpose::Confirm];
+                let whole = [
+                    Purpose::Grid,
+                    Purpose::AsWritten,
+                    Purpose::Search,
+                    Purpose::Confirm,
+                ];
                 search.confirm(search.samples(&whole))?;
             }
         }
@@ -282,24 +345,36 @@ impl<'a> Planner<'a> {
     ) -> anyhow::Result<Option<Search<'a>>> {
         let mut best: Option<(f64, Search<'a>)> = None;
         let mut lines: Vec<&RunSpec> = Vec::new();
-        for run in decision.candidates().iter().map(Candidate::run).filter(|run| run.batch_timeout.is_some())
+        for run in decision
+            .candidates()
+            .iter()
+            .map(Candidate::run)
+            .filter(|run| run.batch_timeout.is_some())
         {
             if lines.iter().any(|line| run.is_on_line_of(line)) {
                 continue;
             }
             lines.push(run);
-            let Some(of_line) = SweepSpec::like(Some(spec), &[run]) else { continue };
+            let Some(of_line) = SweepSpec::like(Some(spec), &[run]) else {
+                continue;
+            };
             let mut search = Search::new(self.sweep, design, of_line, *decision.limits())?;
-            let line = Line::new(&search.samples(&[Purpose::Grid, Purpose::AsWritten]), &search.limits);
+            let line = Line::new(
+                &search.samples(&[Purpose::Grid, Purpose::AsWritten]),
+                &search.limits,
+            );
             let mut candidates = decision.candidates().iter().map(Candidate::run);
-            let has_written =
-                candidates.any(|other| other.is_on_line_of(run) && self.question.is_as_written(other));
+            let has_written = candidates
+                .any(|other| other.is_on_line_of(run) && self.question.is_as_written(other));
             search.written_ms = self.written_ms().filter(|_| has_written && !design.batcher);
             if !self.question.freedom.of_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
             }
-            let messages = search.aim(&line).timeout_ms().map_or(f64::INFINITY, |ms| line.messages_at(ms));
+            let messages = search
+                .aim(&line)
+                .timeout_ms()
+                .map_or(f64::INFINITY, |ms| line.messages_at(ms));
             if best.as_ref().is_none_or(|(fewest, _)| messages < *fewest) {
                 best = Some((messages, search));
             }
@@ -308,8 +383,14 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn conclude(&self, design: Design) -> Option<Conclusions<'a>> {
-        let runs = self.sweep.of_design(design).filter(|runs| !runs.rows().is_empty())?;
-        Some(conclusions::conclude(runs, View::new(&self.question.limits)))
+        let runs = self
+            .sweep
+            .of_design(design)
+            .filter(|runs| !runs.rows().is_empty())?;
+        Some(conclusions::conclude(
+            runs,
+            View::new(&self.question.limits),
+        ))
     }
 }
 
@@ -327,7 +408,9 @@ fn first_guess(look: Option<Sample<'_>>, limits: &Limits) -> f64 {
 }
 
 fn is_worth_a_search(decision: &Decision<'_>, is_open: bool) -> bool {
-    let can_pass = decision.remedy().is_none_or(|remedy| !remedy.rules_out_all_timeouts());
+    let can_pass = decision
+        .remedy()
+        .is_none_or(|remedy| !remedy.rules_out_all_timeouts());
     let has_effect = !matches!(decision.choice(), conclusions::Choice::Indifferent);
     can_pass
         && has_effect
@@ -338,10 +421,15 @@ fn is_worth_a_search(decision: &Decision<'_>, is_open: bool) -> bool {
 /// Returns whether the source's own timeout lies between the listed ones and beats them all. The list itself then has
 /// no answer.
 fn is_written_between_listed(decision: &Decision<'_>) -> bool {
-    let Some(recommendation) = decision.recommendation() else { return false };
+    let Some(recommendation) = decision.recommendation() else {
+        return false;
+    };
     let written = recommendation.run().batch_timeout;
-    let timeouts: Vec<_> =
-        decision.candidates().iter().map(|candidate| candidate.run().batch_timeout).collect();
+    let timeouts: Vec<_> = decision
+        .candidates()
+        .iter()
+        .map(|candidate| candidate.run().batch_timeout)
+        .collect();
     recommendation.is_as_written
         && recommendation.best.listed.is_empty()
         && timeouts.iter().any(|timeout| *timeout < written)

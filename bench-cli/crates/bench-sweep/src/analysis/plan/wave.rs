@@ -36,11 +36,16 @@ pub struct Batch {
 
 impl Wave {
     pub fn new(note: impl Into<String>, batch: Batch) -> Wave {
-        Wave { note: note.into(), batches: vec![batch] }
+        Wave {
+            note: note.into(),
+            batches: vec![batch],
+        }
     }
 
     pub fn runs(&self) -> impl Iterator<Item = (&Batch, &RunSpec)> {
-        self.batches.iter().flat_map(|batch| batch.runs.iter().map(move |run| (batch, run)))
+        self.batches
+            .iter()
+            .flat_map(|batch| batch.runs.iter().map(move |run| (batch, run)))
     }
 }
 
@@ -74,16 +79,25 @@ impl Batch {
         spec: &SweepSpec,
         runs: Vec<RunSpec>,
     ) -> anyhow::Result<Batch> {
-        let like =
-            SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>()).context("a batch has no run")?;
-        Ok(Batch::new(design, purpose, SweepSpec { axis: None, ..like }, runs))
+        let like = SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>())
+            .context("a batch has no run")?;
+        Ok(Batch::new(
+            design,
+            purpose,
+            SweepSpec { axis: None, ..like },
+            runs,
+        ))
     }
 }
 
 /// Returns `spec` with only these timeouts, each with `repetitions`.
 pub(super) fn at_timeouts(spec: &SweepSpec, timeouts_ms: &[u64], repetitions: u32) -> SweepSpec {
-    let mut at = SweepSpec { axis: None, ..spec.clone() };
-    at.grid.set_timeouts(timeouts_ms.iter().copied().map(Duration::from_millis));
+    let mut at = SweepSpec {
+        axis: None,
+        ..spec.clone()
+    };
+    at.grid
+        .set_timeouts(timeouts_ms.iter().copied().map(Duration::from_millis));
     at.grid.repetitions = repetitions;
     at
 }

@@ -31,7 +31,9 @@ pub enum Purpose {
 }
 
 /// How a forecast changes the node that the user has asked about. By default, it does not.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 #[serde(default)]
 pub struct Design {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -41,12 +43,21 @@ pub struct Design {
 }
 
 impl Design {
-    pub const OWN: Design = Design { batcher: false, tree4: false };
-    pub const BATCHER: Design = Design { batcher: true, tree4: false };
+    pub const OWN: Design = Design {
+        batcher: false,
+        tree4: false,
+    };
+    pub const BATCHER: Design = Design {
+        batcher: true,
+        tree4: false,
+    };
 
     #[must_use]
     pub fn on_tree(self) -> Design {
-        Design { tree4: true, ..self }
+        Design {
+            tree4: true,
+            ..self
+        }
     }
 
     /// Names the design as the end of a phrase, which is empty for the node's own.
@@ -69,7 +80,10 @@ pub struct Length {
 
 impl Length {
     pub fn of(settings: &Settings) -> Length {
-        Length { operations: settings.time_limit, recovery: settings.recovery }
+        Length {
+            operations: settings.time_limit,
+            recovery: settings.recovery,
+        }
     }
 
     /// Returns for how long a timer ticks, for each second of operations.
@@ -115,8 +129,20 @@ impl StoredAttempt {
 
 impl Attempt<'_> {
     pub fn stored(self) -> StoredAttempt {
-        let Attempt { record, purpose, design, retried, length } = self;
-        StoredAttempt { record: record.clone(), purpose, design, retried, length }
+        let Attempt {
+            record,
+            purpose,
+            design,
+            retried,
+            length,
+        } = self;
+        StoredAttempt {
+            record: record.clone(),
+            purpose,
+            design,
+            retried,
+            length,
+        }
     }
 
     /// Returns whether the attempt says something about the node as it is now.
@@ -128,7 +154,8 @@ impl Attempt<'_> {
                 self.record.measured.status,
                 Status::TimedOut | Status::BadArguments | Status::Unreadable | Status::RunnerFailed
             ),
-            None | Some(RetryReason::FailedBesideOthers | RetryReason::Duplicate | RetryReason::Late) => {
+            None
+            | Some(RetryReason::FailedBesideOthers | RetryReason::Duplicate | RetryReason::Late) => {
                 self.record.is_result()
             }
         }

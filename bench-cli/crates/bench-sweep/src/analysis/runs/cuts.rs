@@ -19,7 +19,11 @@ impl Cuts {
 
     /// Tells the kind of a run that [`Cuts::apply`] has returned.
     pub fn of(run: &RunSpec) -> Cuts {
-        if run.settings.nemesis.interval == run.settings.time_limit { Cuts::Long } else { Cuts::Short }
+        if run.settings.nemesis.interval == run.settings.time_limit {
+            Cuts::Long
+        } else {
+            Cuts::Short
+        }
     }
 
     /// Returns the run that tries the configuration of `run` with these cuts, unless it has faults already.
@@ -41,12 +45,19 @@ impl Cuts {
                 settings.nemesis.interval = settings.time_limit;
             }
         }
-        applies.then(|| RunSpec { settings, repetition: 1, seed: None, ..run.clone() })
+        applies.then(|| RunSpec {
+            settings,
+            repetition: 1,
+            seed: None,
+            ..run.clone()
+        })
     }
 
     /// Returns whether `partitioned` tries the line of `run`, at any timeout.
     pub(super) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
-        Cuts::of(partitioned).apply(run).is_some_and(|run| partitioned.is_on_line_of(&run))
+        Cuts::of(partitioned)
+            .apply(run)
+            .is_some_and(|run| partitioned.is_on_line_of(&run))
     }
 
     /// Names the faults of `run`, after the word "with".

@@ -35,23 +35,34 @@ impl SweepRuns {
     pub fn failures(&self) -> Vec<Failure<'_>> {
         let attempts = self.attempts();
         // A short run that was stopped for its messages has checked nothing.
-        let checked =
-            attempts.iter().filter(|attempt| attempt.length.is_none() || attempt.record.storm().is_none());
+        let checked = attempts
+            .iter()
+            .filter(|attempt| attempt.length.is_none() || attempt.record.storm().is_none());
         let failed = checked.filter(|attempt| !attempt.record.is_ok());
         let failed: Vec<Attempt<'_>> = failed.copied().collect();
         if failed.is_empty() {
             return Vec::new();
         }
-        let listed: HashSet<ConfigurationId> = self.grid.iter().map(|row| row.run.configuration()).collect();
+        let listed: HashSet<ConfigurationId> = self
+            .grid
+            .iter()
+            .map(|row| row.run.configuration())
+            .collect();
         let mut failures = Vec::new();
         for &attempt in &failed {
-            let did_not_repeat =
-                attempt.retried.is_some() && !failed.iter().any(|last| last.is_failed_repetition_of(attempt));
+            let did_not_repeat = attempt.retried.is_some()
+                && !failed
+                    .iter()
+                    .any(|last| last.is_failed_repetition_of(attempt));
             let kind = match self.failure_kind(attempt, &listed) {
                 FailureKind::Grid | FailureKind::AsWritten if did_not_repeat => FailureKind::Flaky,
                 kind => kind,
             };
-            failures.push(Failure { kind, attempt, did_not_repeat });
+            failures.push(Failure {
+                kind,
+                attempt,
+                did_not_repeat,
+            });
         }
         failures
     }
@@ -64,7 +75,10 @@ impl SweepRuns {
             FailureKind::Explored
         } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
             FailureKind::AsWritten
-        } else if run.batch_timeout_ms().is_some_and(|ms| self.former_timeouts_ms.contains(&ms)) {
+        } else if run
+            .batch_timeout_ms()
+            .is_some_and(|ms| self.former_timeouts_ms.contains(&ms))
+        {
             FailureKind::Explored
         } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
             FailureKind::Grid

@@ -15,12 +15,19 @@ impl Design {
     /// The short cuts of a sweep under Maelstrom. Earlier releases have stored Maelstrom's own in `partitions`.
     pub(crate) const SHORT_CUTS_FOLDER: &str = "answer/short-cuts";
     pub(crate) const LONG_CUT_FOLDER: &str = "answer/long-cut";
-    pub(crate) const FOLDERS_WITH_PARTITIONS: [&str; 3] =
-        [Design::PARTITIONS_FOLDER, Design::SHORT_CUTS_FOLDER, Design::LONG_CUT_FOLDER];
+    pub(crate) const FOLDERS_WITH_PARTITIONS: [&str; 3] = [
+        Design::PARTITIONS_FOLDER,
+        Design::SHORT_CUTS_FOLDER,
+        Design::LONG_CUT_FOLDER,
+    ];
 
     /// Returns the folder that has the design's `answer`, from the sweep's folder.
     pub(crate) fn folder(self) -> &'static Path {
-        Path::new(if self.batcher { Design::BATCHER_FOLDER } else { "" })
+        Path::new(if self.batcher {
+            Design::BATCHER_FOLDER
+        } else {
+            ""
+        })
     }
 
     pub(crate) fn folder_of(self, purpose: Purpose) -> PathBuf {

@@ -40,7 +40,12 @@ pub struct Check {
 
 impl Check {
     pub fn new(folder: PathBuf, spec: SweepSpec, runs: Vec<RunRecord>) -> Check {
-        Check { folder, goal: spec.limits.first().map(Limits::goal).unwrap_or_default(), spec, runs }
+        Check {
+            folder,
+            goal: spec.limits.first().map(Limits::goal).unwrap_or_default(),
+            spec,
+            runs,
+        }
     }
 
     pub(crate) fn folder_name(number: usize) -> String {
@@ -56,7 +61,10 @@ impl Check {
     }
 
     pub(crate) fn timeout_ms(&self) -> u64 {
-        self.planned().ok().and_then(|run| run.batch_timeout_ms()).unwrap_or(0)
+        self.planned()
+            .ok()
+            .and_then(|run| run.batch_timeout_ms())
+            .unwrap_or(0)
     }
 }
 
@@ -162,7 +170,10 @@ pub struct SweepRuns {
 impl SweepRuns {
     /// Wraps rows that are all there is, such as those of a typed table.
     pub fn from_rows(rows: &[RunRecord]) -> SweepRuns {
-        SweepRuns { grid: rows.to_vec(), ..SweepRuns::default() }
+        SweepRuns {
+            grid: rows.to_vec(),
+            ..SweepRuns::default()
+        }
     }
 
     #[cfg(test)]
@@ -173,13 +184,14 @@ impl SweepRuns {
     /// Adds the last attempts of runs that followed the grid.
     pub fn add(&mut self, purpose: Purpose, records: impl IntoIterator<Item = RunRecord>) {
         let design = self.design;
-        self.others.extend(records.into_iter().map(|record| StoredAttempt {
-            record,
-            purpose,
-            design,
-            retried: None,
-            length: None,
-        }));
+        self.others
+            .extend(records.into_iter().map(|record| StoredAttempt {
+                record,
+                purpose,
+                design,
+                retried: None,
+                length: None,
+            }));
     }
 
     pub fn add_replaced(&mut self, purpose: Purpose, Replaced { record, reason }: Replaced) {
@@ -194,7 +206,11 @@ impl SweepRuns {
 
     /// Adds an attempt to the sweep of its design, or else to this one.
     pub(crate) fn add_attempt(&mut self, attempt: StoredAttempt) {
-        match self.forecasts.iter_mut().find(|forecast| forecast.of_design(attempt.design).is_some()) {
+        match self
+            .forecasts
+            .iter_mut()
+            .find(|forecast| forecast.of_design(attempt.design).is_some())
+        {
             Some(forecast) => forecast.add_attempt(attempt),
             None => self.others.push(attempt),
         }
@@ -205,7 +221,9 @@ impl SweepRuns {
         if self.design == design {
             return Some(self);
         }
-        self.forecasts.iter().find_map(|forecast| forecast.of_design(design))
+        self.forecasts
+            .iter()
+            .find_map(|forecast| forecast.of_design(design))
     }
 
     /// Returns whether the listed values were skipped at the user's request.
@@ -215,16 +233,28 @@ impl SweepRuns {
 
     /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
     pub fn or_simulated(&self) -> &SweepRuns {
-        self.simulated.as_deref().filter(|_| self.grid.is_empty()).unwrap_or(self)
+        self.simulated
+            .as_deref()
+            .filter(|_| self.grid.is_empty())
+            .unwrap_or(self)
     }
 
     /// Changes the confirmations of one design.
     pub fn revise(&mut self, revision: &Revision) {
         if self.design != revision.design {
-            return self.forecasts.iter_mut().for_each(|forecast| forecast.revise(revision));
+            return self
+                .forecasts
+                .iter_mut()
+                .for_each(|forecast| forecast.revise(revision));
         }
-        let Revision { confirmed, withdrawn, limits, .. } = revision;
-        self.confirmations.retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
+        let Revision {
+            confirmed,
+            withdrawn,
+            limits,
+            ..
+        } = revision;
+        self.confirmations
+            .retain(|old| !confirmed.contains(&old.check) && !withdrawn.contains(&old.check));
         for folder in confirmed {
             let checks = self.checks.iter().filter(|check| check.folder == *folder);
             self.confirmations.extend(checks.map(|check| Confirmation {
@@ -243,12 +273,17 @@ impl SweepRuns {
         for record in self.grid.iter_mut().chain(others).chain(fresh) {
             record.prefix_log(subfolder);
         }
-        self.forecasts.iter_mut().for_each(|forecast| forecast.prefix_logs(subfolder));
+        self.forecasts
+            .iter_mut()
+            .for_each(|forecast| forecast.prefix_logs(subfolder));
     }
 
     pub(crate) fn set_changed_files(&mut self, files: &[String]) {
         self.changed_files = files.to_vec();
-        let parts = self.forecasts.iter_mut().chain(self.simulated.as_deref_mut());
+        let parts = self
+            .forecasts
+            .iter_mut()
+            .chain(self.simulated.as_deref_mut());
         parts.for_each(|part| part.set_changed_files(files));
     }
 
@@ -261,8 +296,11 @@ impl SweepRuns {
 
     /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
     pub(crate) fn set_batching(&mut self, batches: Option<bool>) {
-        self.batches =
-            if self.gaps.abridged == Some(Abridged::NoBatchTimeout) { Some(false) } else { batches };
+        self.batches = if self.gaps.abridged == Some(Abridged::NoBatchTimeout) {
+            Some(false)
+        } else {
+            batches
+        };
         let Some(batches) = self.batches else { return };
         let others = self
             .others
@@ -282,8 +320,13 @@ impl SweepRuns {
 
     /// Returns the runs that tables and lines show: the grid, or the last check of a forecast that has no grid yet.
     pub fn rows(&self) -> &[RunRecord] {
-        let mut checks = self.checks.iter().filter(|_| self.grid.is_empty() && self.design != Design::OWN);
-        checks.rfind(|check| !check.runs.is_empty()).map_or(&self.grid, |check| &check.runs)
+        let mut checks = self
+            .checks
+            .iter()
+            .filter(|_| self.grid.is_empty() && self.design != Design::OWN);
+        checks
+            .rfind(|check| !check.runs.is_empty())
+            .map_or(&self.grid, |check| &check.runs)
     }
 
     /// Adds a short run of `design`, whose configuration has the `full` length.
@@ -301,14 +344,25 @@ impl SweepRuns {
         let length = Some(Length::of(record.settings()));
         record.run.settings.time_limit = full.operations;
         record.run.settings.recovery = full.recovery;
-        self.others.push(StoredAttempt { record, purpose: Purpose::Probe, design, retried, length });
+        self.others.push(StoredAttempt {
+            record,
+            purpose: Purpose::Probe,
+            design,
+            retried,
+            length,
+        });
     }
 
     /// Lists the attempts of all purposes and designs.
     pub fn attempts(&self) -> Vec<Attempt<'_>> {
-        let grid = self.grid.iter().map(|record| self.last_attempt(record, Purpose::Grid));
+        let grid = self
+            .grid
+            .iter()
+            .map(|record| self.last_attempt(record, Purpose::Grid));
         let of_forecasts = self.forecasts.iter().flat_map(SweepRuns::attempts);
-        grid.chain(self.attempts_beside_grid()).chain(of_forecasts).collect()
+        grid.chain(self.attempts_beside_grid())
+            .chain(of_forecasts)
+            .collect()
     }
 
     fn attempts_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
@@ -318,7 +372,13 @@ impl SweepRuns {
     }
 
     fn last_attempt<'a>(&self, record: &'a RunRecord, purpose: Purpose) -> Attempt<'a> {
-        Attempt { record, purpose, design: self.design, retried: None, length: None }
+        Attempt {
+            record,
+            purpose,
+            design: self.design,
+            retried: None,
+            length: None,
+        }
     }
 
     /// Iterates over the last attempts of this design that are no rows.
@@ -331,30 +391,53 @@ impl SweepRuns {
     pub fn further(&self) -> Vec<&RunRecord> {
         self.last_beside_grid()
             .filter(|attempt| {
-                !matches!(attempt.purpose, Purpose::Probe | Purpose::Partitions | Purpose::Inherited)
+                !matches!(
+                    attempt.purpose,
+                    Purpose::Probe | Purpose::Partitions | Purpose::Inherited
+                )
             })
             .map(|attempt| attempt.record)
-            .filter(|record| !self.rows().as_ptr_range().contains(&std::ptr::from_ref(*record)))
+            .filter(|record| {
+                !self
+                    .rows()
+                    .as_ptr_range()
+                    .contains(&std::ptr::from_ref(*record))
+            })
             .collect()
     }
 
     /// Returns the first run of the node itself that was ended because of its messages.
     pub fn storm(&self) -> Option<&RunRecord> {
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| attempt.design == Design::OWN && attempt.record.storm().is_some());
+        attempts
+            .retain(|attempt| attempt.design == Design::OWN && attempt.record.storm().is_some());
         Some(attempts.first()?.record)
     }
 
     /// Returns the `test` command that repeats the run of `record`, and fails if that has failed.
     pub fn test_command(&self, record: &RunRecord) -> Option<String> {
-        let passes_maelstrom = record.metrics().is_some_and(|metrics| metrics.validity == Validity::Valid);
-        let plan = if self.has_long_cut(record) { Some(self.plan_of(record)?) } else { None };
+        let passes_maelstrom = record
+            .metrics()
+            .is_some_and(|metrics| metrics.validity == Validity::Valid);
+        let plan = if self.has_long_cut(record) {
+            Some(self.plan_of(record)?)
+        } else {
+            None
+        };
         let is_strict = passes_maelstrom && record.has_failed() && plan.is_none();
         let spec = SweepSpec::like(self.spec.as_ref(), &[&record.run])?;
-        SweepSpec { engine: record.run.engine, ..spec }.repeating_test_command(
+        SweepSpec {
+            engine: record.run.engine,
+            ..spec
+        }
+        .repeating_test_command(
             PROGRAM,
             &Limits::default(),
-            Repetition { seed: record.run.seed, is_strict, plan },
+            Repetition {
+                seed: record.run.seed,
+                is_strict,
+                plan,
+            },
         )
     }
 
@@ -365,9 +448,13 @@ impl SweepRuns {
 
     /// Returns the runs of the source as it is written, without those that a search chose to add.
     pub fn as_written(&self) -> Vec<&RunRecord> {
-        let beside = self.last_beside_grid().filter(|attempt| attempt.purpose == Purpose::AsWritten);
+        let beside = self
+            .last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::AsWritten);
         let records = self.grid.iter().chain(beside.map(|attempt| attempt.record));
-        records.filter(|record| self.is_as_written(&record.run)).collect()
+        records
+            .filter(|record| self.is_as_written(&record.run))
+            .collect()
     }
 
     /// Returns whether the sweep was to measure the source as it is written, but has no result of that.

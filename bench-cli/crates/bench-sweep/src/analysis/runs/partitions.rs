@@ -12,12 +12,14 @@ use crate::spec::RunSpec;
 
 impl SweepRuns {
     fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
-        self.attempts_beside_grid()
-            .filter(|attempt| attempt.purpose == Purpose::Partitions && attempt.design == self.design)
+        self.attempts_beside_grid().filter(|attempt| {
+            attempt.purpose == Purpose::Partitions && attempt.design == self.design
+        })
     }
 
     fn failed_attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
-        self.attempts_with_partitions().filter(|attempt| !attempt.record.is_ok() && attempt.is_result())
+        self.attempts_with_partitions()
+            .filter(|attempt| !attempt.record.is_ok() && attempt.is_result())
     }
 
     pub(crate) fn has_run_with_partitions(&self) -> bool {
@@ -26,25 +28,33 @@ impl SweepRuns {
 
     /// Returns whether any configuration has been tried with `cuts`.
     pub fn has_tried(&self, cuts: Cuts) -> bool {
-        self.attempts_with_partitions().any(|attempt| Cuts::of(&attempt.record.run) == cuts)
+        self.attempts_with_partitions()
+            .any(|attempt| Cuts::of(&attempt.record.run) == cuts)
     }
 
     pub(super) fn has_long_cut(&self, record: &RunRecord) -> bool {
         Cuts::of(&record.run) == Cuts::Long
-            && self.attempts_with_partitions().any(|attempt| attempt.record.run == record.run)
+            && self
+                .attempts_with_partitions()
+                .any(|attempt| attempt.record.run == record.run)
     }
 
     /// Returns the plan that a long cut has followed, from the node's directory. `--keep none` keeps none.
     pub(super) fn plan_of(&self, record: &RunRecord) -> Option<PathBuf> {
         let (_, log) = record.measured.log.rsplit_once(Design::LONG_CUT_FOLDER)?;
-        Some(self.folder.join(format!("{}{log}", Design::LONG_CUT_FOLDER)).with_file_name(PLAN_FILE))
+        Some(
+            self.folder
+                .join(format!("{}{log}", Design::LONG_CUT_FOLDER))
+                .with_file_name(PLAN_FILE),
+        )
     }
 
     /// Finds an attempt whose timeout is longer than a partition, so that its batches may have missed them all.
     pub(crate) fn slower_than_partitions(&self) -> Option<Attempt<'_>> {
         self.attempts_with_partitions().find(|attempt| {
             let run = &attempt.record.run;
-            run.batch_timeout.is_some_and(|timeout| timeout > run.settings.nemesis.interval)
+            run.batch_timeout
+                .is_some_and(|timeout| timeout > run.settings.nemesis.interval)
         })
     }
 
@@ -52,21 +62,33 @@ impl SweepRuns {
     ///
     /// Clients that wait for a peer stop at the first partition, so such a node needs several runs.
     pub(crate) fn next_with_partitions(&self, run: &RunSpec) -> Option<u32> {
-        let Some(record) = self.partitioned(run) else { return Some(1) };
-        let made = self.attempts_with_partitions().map(|attempt| &attempt.record.run);
+        let Some(record) = self.partitioned(run) else {
+            return Some(1);
+        };
+        let made = self
+            .attempts_with_partitions()
+            .map(|attempt| &attempt.record.run);
         let last = made
             .filter(|made| made.configuration() == run.configuration())
             .map(|made| made.repetition)
             .max()?;
-        let clients_wait = self.grid().iter().any(|row| row.causes().of(Habit::ClientWaits).is_some());
+        let clients_wait = self
+            .grid()
+            .iter()
+            .any(|row| row.causes().of(Habit::ClientWaits).is_some());
         let has_chance = Cuts::of(run) == Cuts::Short;
         (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
     }
 
     /// Finds an attempt with partitions at the configuration of `run`: one that has failed, or else the last.
     pub fn partitioned(&self, run: &RunSpec) -> Option<&RunRecord> {
-        let last = self.attempts_with_partitions().filter(|attempt| attempt.retried.is_none());
-        let mut records = self.failed_attempts_with_partitions().chain(last).map(|attempt| attempt.record);
+        let last = self
+            .attempts_with_partitions()
+            .filter(|attempt| attempt.retried.is_none());
+        let mut records = self
+            .failed_attempts_with_partitions()
+            .chain(last)
+            .map(|attempt| attempt.record);
         records.find(|record| record.run.configuration() == run.configuration())
     }
 
@@ -85,18 +107,26 @@ impl SweepRuns {
 
     /// Lists the failures with partitions on the line of `run` that the source, as it is written, does not have.
     pub fn failures_of_patches(&self, run: &RunSpec) -> Vec<&RunRecord> {
-        let failed = self.failed_attempts_with_partitions().map(|attempt| attempt.record);
+        let failed = self
+            .failed_attempts_with_partitions()
+            .map(|attempt| attempt.record);
         let on_line = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
-        on_line.filter(|failed| self.is_correct_as_written(&failed.run)).collect()
+        on_line
+            .filter(|failed| self.is_correct_as_written(&failed.run))
+            .collect()
     }
 
     /// Returns whether the source as it is written has survived the partitions of `run`. Without a seed, it met others.
     fn is_correct_as_written(&self, run: &RunSpec) -> bool {
-        let mut runs = self.attempts_with_partitions().map(|attempt| &attempt.record.run);
+        let mut runs = self
+            .attempts_with_partitions()
+            .map(|attempt| &attempt.record.run);
         let written = runs.find(|other| {
             other.settings == run.settings && other.seed.is_some() && self.is_as_written(other)
         });
         run.seed.is_some()
-            && written.and_then(|written| self.partitioned(written)).is_some_and(RunRecord::is_ok)
+            && written
+                .and_then(|written| self.partitioned(written))
+                .is_some_and(RunRecord::is_ok)
     }
 }

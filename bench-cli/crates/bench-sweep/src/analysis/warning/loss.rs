@@ -16,13 +16,22 @@ impl Warning {
         share: f64,
         why: &str,
     ) -> Option<Warning> {
-        let lost =
-            series.records.iter().filter(|record| lost_nearly_all(record) && has_cause(record)).count();
+        let lost = series
+            .records
+            .iter()
+            .filter(|record| lost_nearly_all(record) && has_cause(record))
+            .count();
         let runs = series.records.len();
         (lost as f64 > share * runs as f64).then(|| {
             let runs = count(runs, "run");
-            let text = format!("{}: nearly all values were lost in {lost} of {runs}{why}", series.name);
-            Warning { subject: Subject::Loss, text }
+            let text = format!(
+                "{}: nearly all values were lost in {lost} of {runs}{why}",
+                series.name
+            );
+            Warning {
+                subject: Subject::Loss,
+                text,
+            }
         })
     }
 
@@ -50,7 +59,11 @@ impl Warning {
 fn lost_nearly_all(record: &RunRecord) -> bool {
     const MIN_LOST_FRACTION: f64 = 0.9;
     const MAX_MSGS_PER_OP: f64 = 0.5;
-    if record.is_ok() || record.msgs_per_op().is_some_and(|messages| messages > MAX_MSGS_PER_OP) {
+    if record.is_ok()
+        || record
+            .msgs_per_op()
+            .is_some_and(|messages| messages > MAX_MSGS_PER_OP)
+    {
         return false;
     }
     record.metrics().is_some_and(|metrics| {
@@ -65,10 +78,18 @@ fn lost_nearly_all(record: &RunRecord) -> bool {
 
 /// Returns whether the node's command has the batch timeout as in `100ms`, which many parsers of numbers refuse.
 fn is_given_with_unit(record: &RunRecord) -> bool {
-    let Some(timeout) = record.run.batch_timeout.filter(|_| !timeout_outlasts_run(record)) else {
+    let Some(timeout) = record
+        .run
+        .batch_timeout
+        .filter(|_| !timeout_outlasts_run(record))
+    else {
         return false;
     };
-    let mut given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    let mut given = record
+        .run
+        .args
+        .iter()
+        .chain(record.run.env.iter().map(|(_, value)| value));
     matches!(record.run.node, Node::Program(_))
         && record.run.source_flags().is_none()
         && given.any(|word| word.ends_with(&format!("{}ms", timeout.as_millis())))
@@ -76,19 +97,30 @@ fn is_given_with_unit(record: &RunRecord) -> bool {
 
 /// Returns whether the batch timeout is at least as long as the run.
 fn timeout_outlasts_run(record: &RunRecord) -> bool {
-    record.run.batch_timeout.is_some_and(|timeout| timeout >= record.settings().time_limit)
+    record
+        .run
+        .batch_timeout
+        .is_some_and(|timeout| timeout >= record.settings().time_limit)
 }
 
 /// Returns whether a user's node may have mistaken its batch timeout in milliseconds for seconds, which would
 /// make the timeout outlast the run. Returns `false` if the node's arguments or environment already contain
 /// the timeout in seconds.
 fn may_take_seconds(record: &RunRecord) -> bool {
-    let Some(timeout) = record.run.batch_timeout else { return false };
+    let Some(timeout) = record.run.batch_timeout else {
+        return false;
+    };
     let seconds = timeout.as_secs_f64().to_string();
-    let given = record.run.args.iter().chain(record.run.env.iter().map(|(_, value)| value));
+    let given = record
+        .run
+        .args
+        .iter()
+        .chain(record.run.env.iter().map(|(_, value)| value));
     let is_number = |c: char| c.is_ascii_digit() || c == '.';
-    let is_given_seconds =
-        given.into_iter().any(|word| word.split(|c| !is_number(c)).any(|number| number == seconds));
+    let is_given_seconds = given.into_iter().any(|word| {
+        word.split(|c| !is_number(c))
+            .any(|number| number == seconds)
+    });
     matches!(record.run.node, Node::Program(_))
         && record.run.source_flags().is_none()
         && !is_given_seconds

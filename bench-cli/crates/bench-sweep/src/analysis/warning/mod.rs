@@ -52,23 +52,35 @@ impl Warning {
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
         warnings.extend(Warning::timing(series));
-        warnings
-            .extend(Warning::mixed_engines(series.iter().flat_map(|series| series.records.iter().copied())));
+        warnings.extend(Warning::mixed_engines(
+            series
+                .iter()
+                .flat_map(|series| series.records.iter().copied()),
+        ));
         warnings.extend(Warning::unread_timeouts(series));
         warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
         let mut missing = Vec::new();
         for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
             warnings.extend(Warning::misfit(series, lines));
-            let varying = lines.iter().filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
+            let varying = lines
+                .iter()
+                .filter(|(quantile, _)| caveat::constant(series, *quantile).is_none());
             let varying = varying.filter(|(quantile, _)| !series.lacks(*quantile));
-            missing.extend(varying.filter_map(|(_, fit)| fit.as_ref().err()).map(|reason| Warning {
-                subject: Subject::Fit,
-                text: format!("no line for {}: {reason}", series.name),
-            }));
+            missing.extend(
+                varying
+                    .filter_map(|(_, fit)| fit.as_ref().err())
+                    .map(|reason| Warning {
+                        subject: Subject::Fit,
+                        text: format!("no line for {}: {reason}", series.name),
+                    }),
+            );
         }
         // The fits of all quantiles usually fail for the same reason.
         missing.dedup();
-        if wants_lines && !Series::are_alternatives(series) && !series.iter().all(Series::is_as_it_is) {
+        if wants_lines
+            && !Series::are_alternatives(series)
+            && !series.iter().all(Series::is_as_it_is)
+        {
             warnings.extend(missing);
         }
         warnings
@@ -77,7 +89,10 @@ impl Warning {
     /// Warns about the first line of a series that bends, or else that outliers move. The quantiles of a series
     /// usually do so together.
     fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
-        let lines = || fits.iter().filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)));
+        let lines = || {
+            fits.iter()
+                .filter_map(|(quantile, fit)| Some((*quantile, fit.as_ref().ok()?)))
+        };
         let (quantile, text) = if let Some((quantile, fit)) =
             lines().find(|(_, fit)| fit.is_linear() == Some(false))
         {
@@ -85,7 +100,11 @@ impl Warning {
             let caveat = Caveat::of(series, quantile, fit)?;
             let text = match (range, caveat.largest_miss()) {
                 (Some(range), Some(miss)) => {
-                    format!("not linear ({miss}); try --fit-range {}..{}", range.start(), range.end())
+                    format!(
+                        "not linear ({miss}); try --fit-range {}..{}",
+                        range.start(),
+                        range.end()
+                    )
                 }
                 _ => caveat.with_advice(series),
             };
@@ -107,8 +126,11 @@ impl Warning {
 
     /// Warns that the confirmation runs used a different build of the node than the sweep did.
     pub fn another_build() -> Warning {
-        let text =
-            "the node has changed since the sweep, so the predictions are for another build".to_owned();
-        Warning { subject: Subject::Latency, text }
+        let text = "the node has changed since the sweep, so the predictions are for another build"
+            .to_owned();
+        Warning {
+            subject: Subject::Latency,
+            text,
+        }
     }
 }

@@ -7,7 +7,10 @@ use crate::record::{Quantile, RunRecord};
 use crate::spec::Node;
 
 fn messages(records: &[RunRecord]) -> Vec<String> {
-    Warning::on(&Series::group(records)).iter().map(Warning::to_string).collect()
+    Warning::on(&Series::group(records))
+        .iter()
+        .map(Warning::to_string)
+        .collect()
 }
 
 /// Returns three runs per timeout, with maximum latencies near `latency(timeout)`.
@@ -20,15 +23,26 @@ fn swept(latency: impl Fn(u64) -> u64) -> Vec<RunRecord> {
 
 #[test]
 fn a_straight_line_needs_no_warning() {
-    assert_eq!(messages(&swept(|timeout| timeout + 200)), Vec::<String>::new());
+    assert_eq!(
+        messages(&swept(|timeout| timeout + 200)),
+        Vec::<String>::new()
+    );
 }
 
 #[test]
 fn a_bend_is_reported_where_the_line_is_furthest_off() {
-    let warnings = messages(&swept(|timeout| if timeout < 600 { timeout + 200 } else { 3 * timeout }));
+    let warnings = messages(&swept(|timeout| {
+        if timeout < 600 {
+            timeout + 200
+        } else {
+            3 * timeout
+        }
+    }));
     assert!(
         warnings
-            == ["hub, max: not linear (at 400 ms: mean 605 ms, fitted 1086 ms); try --fit-range 50..400"],
+            == [
+                "hub, max: not linear (at 400 ms: mean 605 ms, fitted 1086 ms); try --fit-range 50..400"
+            ],
         "{warnings:?}"
     );
 }
@@ -50,43 +64,76 @@ fn a_program_that_ignores_its_timeout_is_told_once_how_to_read_it() {
             of_program(record).with(|record| {
                 let stable = record.stable_mut();
                 let latency = Duration::from_millis(300) + noise + timeout.mul_f64(slope);
-                (stable.p50, stable.p95, stable.p99, stable.max) = (latency, latency, latency, latency);
+                (stable.p50, stable.p95, stable.p99, stable.max) =
+                    (latency, latency, latency, latency);
             })
         };
         base.into_iter().map(shift).collect()
     };
     let warnings = messages(&shifted(0.0));
     assert_eq!(warnings.len(), 1, "{warnings:?}");
-    assert!(warnings[0].contains("does the node read BATCH_TIMEOUT_MS?"), "{warnings:?}");
+    assert!(
+        warnings[0].contains("does the node read BATCH_TIMEOUT_MS?"),
+        "{warnings:?}"
+    );
     let advice = |change: fn(&mut RunRecord, u64)| {
-        let change =
-            |record: RunRecord| record.with(|record| change(record, record.batch_timeout_ms().unwrap()));
+        let change = |record: RunRecord| {
+            record.with(|record| change(record, record.batch_timeout_ms().unwrap()))
+        };
         messages(&shifted(0.0).into_iter().map(change).collect::<Vec<_>>()).remove(0)
     };
     for (advice, expected) in [
-        (advice(|record, ms| record.run.env = vec![("TICK".to_owned(), ms.to_string())]), "read TICK?"),
-        (advice(|record, ms| record.run.args = vec![format!("-t{ms}")]), "arguments, such as -t50?"),
-        (advice(|record, ms| record.metrics_mut().msgs_per_op = Some(1e3 / ms as f64)), "for its timer"),
+        (
+            advice(|record, ms| record.run.env = vec![("TICK".to_owned(), ms.to_string())]),
+            "read TICK?",
+        ),
+        (
+            advice(|record, ms| record.run.args = vec![format!("-t{ms}")]),
+            "arguments, such as -t50?",
+        ),
+        (
+            advice(|record, ms| record.metrics_mut().msgs_per_op = Some(1e3 / ms as f64)),
+            "for its timer",
+        ),
     ] {
         assert!(advice.ends_with(expected), "{advice}");
     }
-    assert!(!messages(&shifted(0.5)).iter().any(|warning| warning.contains("does not depend")));
+    assert!(
+        !messages(&shifted(0.5))
+            .iter()
+            .any(|warning| warning.contains("does not depend"))
+    );
     // A typical first sweep: with only three runs, the noisy maximum must not suppress the warning.
-    let measured = [(50, 190, 404), (200, 188, 448), (400, 186, 423)].map(|(timeout, median, max)| {
-        of_program(example(timeout, 1)).with(|record| {
-            let stable = record.stable_mut();
-            let [median, max] = [median, max].map(Duration::from_millis);
-            (stable.p50, stable.p95, stable.p99, stable.max) = (median, max, max, max);
-        })
-    });
-    assert!(messages(&measured)[0].contains("does not depend"), "{:?}", messages(&measured));
+    let measured =
+        [(50, 190, 404), (200, 188, 448), (400, 186, 423)].map(|(timeout, median, max)| {
+            of_program(example(timeout, 1)).with(|record| {
+                let stable = record.stable_mut();
+                let [median, max] = [median, max].map(Duration::from_millis);
+                (stable.p50, stable.p95, stable.p99, stable.max) = (median, max, max, max);
+            })
+        });
+    assert!(
+        messages(&measured)[0].contains("does not depend"),
+        "{:?}",
+        messages(&measured)
+    );
     let mut disturbed = shifted(0.0);
     disturbed[17].stable_mut().p50 *= 3;
-    assert!(messages(&disturbed)[0].contains("does not depend"), "{:?}", messages(&disturbed));
+    assert!(
+        messages(&disturbed)[0].contains("does not depend"),
+        "{:?}",
+        messages(&disturbed)
+    );
     // No warning if the noise is large enough to hide a slope.
-    let few: Vec<RunRecord> =
-        shifted(0.0).into_iter().filter(|record| record.batch_timeout_ms() < Some(101)).collect();
-    assert!(!messages(&few[..4]).iter().any(|warning| warning.contains("does not depend")));
+    let few: Vec<RunRecord> = shifted(0.0)
+        .into_iter()
+        .filter(|record| record.batch_timeout_ms() < Some(101))
+        .collect();
+    assert!(
+        !messages(&few[..4])
+            .iter()
+            .any(|warning| warning.contains("does not depend"))
+    );
 }
 
 #[test]
@@ -98,16 +145,21 @@ fn a_timeout_in_another_unit_is_suspected_where_nearly_all_is_lost() {
             record.metrics_mut().msgs_per_op = Some(0.1);
         })
     };
-    let warning =
-        "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
+    let warning = "node: nearly all values were lost in 2 of 2 runs. Does the node take its batch timeout in seconds?";
     let warnings = messages(&[lost(50, 990), lost(100, 1000)]);
-    assert!(warnings[0].starts_with(warning) && warnings[0].contains("{batch_timeout_s}"), "{warnings:?}");
+    assert!(
+        warnings[0].starts_with(warning) && warnings[0].contains("{batch_timeout_s}"),
+        "{warnings:?}"
+    );
     // A timeout as long as the run gets the warning for any node.
     let long = lost(20_000, 1000);
     let bundled = long.clone().with(|record| record.run.node = Node::Bundled);
     for record in [long, bundled] {
         let warnings = messages(&[record]);
-        assert!(warnings[0].contains("lost in 1 of 1 run because the batch timeout"), "{warnings:?}");
+        assert!(
+            warnings[0].contains("lost in 1 of 1 run because the batch timeout"),
+            "{warnings:?}"
+        );
     }
     // No warning for partial losses, a timeout that is short even in seconds, a node that does send
     // messages, the bundled node, or a node that is given seconds.
@@ -116,20 +168,35 @@ fn a_timeout_in_another_unit_is_suspected_where_nearly_all_is_lost() {
     let own = lost(50, 1000).with(|record| record.run.node = Node::Bundled);
     let seconds = lost(50, 1000).with(|record| record.run.args = vec!["--flush=0.05".to_owned()]);
     for records in [&none[..1], &none[1..], &[to_some], &[own], &[seconds]] {
-        assert!(!messages(records).iter().any(|one| one.contains("unit") || one.contains("seconds?")));
+        assert!(
+            !messages(records)
+                .iter()
+                .any(|one| one.contains("unit") || one.contains("seconds?"))
+        );
     }
 }
 
 #[test]
 fn of_several_hosts_the_late_ones_are_named() {
-    let on = |host: &str, record: RunRecord| record.with(|record| record.measured.host = host.to_owned());
+    let on = |host: &str, record: RunRecord| {
+        record.with(|record| record.measured.host = host.to_owned())
+    };
     let of = |records: &[RunRecord]| messages(records).swap_remove(0);
-    let mut records = vec![on("fast", example(100, 1)), on("slow", late(100, 2)), on("slow", late(100, 3))];
-    assert!(of(&records).starts_with("hub: in 2 of 3 runs slow (2 runs) was too busy"), "{}", of(&records));
+    let mut records = vec![
+        on("fast", example(100, 1)),
+        on("slow", late(100, 2)),
+        on("slow", late(100, 3)),
+    ];
+    assert!(
+        of(&records).starts_with("hub: in 2 of 3 runs slow (2 runs) was too busy"),
+        "{}",
+        of(&records)
+    );
     for (repetition, host) in (4..).zip(["a", "b", "c"]) {
         records.push(on(host, late(100, repetition)));
     }
-    let all = "hub: in 5 of 6 runs slow (2 runs), a (1 run), b (1 run) and 1 other host were too busy";
+    let all =
+        "hub: in 5 of 6 runs slow (2 runs), a (1 run), b (1 run) and 1 other host were too busy";
     assert!(of(&records).starts_with(all), "{}", of(&records));
 }
 
@@ -154,7 +221,8 @@ fn a_counter_shows_its_batch_timeout_in_messages_alone() {
             of_program("counter.py", timeout).with(|record| {
                 record.run.settings.workload = "pn-counter".parse().unwrap();
                 record.metrics_mut().msgs_per_op = Some(messages);
-                record.metrics_mut().operation_latencies = example(100, 1).metrics().unwrap().stable;
+                record.metrics_mut().operation_latencies =
+                    example(100, 1).metrics().unwrap().stable;
             })
         };
         let records: Vec<RunRecord> = [100, 200, 400].into_iter().zip(messages).map(run).collect();

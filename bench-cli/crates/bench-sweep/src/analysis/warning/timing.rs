@@ -15,7 +15,12 @@ impl Warning {
     /// operations.
     pub fn timing(series: &[Series<'_>]) -> Vec<Warning> {
         let few_operations = series.iter().filter_map(Warning::few_operations).collect();
-        [Warning::fallbacks(series), Warning::lateness(series), few_operations].concat()
+        [
+            Warning::fallbacks(series),
+            Warning::lateness(series),
+            few_operations,
+        ]
+        .concat()
     }
 
     /// Warns about each series in which simulated runs fell back to real time.
@@ -38,28 +43,47 @@ impl Warning {
 
     /// Warns about each series in which a busy machine delivered messages late, inflating the latencies.
     pub fn lateness(series: &[Series<'_>]) -> Vec<Warning> {
-        let all: Vec<&RunRecord> = series.iter().flat_map(|one| one.records.iter().copied()).collect();
-        series.iter().filter_map(|one| Warning::late(one, &all)).collect()
+        let all: Vec<&RunRecord> = series
+            .iter()
+            .flat_map(|one| one.records.iter().copied())
+            .collect();
+        series
+            .iter()
+            .filter_map(|one| Warning::late(one, &all))
+            .collect()
     }
 
     fn late(Series { name, records, .. }: &Series<'_>, all: &[&RunRecord]) -> Option<Warning> {
-        let late: Vec<_> =
-            records.iter().copied().filter(|record| record.is_late() && record.is_result()).collect();
+        let late: Vec<_> = records
+            .iter()
+            .copied()
+            .filter(|record| record.is_late() && record.is_result())
+            .collect();
         if late.is_empty() {
             return None;
         }
         let hosts = late_hosts(records);
         let (late_runs, runs) = (late.len(), count(records.len(), "run"));
         let (busy, were) = (format_hosts(&hosts), were(hosts.len().max(1)));
-        let worst = late.iter().filter_map(|record| record.measured.timer_p99).max();
+        let worst = late
+            .iter()
+            .filter_map(|record| record.measured.timer_p99)
+            .max();
         let worst = worst.map(|worst| format!(" (p99 up to {:.1} ms late)", milliseconds(worst)));
-        let jobs = if lateness::ran_in_parallel(&late, all) { ", or lower --jobs" } else { "" };
+        let jobs = if lateness::ran_in_parallel(&late, all) {
+            ", or lower --jobs"
+        } else {
+            ""
+        };
         let text = format!(
             "{name}: in {late_runs} of {runs} {busy} {were} too busy to deliver messages in time{}, so latencies \
              read too high. Unless the nodes' own bursts are the cause, end other programs{jobs}, and resume",
             worst.unwrap_or_default()
         );
-        Some(Warning { subject: Subject::Latency, text })
+        Some(Warning {
+            subject: Subject::Latency,
+            text,
+        })
     }
 }
 
@@ -72,8 +96,11 @@ fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
     if late.len() == 1 {
         return Vec::new();
     }
-    let mut hosts: Vec<(String, usize)> =
-        late.into_iter().filter(|(_, late)| *late > 0).map(|(host, late)| (host.to_owned(), late)).collect();
+    let mut hosts: Vec<(String, usize)> = late
+        .into_iter()
+        .filter(|(_, late)| *late > 0)
+        .map(|(host, late)| (host.to_owned(), late))
+        .collect();
     hosts.sort_by_key(|(_, late)| Reverse(*late));
     hosts
 }

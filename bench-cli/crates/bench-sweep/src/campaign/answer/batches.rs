@@ -23,11 +23,19 @@ pub(super) fn execute_first(
     let retries_failed = options.existing == Existing::RetryFailed;
     add(
         &mut wave,
-        Batch::new(Design::OWN, Purpose::Grid, spec.clone(), runs_to_repeat(attempts.grid(), retries_failed)),
+        Batch::new(
+            Design::OWN,
+            Purpose::Grid,
+            spec.clone(),
+            runs_to_repeat(attempts.grid(), retries_failed),
+        ),
     );
     if options.existing != Existing::Replace {
-        let subfolders = subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER));
-        for subfolder in subfolders.into_iter().filter(|folder| !folder.starts_with(Design::SIMULATED_FOLDER))
+        let subfolders =
+            subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER));
+        for subfolder in subfolders
+            .into_iter()
+            .filter(|folder| !folder.starts_with(Design::SIMULATED_FOLDER))
         {
             if let Some(batch) = repetitions_in(&options.directory, subfolder, retries_failed)? {
                 add(&mut wave, batch);
@@ -56,7 +64,10 @@ pub(super) fn execute(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let mut wave = wave.clone();
-    add(&mut wave, Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()));
+    add(
+        &mut wave,
+        Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()),
+    );
     execute_with_grid(&wave, spec, options, false, observer)
 }
 
@@ -67,13 +78,21 @@ fn execute_with_grid(
     checks: bool,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    let (own, others): (Vec<Batch>, Vec<Batch>) =
-        wave.batches.iter().cloned().partition(|batch| batch.spec.engine == spec.engine);
+    let (own, others): (Vec<Batch>, Vec<Batch>) = wave
+        .batches
+        .iter()
+        .cloned()
+        .partition(|batch| batch.spec.engine == spec.engine);
     // The runs with partitions come first, since they take seconds where Maelstrom takes minutes.
     if !others.is_empty() {
         let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
-        let ended =
-            execute_on_one_engine(&[vec![without_runs], others].concat(), spec, options, false, observer)?;
+        let ended = execute_on_one_engine(
+            &[vec![without_runs], others].concat(),
+            spec,
+            options,
+            false,
+            observer,
+        )?;
         if ended.sweep.stopped || !checks && own.iter().all(|batch| batch.runs.is_empty()) {
             return Ok(ended);
         }
@@ -100,13 +119,22 @@ pub(crate) fn execute_batches(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    Ok(parts::execute(parts(&wave.batches, options)?, &options.directory, options.preflight, observer)?
-        .swap_remove(0))
+    Ok(parts::execute(
+        parts(&wave.batches, options)?,
+        &options.directory,
+        options.preflight,
+        observer,
+    )?
+    .swap_remove(0))
 }
 
 /// Adds `batch`, or its runs to the batch that has the same folder.
 fn add(wave: &mut Wave, batch: Batch) {
-    match wave.batches.iter_mut().find(|other| other.folder == batch.folder) {
+    match wave
+        .batches
+        .iter_mut()
+        .find(|other| other.folder == batch.folder)
+    {
         Some(other) => other.runs.extend(batch.runs),
         None => wave.batches.push(batch),
     }
@@ -131,7 +159,8 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
     if batch.purpose == Purpose::Probe && options.keep == Keep::All {
         options.keep = Keep::Failed;
     }
-    let is_whole = batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
+    let is_whole =
+        batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
     // Opening the sweep's own folder removes the old answer.
     if is_subfolder && options.existing == Existing::Replace {
         options.existing = Existing::Resume;
@@ -144,12 +173,17 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
     let runs = batch.runs.clone();
     Ok(Part {
         spec,
-        runs: if is_whole { Runs::Among(runs) } else { Runs::Chosen(runs) },
+        runs: if is_whole {
+            Runs::Among(runs)
+        } else {
+            Runs::Chosen(runs)
+        },
         options,
         max_messages: batch.max_messages,
         has_long_cut: batch.has_long_cut(),
         ends_at_miss: batch.ends_at_miss,
-        keeps_node_logs: !(batch.is_for_answer || batch.folder.starts_with(super::manifest::FOLDER))
+        keeps_node_logs: !(batch.is_for_answer
+            || batch.folder.starts_with(super::manifest::FOLDER))
             || of_sweep.kept_node.keeps_all_logs,
         needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
         remark: match batch.purpose {
@@ -176,10 +210,21 @@ fn repetitions_in(
     if runs.is_empty() {
         return Ok(None);
     }
-    let design = Design { batcher: subfolder.starts_with(Design::BATCHER_FOLDER), tree4: false };
-    let purpose = if is_probe { Purpose::Probe } else { Purpose::Search };
-    Ok(folder::spec_in(&directory.join(&subfolder))?
-        .map(|spec| Batch { folder: subfolder, ..Batch::new(design, purpose, spec, runs) }))
+    let design = Design {
+        batcher: subfolder.starts_with(Design::BATCHER_FOLDER),
+        tree4: false,
+    };
+    let purpose = if is_probe {
+        Purpose::Probe
+    } else {
+        Purpose::Search
+    };
+    Ok(
+        folder::spec_in(&directory.join(&subfolder))?.map(|spec| Batch {
+            folder: subfolder,
+            ..Batch::new(design, purpose, spec, runs)
+        }),
+    )
 }
 
 /// Lists the folders below `subfolder` that have a `sweep.csv`, from the sweep's `directory`.

@@ -45,7 +45,11 @@ pub(crate) struct Confirmed {
 
 impl Manifest {
     pub fn read(sweep: &Path) -> anyhow::Result<Option<Manifest>> {
-        if sweep.join(FILE).exists() { read_toml(&sweep.join(FILE)) } else { Ok(None) }
+        if sweep.join(FILE).exists() {
+            read_toml(&sweep.join(FILE))
+        } else {
+            Ok(None)
+        }
     }
 
     /// Changes the manifest of `sweep`, or writes the first. That marks the folder `answer` as the sweep's.
@@ -69,18 +73,34 @@ impl Manifest {
         }
     }
 
-    pub fn revise(&mut self, Revision { confirmed, withdrawn, limits, .. }: &Revision) {
-        self.confirmed
-            .retain(|earlier| !confirmed.contains(&earlier.check) && !withdrawn.contains(&earlier.check));
+    pub fn revise(
+        &mut self,
+        Revision {
+            confirmed,
+            withdrawn,
+            limits,
+            ..
+        }: &Revision,
+    ) {
+        self.confirmed.retain(|earlier| {
+            !confirmed.contains(&earlier.check) && !withdrawn.contains(&earlier.check)
+        });
         for check in confirmed {
-            self.confirmed.push(Confirmed { check: check.clone(), scenario: String::new(), limits: *limits });
+            self.confirmed.push(Confirmed {
+                check: check.clone(),
+                scenario: String::new(),
+                limits: *limits,
+            });
         }
     }
 
     /// Notes that the searches within `limits` have ended. Only their bounds tell limits apart.
     pub fn end_search(&mut self, limits: &[Limits]) {
-        self.searched
-            .retain(|searched| limits.iter().all(|limits| limits.goal().bounds != searched.goal().bounds));
+        self.searched.retain(|searched| {
+            limits
+                .iter()
+                .all(|limits| limits.goal().bounds != searched.goal().bounds)
+        });
         self.searched.extend(limits);
     }
 
@@ -93,7 +113,10 @@ impl Manifest {
 
 /// Writes the manifest of each folder `answer` on the way from `sweep` down to `subfolder`, unless it has one.
 pub(crate) fn claim_folders(sweep: &Path, subfolder: &Path) -> anyhow::Result<()> {
-    let below: Vec<&Path> = subfolder.ancestors().take_while(|folder| *folder != sweep).collect();
+    let below: Vec<&Path> = subfolder
+        .ancestors()
+        .take_while(|folder| *folder != sweep)
+        .collect();
     for folder in below.iter().rev().filter(|folder| folder.ends_with(FOLDER)) {
         Manifest::update(folder.parent().unwrap_or(sweep), |_| ())?;
     }

@@ -97,7 +97,10 @@ pub fn run(
         options,
         narrator,
     )?;
-    let options = &Options { existing: Existing::Resume, ..options.clone() };
+    let options = &Options {
+        existing: Existing::Resume,
+        ..options.clone()
+    };
     let mut count_before = None;
     loop {
         // A stop during the builds of a wave has opened no folder.
@@ -113,21 +116,35 @@ pub fn run(
             return Ok((ended, next));
         }
         narrator.planned(&next, Some(&attempts))?;
-        let Some(wave) = &next.wave else { return Ok((ended, next)) };
+        let Some(wave) = &next.wave else {
+            return Ok((ended, next));
+        };
         ended = match batches::execute(wave, &question.spec, options, narrator) {
-            Err(error) if wave.batches.iter().any(|batch| batch.folder != Path::new("")) => {
+            Err(error)
+                if wave
+                    .batches
+                    .iter()
+                    .any(|batch| batch.folder != Path::new("")) =>
+            {
                 narrator.on(Event::Warned(&format!(
                     "warning: the runs beside the listed values have ended early: {error:#}"
                 )))?;
                 return run(
-                    &Question { limits: Vec::new(), written: Vec::new(), ..question.clone() },
+                    &Question {
+                        limits: Vec::new(),
+                        written: Vec::new(),
+                        ..question.clone()
+                    },
                     options,
                     narrator,
                 );
             }
             // The rows of the earlier waves still get their report.
             Ok(mut stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
-                stopped.sweep = SweepResult { stopped: true, ..ended.sweep };
+                stopped.sweep = SweepResult {
+                    stopped: true,
+                    ..ended.sweep
+                };
                 stopped
             }
             ended => ended?,
@@ -149,7 +166,9 @@ fn store(
     let directory = &options.directory;
     for revision in &plan.revisions {
         attempts.revise(revision);
-        Manifest::update(&directory.join(revision.design.folder()), |manifest| manifest.revise(revision))?;
+        Manifest::update(&directory.join(revision.design.folder()), |manifest| {
+            manifest.revise(revision)
+        })?;
     }
     store_patches(attempts, options)?;
     attempts.patch_base = Manifest::read(directory)?
@@ -166,7 +185,11 @@ fn store(
     }
     // The runs that `--answer-only` has left out may yet contradict the search.
     if plan.wave.is_none() && !question.freedom.skips_rest {
-        for design in plan.searched.iter().filter(|design| attempts.of_design(**design).is_some()) {
+        for design in plan
+            .searched
+            .iter()
+            .filter(|design| attempts.of_design(**design).is_some())
+        {
             Manifest::update(&directory.join(design.folder()), |manifest| {
                 manifest.end_search(&question.limits)
             })?;
@@ -176,7 +199,9 @@ fn store(
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
     attempts.gaps.abridged = plan.abridged.filter(|_| plan.wave.is_none());
     attempts.gaps.may_lack_answer = false;
-    attempts.former_timeouts_ms.retain(|ms| !question.lists_timeout(*ms));
+    attempts
+        .former_timeouts_ms
+        .retain(|ms| !question.lists_timeout(*ms));
     if let Some(source) = options.kept_node.source()
         && let [timer] = &source.varied()[..]
         && question.is_one_line()
@@ -197,18 +222,24 @@ pub fn adopt(
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<()> {
-    let options = &Options { existing: Existing::Resume, preflight: false, ..options.clone() };
+    let options = &Options {
+        existing: Existing::Resume,
+        preflight: false,
+        ..options.clone()
+    };
     let attempts = read(&searches.searched, options);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
         manifest.tuned = Some(limits);
         manifest.confirmed.clear();
         for (scenario, result) in &searches.found {
-            manifest.confirmed.extend(result.recommended.as_ref().map(|answer| Confirmed {
-                check: tune::check_folder(&attempts.checks, &answer.sweep),
-                scenario: scenario.flags.clone(),
-                limits: answer.sweep.limits[0],
-            }));
+            manifest
+                .confirmed
+                .extend(result.recommended.as_ref().map(|answer| Confirmed {
+                    check: tune::check_folder(&attempts.checks, &answer.sweep),
+                    scenario: scenario.flags.clone(),
+                    limits: answer.sweep.limits[0],
+                }));
         }
     })?;
     let question = Question {
@@ -227,7 +258,8 @@ pub fn adopt(
         batches::execute_batches(&wave, options, observer)?;
     }
     let mut attempts = read(&searches.searched, options);
-    let is_unfinished = options.stop.current() != Stop::No && plan(&question, &attempts)?.wave.is_some();
+    let is_unfinished =
+        options.stop.current() != Stop::No && plan(&question, &attempts)?.wave.is_some();
     attempts.gaps.search = is_unfinished.then_some(Searcher::Tune);
     ledger::write(&options.directory, &attempts)
 }
@@ -237,8 +269,15 @@ pub fn adopt(
 /// # Errors
 /// If a file cannot be written.
 pub fn store_patches(attempts: &SweepRuns, options: &Options) -> anyhow::Result<()> {
-    let Options { kept_node, directory, .. } = options;
-    let Some(source) = kept_node.source().filter(|source| !source.varied().is_empty()) else {
+    let Options {
+        kept_node,
+        directory,
+        ..
+    } = options;
+    let Some(source) = kept_node
+        .source()
+        .filter(|source| !source.varied().is_empty())
+    else {
         return Ok(());
     };
     let base = relative(&source.patch_base()?, &directory.canonicalize()?);

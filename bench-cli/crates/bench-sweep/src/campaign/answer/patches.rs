@@ -14,8 +14,12 @@ use crate::spec::names::plain_name;
 
 /// Returns the file with the patch that gives the source the values of `run`.
 pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
-    let values =
-        run.values().iter().map(|(name, value)| format!("{name}-{value}")).collect::<Vec<_>>().join("-");
+    let values = run
+        .values()
+        .iter()
+        .map(|(name, value)| format!("{name}-{value}"))
+        .collect::<Vec<_>>()
+        .join("-");
     let name = match plain_name(&values) {
         name if name == values.to_lowercase() => name,
         altered => format!("{altered}-{:08x}", crc32fast::hash(values.as_bytes())),
@@ -29,12 +33,14 @@ pub(super) fn write_patches<'a>(
     source: &Source,
     records: impl Iterator<Item = &'a RunRecord>,
 ) -> anyhow::Result<()> {
-    let files: BTreeMap<_, _> =
-        records.map(|record| (patch_file(directory, &record.run), &record.run)).collect();
+    let files: BTreeMap<_, _> = records
+        .map(|record| (patch_file(directory, &record.run), &record.run))
+        .collect();
     let base = source.patch_base()?;
     for (file, run) in files {
         let patch = unified_diff(&source.changed_files(&run.values())?, &base)?;
-        let written = fs::create_dir_all(directory.join(PATCHES)).and_then(|()| fs::write(&file, patch));
+        let written =
+            fs::create_dir_all(directory.join(PATCHES)).and_then(|()| fs::write(&file, patch));
         written.with_context(|| format!("cannot write {}", file.display()))?;
     }
     Ok(())
@@ -45,7 +51,9 @@ fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u
     let mut patch = Vec::new();
     for ChangedFile { path, old, new } in files {
         patch.extend(header(&relative(path, base), &path_in_repository(base)).bytes());
-        similar::TextDiff::from_lines(*old, &new[..]).unified_diff().to_writer(&mut patch)?;
+        similar::TextDiff::from_lines(*old, &new[..])
+            .unified_diff()
+            .to_writer(&mut patch)?;
     }
     Ok(patch)
 }
@@ -53,7 +61,9 @@ fn unified_diff(files: &[ChangedFile<'_>], base: &Path) -> std::io::Result<Vec<u
 /// Returns the path of `folder` from the top of its repository, which is empty if it has none.
 fn path_in_repository(folder: &Path) -> PathBuf {
     let top = folder.ancestors().find(|above| above.join(".git").exists());
-    top.and_then(|top| folder.strip_prefix(top).ok()).map(Path::to_owned).unwrap_or_default()
+    top.and_then(|top| folder.strip_prefix(top).ok())
+        .map(Path::to_owned)
+        .unwrap_or_default()
 }
 
 /// Names `file`, which is relative to the folder `prefix` of a repository.
@@ -62,7 +72,9 @@ fn path_in_repository(folder: &Path) -> PathBuf {
 /// folder. So a subfolder gets that line only where git would otherwise take a part of the path for the subfolder.
 fn header(file: &Path, prefix: &Path) -> String {
     let lines = |path: &Path| format!("--- a/{0}\n+++ b/{0}\n", path.display());
-    let is_misread = ["", "a", "b"].iter().any(|side| Path::new(side).join(file).starts_with(prefix));
+    let is_misread = ["", "a", "b"]
+        .iter()
+        .any(|side| Path::new(side).join(file).starts_with(prefix));
     if !is_misread {
         return lines(file);
     }
@@ -77,14 +89,23 @@ mod tests {
     #[test]
     fn a_header_leaves_git_nothing_to_guess() {
         let first_line = |file: &str, prefix: &str| {
-            header(file.as_ref(), prefix.as_ref()).lines().next().map(str::to_owned)
+            header(file.as_ref(), prefix.as_ref())
+                .lines()
+                .next()
+                .map(str::to_owned)
         };
-        assert_eq!(first_line("main.py", "").unwrap(), "diff --git a/main.py b/main.py");
+        assert_eq!(
+            first_line("main.py", "").unwrap(),
+            "diff --git a/main.py b/main.py"
+        );
         assert_eq!(
             first_line("app/main.py", "app").unwrap(),
             "diff --git a/app/app/main.py b/app/app/main.py"
         );
-        assert_eq!(first_line("main.py", "b").unwrap(), "diff --git a/b/main.py b/b/main.py");
+        assert_eq!(
+            first_line("main.py", "b").unwrap(),
+            "diff --git a/b/main.py b/b/main.py"
+        );
         assert_eq!(first_line("main.py", "app").unwrap(), "--- a/main.py");
     }
 }

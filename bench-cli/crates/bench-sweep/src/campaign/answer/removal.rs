@@ -26,7 +26,10 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
     }
     let mut foreign = Vec::new();
     for entry in files_in(&sweep.join(FOLDER)) {
-        if [Design::BATCHER_FOLDER, Design::SIMULATED_FOLDER].iter().any(|part| entry == sweep.join(part)) {
+        if [Design::BATCHER_FOLDER, Design::SIMULATED_FOLDER]
+            .iter()
+            .any(|part| entry == sweep.join(part))
+        {
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| *file != entry.join(FOLDER));
             foreign.extend(others);
@@ -36,9 +39,17 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
             let mut others = folder::foreign_files_of_part(&entry);
             others.retain(|file| !checks.contains(file));
             foreign.extend(others);
-            foreign.extend(checks.iter().flat_map(|check| folder::foreign_files_of_part(check)));
+            foreign.extend(
+                checks
+                    .iter()
+                    .flat_map(|check| folder::foreign_files_of_part(check)),
+            );
         } else if entry == sweep.join(PATCHES) {
-            foreign.extend(files_in(&entry).into_iter().filter(|file| !is_stored_patch(file, sweep)));
+            foreign.extend(
+                files_in(&entry)
+                    .into_iter()
+                    .filter(|file| !is_stored_patch(file, sweep)),
+            );
         } else if entry != sweep.join(FILE) && entry != sweep.join(format!("{FILE}.new")) {
             foreign.push(entry);
         }
@@ -48,11 +59,16 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
 
 /// Returns whether `file` is named like the patch of a configuration: it begins with a parameter of the sweep.
 fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
-    let Some(stem) = file.file_name().and_then(|name| name.to_str()?.strip_suffix(".patch")) else {
+    let Some(stem) = file
+        .file_name()
+        .and_then(|name| name.to_str()?.strip_suffix(".patch"))
+    else {
         return false;
     };
     // A sweep is often replaced because its description is damaged.
-    let Ok(Some(spec)) = folder::spec_in(sweep) else { return true };
+    let Ok(Some(spec)) = folder::spec_in(sweep) else {
+        return true;
+    };
     spec.grid
         .axes
         .iter()
@@ -63,7 +79,8 @@ fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
 pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
     let folder = sweep.join(FOLDER);
     if sweep.join(FILE).exists() {
-        fs::remove_dir_all(&folder).with_context(|| format!("cannot remove {}", folder.display()))?;
+        fs::remove_dir_all(&folder)
+            .with_context(|| format!("cannot remove {}", folder.display()))?;
     }
     Ok(())
 }

@@ -24,7 +24,10 @@ pub struct Simulation {
 impl Simulation {
     /// Returns `None` unless Maelstrom is about to search for the answer to `question`.
     pub fn before(question: &Question, options: &Options) -> anyhow::Result<Option<Simulation>> {
-        let spec = SweepSpec { engine: EngineKind::Simulated, ..question.spec.clone() };
+        let spec = SweepSpec {
+            engine: EngineKind::Simulated,
+            ..question.spec.clone()
+        };
         let may_search = question.may_skip_runs() && spec.node != Node::Bundled;
         if question.spec.engine != EngineKind::Maelstrom
             || !may_search
@@ -34,7 +37,11 @@ impl Simulation {
         }
         let agenda = plan(question, &attempts_so_far(options))?;
         let mut batches = agenda.wave.iter().flat_map(|wave| &wave.batches);
-        if agenda.is_answered || batches.next().is_none_or(|first| first.purpose == Purpose::Partitions) {
+        if agenda.is_answered
+            || batches
+                .next()
+                .is_none_or(|first| first.purpose == Purpose::Partitions)
+        {
             return Ok(None);
         }
         let of_simulation = Options {
@@ -42,10 +49,16 @@ impl Simulation {
             measured_jobs: MeasuredJobs::default(),
             ..options.clone()
         };
-        let freedom = Freedom { skips_rest: true, ..question.freedom };
+        let freedom = Freedom {
+            skips_rest: true,
+            ..question.freedom
+        };
         let limits = question.limits.clone();
         let question = super::question(&spec, limits, freedom, &of_simulation)?;
-        Ok(Some(Simulation { question, options: after_opening(&of_simulation) }))
+        Ok(Some(Simulation {
+            question,
+            options: after_opening(&of_simulation),
+        }))
     }
 
     /// Tries the node in the cluster of the sweep. The inner error says why it cannot run in simulated time.
@@ -58,8 +71,15 @@ impl Simulation {
 }
 
 /// Makes the folder of `options` that of `question`, so that the simulated runs belong to a sweep however they end.
-pub fn open(question: &Question, options: &Options, observer: &mut dyn Observer) -> anyhow::Result<()> {
-    if batches::open(&question.spec, options, observer)?.sweep.stopped {
+pub fn open(
+    question: &Question,
+    options: &Options,
+    observer: &mut dyn Observer,
+) -> anyhow::Result<()> {
+    if batches::open(&question.spec, options, observer)?
+        .sweep
+        .stopped
+    {
         return Ok(());
     }
     Manifest::update(&options.directory, |_| ())?;
@@ -68,14 +88,26 @@ pub fn open(question: &Question, options: &Options, observer: &mut dyn Observer)
 
 /// Returns the options for the runs that follow [`open`], which has replaced what was to be replaced.
 pub fn after_opening(options: &Options) -> Options {
-    let existing = if options.existing == Existing::Replace { Existing::Resume } else { options.existing };
-    Options { existing, ..options.clone() }
+    let existing = if options.existing == Existing::Replace {
+        Existing::Resume
+    } else {
+        options.existing
+    };
+    Options {
+        existing,
+        ..options.clone()
+    }
 }
 
 /// Stores the patches of the simulated part in the sweep's own folder, and returns all that the folder has.
 pub fn store_progress(question: &Question, options: &Options) -> anyhow::Result<SweepRuns> {
     let mut attempts = attempts_so_far(&after_opening(options));
-    store(question, &plan(question, &attempts)?, &mut attempts, options)?;
+    store(
+        question,
+        &plan(question, &attempts)?,
+        &mut attempts,
+        options,
+    )?;
     Ok(attempts)
 }
 
@@ -100,5 +132,9 @@ pub fn cost_of_check(
     let runs = vec![question.spec.first_run()?; count];
     let each = expected_duration(&engine, &runs);
     let jobs = options.jobs_of(&engine, &question.spec.node);
-    Ok((count, jobs.duration(count, options.interval(&engine, &runs, each)).max(each)))
+    Ok((
+        count,
+        jobs.duration(count, options.interval(&engine, &runs, each))
+            .max(each),
+    ))
 }

@@ -46,35 +46,46 @@ impl SweepRuns {
             return SweepRuns::from_rows(&sweep.records);
         }
         let directory = Path::new(".").join(sweep.csv.with_file_name(""));
-        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records).with_changed_files(&directory)
+        SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records)
+            .with_changed_files(&directory)
     }
 
     /// Sets [`SweepRuns::changed_files`] of the sweep in `directory`, and of its forecasts.
     #[must_use]
     pub fn with_changed_files(mut self, directory: &Path) -> SweepRuns {
-        let changed = self.spec.as_ref().map(|spec| origin::changed_files(directory, spec));
+        let changed = self
+            .spec
+            .as_ref()
+            .map(|spec| origin::changed_files(directory, spec));
         self.set_changed_files(&changed.unwrap_or_default());
         self
     }
 
     /// Like [`SweepRuns::read`], for a `grid` that has just ended in `directory`.
-    pub fn read_folder(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord]) -> SweepRuns {
+    pub fn read_folder(
+        directory: &Path,
+        spec: Option<&SweepSpec>,
+        grid: &[RunRecord],
+    ) -> SweepRuns {
         Reader::read(directory, spec, grid, Design::OWN)
     }
 
     /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
     pub fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
         let spec = folder::spec_in(directory)?;
-        Ok(SweepRuns::read_folder(directory, spec.as_ref(), &folder::records_in(directory)?))
+        Ok(SweepRuns::read_folder(
+            directory,
+            spec.as_ref(),
+            &folder::records_in(directory)?,
+        ))
     }
 
     /// Adds an attempt that another file or folder has kept, unless this one has it too.
     pub(crate) fn add_unless_known(&mut self, attempt: StoredAttempt) {
         let record = &attempt.record;
-        let is_known = self
-            .attempts()
-            .iter()
-            .any(|known| known.record.run.seed == record.run.seed && is_same_attempt(known.record, record));
+        let is_known = self.attempts().iter().any(|known| {
+            known.record.run.seed == record.run.seed && is_same_attempt(known.record, record)
+        });
         if !is_known {
             self.add_attempt(attempt);
         }
@@ -88,8 +99,17 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn read(directory: &Path, spec: Option<&SweepSpec>, grid: &[RunRecord], design: Design) -> SweepRuns {
-        let mut reader = Reader { directory, spec, runs: SweepRuns::from_rows(grid) };
+    fn read(
+        directory: &Path,
+        spec: Option<&SweepSpec>,
+        grid: &[RunRecord],
+        design: Design,
+    ) -> SweepRuns {
+        let mut reader = Reader {
+            directory,
+            spec,
+            runs: SweepRuns::from_rows(grid),
+        };
         reader.runs.design = design;
         reader.runs.spec = spec.cloned();
         let build = folder::build_in(directory);
@@ -122,21 +142,33 @@ impl Reader<'_> {
     fn add_probes(&mut self) {
         let subfolder = Path::new(Design::PROBES_FOLDER);
         let last = self.records_in(subfolder);
-        let listed = self.spec.and_then(|spec| spec.first_run().ok()).map(|run| run.settings);
-        let Some(listed) = listed.or_else(|| Some(self.runs.grid().first()?.run.settings.clone())) else {
+        let listed = self
+            .spec
+            .and_then(|spec| spec.first_run().ok())
+            .map(|run| run.settings);
+        let Some(listed) = listed.or_else(|| Some(self.runs.grid().first()?.run.settings.clone()))
+        else {
             return;
         };
         let replaced = self
             .replaced_in(subfolder, &last)
             .into_iter()
             .map(|attempt| (attempt.record, Some(attempt.reason)));
-        for (record, retried) in
-            last.iter().map(|record| (record.clone(), None)).chain(replaced).collect::<Vec<_>>()
+        for (record, retried) in last
+            .iter()
+            .map(|record| (record.clone(), None))
+            .chain(replaced)
+            .collect::<Vec<_>>()
         {
             let is_on_tree =
                 record.settings().topology == Topology::Tree4 && listed.topology != Topology::Tree4;
-            let design = if is_on_tree { self.runs.design.on_tree() } else { self.runs.design };
-            self.runs.add_probe(record, design, Length::of(&listed), retried);
+            let design = if is_on_tree {
+                self.runs.design.on_tree()
+            } else {
+                self.runs.design
+            };
+            self.runs
+                .add_probe(record, design, Length::of(&listed), retried);
         }
     }
 
@@ -144,14 +176,19 @@ impl Reader<'_> {
         let records = self.records_in(Path::new(Design::SEARCH_FOLDER));
         self.add_replaced(Path::new(Design::SEARCH_FOLDER), &records, Purpose::Search);
         // After the patch, the grid has the recommended value too.
-        let in_grid: HashSet<(RunSpec, bool)> =
-            self.runs.grid().iter().map(|record| (record.run.identity(), record.is_ok())).collect();
+        let in_grid: HashSet<(RunSpec, bool)> = self
+            .runs
+            .grid()
+            .iter()
+            .map(|record| (record.run.identity(), record.is_ok()))
+            .collect();
         for record in records {
             let run = record.run.identity();
             let is_duplicate = in_grid.contains(&(run.clone(), false))
                 || (record.is_ok() || !record.is_result()) && in_grid.contains(&(run, true));
             if !is_duplicate {
-                self.runs.add(self.purpose_of(&record, Purpose::Search), [record]);
+                self.runs
+                    .add(self.purpose_of(&record, Purpose::Search), [record]);
             }
         }
     }
@@ -178,14 +215,20 @@ impl Reader<'_> {
             return;
         }
         // Until its line is measured, a forecast has no description of its own.
-        let of_parent = self
-            .spec
-            .and_then(|spec| spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())).ok());
-        let spec = self.or_note(folder::spec_in(&directory)).or(of_parent.filter(|_| !design.tree4));
+        let of_parent = self.spec.and_then(|spec| {
+            spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))
+                .ok()
+        });
+        let spec = self
+            .or_note(folder::spec_in(&directory))
+            .or(of_parent.filter(|_| !design.tree4));
         let rows = self.or_note(folder::records_in(&directory));
         let mut forecast = Reader::read(&directory, spec.as_ref(), &rows, design);
         forecast.prefix_logs(Path::new(subfolder));
-        self.runs.gaps.unreadable.append(&mut forecast.gaps.unreadable);
+        self.runs
+            .gaps
+            .unreadable
+            .append(&mut forecast.gaps.unreadable);
         self.runs.forecasts.push(forecast);
     }
 
@@ -207,9 +250,9 @@ impl Reader<'_> {
     /// Adds the failures that only `sweep.toml` has, and notes what is gone.
     fn add_ledger(&mut self) {
         let attempts = self.runs.attempts();
-        let of_grid = attempts
-            .iter()
-            .filter(|attempt| attempt.purpose == Purpose::Grid && attempt.design == self.runs.design);
+        let of_grid = attempts.iter().filter(|attempt| {
+            attempt.purpose == Purpose::Grid && attempt.design == self.runs.design
+        });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
         let has_answer = self.directory.join(manifest::FOLDER).exists();
         match self.or_note(Ledger::read(self.directory)) {
@@ -218,12 +261,17 @@ impl Reader<'_> {
                     self.runs.add_unless_known(attempt);
                 }
                 known = known.max(ledger.replaced);
-                ledger.files.retain(|file| !self.directory.join(file).exists());
+                ledger
+                    .files
+                    .retain(|file| !self.directory.join(file).exists());
                 self.runs.gaps.missing_files = ledger.files;
                 self.runs.gaps.search = ledger.unfinished;
                 self.runs.gaps.abridged = ledger.abridged;
                 self.runs.set_batching(ledger.batches);
-                self.runs.forecasts.iter_mut().for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
+                self.runs
+                    .forecasts
+                    .iter_mut()
+                    .for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
                 self.runs.timer = ledger.timer;
                 self.runs.former_timeouts_ms = ledger.former_timeouts_ms;
             }
@@ -237,23 +285,33 @@ impl Reader<'_> {
                     !has_answer && self.spec.is_some_and(is_tried_with_partitions)
             }
         }
-        self.runs.gaps.unknown_attempts = attempts::replaced_count(self.runs.grid()).saturating_sub(known);
+        self.runs.gaps.unknown_attempts =
+            attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
     fn unfinished_grid(&self, spec: &SweepSpec) -> Option<RunCount> {
         let runs = &self.runs;
-        let is_shard =
-            Origin::read(self.directory).ok().flatten().is_some_and(|origin| origin.shard.is_some());
+        let is_shard = Origin::read(self.directory)
+            .ok()
+            .flatten()
+            .is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
             || spec.run_count() > crate::campaign::sweep::MAX_RUNS
             || runs.gaps.search == Some(Searcher::Tune)
-            || runs.grid().iter().any(|row| row.run.repetition > spec.grid.repetitions);
+            || runs
+                .grid()
+                .iter()
+                .any(|row| row.run.repetition > spec.grid.repetitions);
         if is_shard || is_search || runs.design.tree4 || runs.gaps.abridged.is_some() {
             return None;
         }
-        extension::unfinished(spec, extension::read(self.directory).ok().flatten().as_ref(), runs.grid())
-            .ok()?
+        extension::unfinished(
+            spec,
+            extension::read(self.directory).ok().flatten().as_ref(),
+            runs.grid(),
+        )
+        .ok()?
     }
 
     /// Adds the checks of the search in the subfolder `search`.
@@ -272,25 +330,46 @@ impl Reader<'_> {
     }
 
     fn add_manifest(&mut self, spec: &SweepSpec) {
-        let mut manifest = self.or_note(Manifest::read(self.directory)).unwrap_or_default();
+        let mut manifest = self
+            .or_note(Manifest::read(self.directory))
+            .unwrap_or_default();
         if manifest.tuned.is_none() {
             derive_from_checks(&mut manifest, self.directory, spec, self.runs.grid());
         }
-        for Confirmed { check, scenario, limits } in manifest.confirmed {
-            let stored = self.runs.checks.iter().find(|stored| stored.folder == check);
-            let runs = stored.map(|stored| stored.runs.clone()).unwrap_or_else(|| self.records_in(&check));
-            self.runs.confirmations.push(Confirmation { check, goal: limits.goal(), scenario, runs });
+        for Confirmed {
+            check,
+            scenario,
+            limits,
+        } in manifest.confirmed
+        {
+            let stored = self
+                .runs
+                .checks
+                .iter()
+                .find(|stored| stored.folder == check);
+            let runs = stored
+                .map(|stored| stored.runs.clone())
+                .unwrap_or_else(|| self.records_in(&check));
+            self.runs.confirmations.push(Confirmation {
+                check,
+                goal: limits.goal(),
+                scenario,
+                runs,
+            });
         }
         self.runs.freedom = manifest.freedom;
         self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
         self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
         self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
-        self.runs.patch_base = manifest.source.map(|source| patch_base(self.directory, &source));
+        self.runs.patch_base = manifest
+            .source
+            .map(|source| patch_base(self.directory, &source));
     }
 
     fn add_replaced(&mut self, subfolder: &Path, last: &[RunRecord], purpose: Purpose) {
         for replaced in self.replaced_in(subfolder, last) {
-            self.runs.add_replaced(self.purpose_of(&replaced.record, purpose), replaced);
+            self.runs
+                .add_replaced(self.purpose_of(&replaced.record, purpose), replaced);
         }
     }
 
@@ -298,8 +377,14 @@ impl Reader<'_> {
     fn replaced_in(&mut self, subfolder: &Path, last: &[RunRecord]) -> Vec<Replaced> {
         let mut replaced = self.or_note(attempts::read(&self.directory.join(subfolder)));
         // A sweep that is killed between writing its two files has the attempt in both.
-        replaced.retain(|attempt| !last.iter().any(|record| is_same_attempt(record, &attempt.record)));
-        replaced.iter_mut().for_each(|attempt| self.adopt(&mut attempt.record, subfolder));
+        replaced.retain(|attempt| {
+            !last
+                .iter()
+                .any(|record| is_same_attempt(record, &attempt.record))
+        });
+        replaced
+            .iter_mut()
+            .for_each(|attempt| self.adopt(&mut attempt.record, subfolder));
         replaced
     }
 
@@ -340,12 +425,23 @@ impl Reader<'_> {
 }
 
 /// Completes the manifest of a `tune` that has stored no result, from the verdicts of its checks.
-fn derive_from_checks(manifest: &mut Manifest, directory: &Path, spec: &SweepSpec, searched: &[RunRecord]) {
-    let Some(&limits) = spec.limits.first() else { return };
+fn derive_from_checks(
+    manifest: &mut Manifest,
+    directory: &Path,
+    spec: &SweepSpec,
+    searched: &[RunRecord],
+) {
+    let Some(&limits) = spec.limits.first() else {
+        return;
+    };
     for check in tune::stored_checks(directory, searched, limits) {
         manifest.tuned = Some(limits);
         if check.is_confirmed {
-            manifest.confirm(Confirmed { check: check.folder.into(), scenario: String::new(), limits });
+            manifest.confirm(Confirmed {
+                check: check.folder.into(),
+                scenario: String::new(),
+                limits,
+            });
         }
     }
 }
@@ -353,6 +449,12 @@ fn derive_from_checks(manifest: &mut Manifest, directory: &Path, spec: &SweepSpe
 /// Resolves `source`, which is relative to `directory`. If the source has moved, patches apply in the sweep's folder.
 pub(super) fn patch_base(directory: &Path, source: &Path) -> PatchBase {
     let sweep = directory.canonicalize().unwrap_or_default();
-    let source = directory.join(source).canonicalize().unwrap_or_else(|_| sweep.clone());
-    PatchBase { sweep: relative(&sweep, &source), source }
+    let source = directory
+        .join(source)
+        .canonicalize()
+        .unwrap_or_else(|_| sweep.clone());
+    PatchBase {
+        sweep: relative(&sweep, &source),
+        source,
+    }
 }

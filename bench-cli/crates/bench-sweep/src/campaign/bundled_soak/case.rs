@@ -5,8 +5,8 @@ use std::time::Duration;
 use bench_harness::rng_streams::{Purpose, RngStream};
 use bench_harness::run::SetupError;
 use bench_harness::settings::{
-    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise, Settings,
-    Topology,
+    Concurrency, Fault, Faults, Latency, LatencyDistribution, MessageFaults, Nemesis, Noise,
+    Settings, Topology,
 };
 use bench_runner::options::usage::{PROGRAM, setting_flags};
 use node::StrategyKind;
@@ -32,7 +32,8 @@ impl Case {
     pub fn draw(number: u64, strategies: &[StrategyKind]) -> Case {
         let mut rng = RngStream::new(number, Purpose::Soak);
         let strategy = strategies[rng.index(strategies.len())];
-        let batch_timeout = Duration::from_millis(one_of(&mut rng, &[0, 1, 10, 50, 100, 200, 450, 1_000]));
+        let batch_timeout =
+            Duration::from_millis(one_of(&mut rng, &[0, 1, 10, 50, 100, 200, 450, 1_000]));
         let most = one_of(&mut rng, &[3, 10, 50]);
         let node_count = 1 + rng.index(most);
         let mut settings = Settings {
@@ -55,11 +56,22 @@ impl Case {
             },
             ..Settings::default()
         };
-        let process_faults = [Fault::Kill, Fault::Pause].into_iter().filter(|_| rng.chance(0.4));
+        let process_faults = [Fault::Kill, Fault::Pause]
+            .into_iter()
+            .filter(|_| rng.chance(0.4));
         settings.nemesis.faults = Faults::of(settings.nemesis.faults.kinds().chain(process_faults));
         settings.noise = one_of(&mut rng, Noise::ALL);
-        let config = node::Config { strategy, batch_timeout };
-        Case { settings, config, storage: Storage::Log, seed: number, budget: None }
+        let config = node::Config {
+            strategy,
+            batch_timeout,
+        };
+        Case {
+            settings,
+            config,
+            storage: Storage::Log,
+            seed: number,
+            budget: None,
+        }
     }
 
     /// Executes the run. If `with_journal` is set, also records every message.
@@ -68,7 +80,11 @@ impl Case {
     /// If a node does not answer during set-up.
     pub fn simulate(&self, with_journal: bool) -> Result<SimulatedRun, SetupError> {
         let simulation = self.simulation();
-        let mut simulation = if with_journal { simulation.with_journal() } else { simulation };
+        let mut simulation = if with_journal {
+            simulation.with_journal()
+        } else {
+            simulation
+        };
         simulation.run_to_end()?;
         Ok(simulation.finish(&self.settings))
     }
@@ -89,7 +105,9 @@ impl Case {
             }
         };
         for &fault in Fault::ALL {
-            with(&|case| case.settings.nemesis.faults = case.settings.nemesis.faults.without(fault));
+            with(&|case| {
+                case.settings.nemesis.faults = case.settings.nemesis.faults.without(fault)
+            });
         }
         with(&|case| case.settings.message_faults.loss = 0.0);
         with(&|case| case.settings.message_faults.duplication = 0.0);
@@ -107,13 +125,29 @@ impl Case {
 
     /// Returns the shell command that reruns and checks this case.
     pub fn command(&self) -> String {
-        let Case { settings, config, seed, .. } = self;
+        let Case {
+            settings,
+            config,
+            seed,
+            ..
+        } = self;
         let words = [
-            format!("{PROGRAM} simulate --check --strategy {}", config.strategy.name()),
-            format!("--batch-timeout {}ms --seed {seed}", config.batch_timeout.as_millis()),
+            format!(
+                "{PROGRAM} simulate --check --strategy {}",
+                config.strategy.name()
+            ),
+            format!(
+                "--batch-timeout {}ms --seed {seed}",
+                config.batch_timeout.as_millis()
+            ),
         ];
         let storage = (self.storage == Storage::Memory).then(|| "--no-log".to_owned());
-        words.into_iter().chain(setting_flags(settings)).chain(storage).collect::<Vec<_>>().join(" ")
+        words
+            .into_iter()
+            .chain(setting_flags(settings))
+            .chain(storage)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 }
 

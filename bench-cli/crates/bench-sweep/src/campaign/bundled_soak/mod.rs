@@ -44,8 +44,9 @@ pub fn reduce(case: &Case, failure: &CaseFailure) -> (Case, CaseFailure) {
         |(case, _)| case.shrink_candidates(),
         |candidate, (_, failure)| {
             left = left.checked_sub(1)?;
-            let is_alike =
-                |other: &CaseFailure| std::mem::discriminant(other) == std::mem::discriminant(failure);
+            let is_alike = |other: &CaseFailure| {
+                std::mem::discriminant(other) == std::mem::discriminant(failure)
+            };
             let failure = candidate.check().err().filter(is_alike)?;
             Some((candidate, failure))
         },
@@ -78,11 +79,25 @@ mod tests {
     /// A value that only one node has must be reported as late, whichever node's final read comes last.
     #[test]
     fn values_that_come_after_the_final_reads_are_late() {
-        let config = node::Config { strategy: StrategyKind::Direct, batch_timeout: Duration::from_secs(30) };
-        let settings =
-            Settings { node_count: 2, rate: 1.0, time_limit: Duration::from_secs(1), ..Settings::default() };
+        let config = node::Config {
+            strategy: StrategyKind::Direct,
+            batch_timeout: Duration::from_secs(30),
+        };
+        let settings = Settings {
+            node_count: 2,
+            rate: 1.0,
+            time_limit: Duration::from_secs(1),
+            ..Settings::default()
+        };
         let verdicts = (0..20).map(|seed| {
-            Case { settings: settings.clone(), config, storage: Storage::Log, seed, budget: None }.check()
+            Case {
+                settings: settings.clone(),
+                config,
+                storage: Storage::Log,
+                seed,
+                budget: None,
+            }
+            .check()
         });
         for (seed, verdict) in verdicts.enumerate() {
             match verdict {
@@ -95,7 +110,10 @@ mod tests {
 
     /// Returns the first failure among random cases that kill nodes, using the given storage.
     fn first_failure(storage: Storage, strategies: &[StrategyKind]) -> Option<(Case, CaseFailure)> {
-        let cases = (0..400).map(|number| Case { storage, ..Case::draw(number, strategies) });
+        let cases = (0..400).map(|number| Case {
+            storage,
+            ..Case::draw(number, strategies)
+        });
         let mut killed = cases.filter(|case| case.settings.nemesis.faults.contains(Fault::Kill));
         killed.find_map(|case| case.check().err().map(|failure| (case, failure)))
     }
@@ -105,7 +123,9 @@ mod tests {
     fn a_dead_hub_and_a_dead_cluster_lose_nothing() {
         let counts = |history: &History, function: Function, value: &str| {
             let matches = |event: &&Op| match &event.value {
-                OpValue::Edn(fault) => event.function == function && fault.to_string().contains(value),
+                OpValue::Edn(fault) => {
+                    event.function == function && fault.to_string().contains(value)
+                }
                 _ => false,
             };
             history.events().iter().filter(matches).count()
@@ -116,11 +136,23 @@ mod tests {
                 let faults = Faults::of([Fault::Kill, Fault::Pause]);
                 let settings = Settings {
                     node_count: 10,
-                    nemesis: Nemesis { faults, interval: Duration::from_secs(2) },
+                    nemesis: Nemesis {
+                        faults,
+                        interval: Duration::from_secs(2),
+                    },
                     ..Settings::default()
                 };
-                let config = node::Config { strategy, batch_timeout: Duration::from_millis(200) };
-                let case = Case { settings, config, storage: Storage::Log, seed, budget: None };
+                let config = node::Config {
+                    strategy,
+                    batch_timeout: Duration::from_millis(200),
+                };
+                let case = Case {
+                    settings,
+                    config,
+                    storage: Storage::Log,
+                    seed,
+                    budget: None,
+                };
                 if let Err(failure) = case.check() {
                     panic!("{failure}; to see it again: {}", case.command());
                 }
@@ -145,13 +177,28 @@ mod tests {
             let faults = Faults::of([Fault::Kill]);
             let settings = Settings {
                 node_count: 5,
-                nemesis: Nemesis { faults, interval: Duration::from_secs(1) },
-                message_faults: MessageFaults { loss: 0.3, duplication: 0.0 },
+                nemesis: Nemesis {
+                    faults,
+                    interval: Duration::from_secs(1),
+                },
+                message_faults: MessageFaults {
+                    loss: 0.3,
+                    duplication: 0.0,
+                },
                 ..Settings::default()
             };
             let strategy = StrategyKind::Auto(target);
-            let config = node::Config { strategy, batch_timeout: Duration::from_millis(50) };
-            let case = Case { settings, config, storage: Storage::Log, seed, budget: None };
+            let config = node::Config {
+                strategy,
+                batch_timeout: Duration::from_millis(50),
+            };
+            let case = Case {
+                settings,
+                config,
+                storage: Storage::Log,
+                seed,
+                budget: None,
+            };
             if let Err(failure) = case.check() {
                 panic!("seed {seed}: {failure}");
             }
@@ -182,7 +229,8 @@ mod tests {
             let mut case = Case::draw(number, &StrategyKind::ALL);
             for _ in 0..MAX_SHRINK_ATTEMPTS {
                 let candidates = case.shrink_candidates();
-                let is_smaller = |other: &Case| other.settings.node_count <= case.settings.node_count;
+                let is_smaller =
+                    |other: &Case| other.settings.node_count <= case.settings.node_count;
                 assert!(candidates.iter().all(is_smaller), "{case:?}");
                 // Take the last candidate, so that the earlier ones are tried once nothing else can shrink.
                 match candidates.into_iter().next_back() {
@@ -197,13 +245,25 @@ mod tests {
     #[test]
     fn a_failing_case_is_reduced_to_one_that_fails_alike() {
         // With a budget of 0 messages, the first broadcast exceeds the budget.
-        let large = |case: &Case| case.settings.node_count > 8 && case.settings.message_faults.any();
-        let case = (0..).map(|number| Case::draw(number, &[StrategyKind::Hub])).find(large);
-        let case = Case { budget: Some(0), ..case.unwrap() };
+        let large =
+            |case: &Case| case.settings.node_count > 8 && case.settings.message_faults.any();
+        let case = (0..)
+            .map(|number| Case::draw(number, &[StrategyKind::Hub]))
+            .find(large);
+        let case = Case {
+            budget: Some(0),
+            ..case.unwrap()
+        };
         let failure = case.check().unwrap_err();
-        assert!(matches!(failure, CaseFailure::OverBudget { budget: 0, .. }), "{failure}");
+        assert!(
+            matches!(failure, CaseFailure::OverBudget { budget: 0, .. }),
+            "{failure}"
+        );
         let (reduced, failure) = reduce(&case, &failure);
-        assert!(matches!(failure, CaseFailure::OverBudget { budget: 0, .. }), "{failure}");
+        assert!(
+            matches!(failure, CaseFailure::OverBudget { budget: 0, .. }),
+            "{failure}"
+        );
         assert_eq!(reduced.settings.node_count, 2, "{reduced:?}");
         assert!(!reduced.settings.message_faults.any(), "{reduced:?}");
     }

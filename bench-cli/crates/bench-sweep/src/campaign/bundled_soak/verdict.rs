@@ -75,14 +75,19 @@ impl Case {
     pub fn check(&self) -> Result<Passed, CaseFailure> {
         catch_unwind(AssertUnwindSafe(|| self.run_and_check())).unwrap_or_else(|panic| {
             let message = panic.downcast_ref::<String>().cloned();
-            let message = message.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-            Err(CaseFailure::Panicked(message.unwrap_or_else(|| "no message".to_owned())))
+            let message =
+                message.or_else(|| panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
+            Err(CaseFailure::Panicked(
+                message.unwrap_or_else(|| "no message".to_owned()),
+            ))
         })
     }
 
     fn run_and_check(&self) -> Result<Passed, CaseFailure> {
         let mut simulation = self.simulation();
-        simulation.run_to_end().map_err(|error| CaseFailure::SetUp(error.to_string()))?;
+        simulation
+            .run_to_end()
+            .map_err(|error| CaseFailure::SetUp(error.to_string()))?;
         let ended = simulation.now();
         if !simulation.settle(SETTLE_TIMEOUT) {
             let nodes = simulation.nodes().filter(|node| !node.is_idle()).count();
@@ -92,15 +97,27 @@ impl Case {
         ensure_converged(&simulation)?;
         let messages = simulation.message_counts().servers.sent;
         let finished = simulation.finish(&self.settings);
-        let SimulatedRun { history, report, .. } = &finished;
-        let findings =
-            Findings::from_history(history, &self.settings, report, &report.workload.stories, None);
+        let SimulatedRun {
+            history, report, ..
+        } = &finished;
+        let findings = Findings::from_history(
+            history,
+            &self.settings,
+            report,
+            &report.workload.stories,
+            None,
+        );
         // The nodes have converged by now, so a value that random losses kept from a final read was still in flight.
         let evidence = Evidence::completed(findings, report.validity(), history)
             .under(Circumstance::SmallRun, true)
-            .under(Circumstance::SlowNetwork, self.settings.message_faults.loss > 0.0);
+            .under(
+                Circumstance::SlowNetwork,
+                self.settings.message_faults.loss > 0.0,
+            );
         if !judge(&evidence, Policy::SEARCH).failures().is_empty() {
-            return Err(CaseFailure::Late { values: checker::missed_by_final_reads(history) });
+            return Err(CaseFailure::Late {
+                values: checker::missed_by_final_reads(history),
+            });
         }
         let set = finished.report.workload.set.as_ref();
         let operations = finished.report.stats.all().count();
@@ -110,7 +127,10 @@ impl Case {
         if messages > budget {
             return Err(CaseFailure::OverBudget { messages, budget });
         }
-        Ok(Passed { msgs_per_op: messages as f64 / (operations.max(1)) as f64, silent_after })
+        Ok(Passed {
+            msgs_per_op: messages as f64 / (operations.max(1)) as f64,
+            silent_after,
+        })
     }
 
     /// Returns a generous upper bound on the number of messages between nodes. The bound allows for sending
@@ -128,18 +148,28 @@ impl Case {
         };
         let faults = !self.settings.nemesis.faults.is_empty() || self.settings.message_faults.any();
         let slow = self.settings.latency.mean >= Duration::from_millis(150);
-        if faults || slow { 6 * faultless + 3 * links * seconds } else { faultless }
+        if faults || slow {
+            6 * faultless + 3 * links * seconds
+        } else {
+            faultless
+        }
     }
 }
 
 fn ensure_converged(simulation: &Simulation) -> Result<(), CaseFailure> {
-    let on_nodes = simulation.nodes().flat_map(|node| node.values().as_slice()).cloned();
+    let on_nodes = simulation
+        .nodes()
+        .flat_map(|node| node.values().as_slice())
+        .cloned();
     // Include the values that clients saw, since a value may have vanished from every node.
     let all: FxHashSet<Value> = on_nodes.chain(simulation.known_to_clients()).collect();
     let missing = |node: &node::Node| all.len() - node.values().len();
     let total: usize = simulation.nodes().map(missing).sum();
     match simulation.nodes().position(|node| missing(node) > 0) {
-        Some(node) => Err(CaseFailure::Lost { missing: total, node }),
+        Some(node) => Err(CaseFailure::Lost {
+            missing: total,
+            node,
+        }),
         None => Ok(()),
     }
 }
@@ -152,19 +182,37 @@ mod tests {
     fn failures_count_one_thing_and_several() {
         let said = |failure: CaseFailure| failure.to_string();
         assert_eq!(
-            said(CaseFailure::Lost { missing: 1, node: 3 }),
+            said(CaseFailure::Lost {
+                missing: 1,
+                node: 3
+            }),
             "1 value was lost permanently, the first on node n3"
         );
         assert_eq!(
-            said(CaseFailure::Lost { missing: 2, node: 3 }),
+            said(CaseFailure::Lost {
+                missing: 2,
+                node: 3
+            }),
             "2 values were lost permanently, the first on node n3"
         );
         let after = "10 s after all faults had ended";
         let late = |values| said(CaseFailure::Late { values });
-        assert_eq!(late(1), format!("1 value was still missing from final reads, {after}"));
-        assert_eq!(late(2), format!("2 values were still missing from final reads, {after}"));
+        assert_eq!(
+            late(1),
+            format!("1 value was still missing from final reads, {after}")
+        );
+        assert_eq!(
+            late(2),
+            format!("2 values were still missing from final reads, {after}")
+        );
         let sending = |nodes| said(CaseFailure::NeverSilent { nodes });
-        assert_eq!(sending(1), "1 node keeps sending although nothing is left to send");
-        assert_eq!(sending(2), "2 nodes keep sending although nothing is left to send");
+        assert_eq!(
+            sending(1),
+            "1 node keeps sending although nothing is left to send"
+        );
+        assert_eq!(
+            sending(2),
+            "2 nodes keep sending although nothing is left to send"
+        );
     }
 }

@@ -14,14 +14,16 @@ pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
     let all: Vec<_> = runs.iter().map(|run| Argument::all(&run.args)).collect();
     let shared = all.first()?.iter().filter_map(|Argument { name, .. }| {
         let value = |own: &Vec<Argument>| own.iter().find(|other| other.name == *name)?.timer();
-        Some((name.clone(), all.iter().map(value).collect::<Option<Vec<_>>>()?))
+        Some((
+            name.clone(),
+            all.iter().map(value).collect::<Option<Vec<_>>>()?,
+        ))
     });
     let mut shared: Vec<_> = shared.collect();
     let is_everywhere = |argument: &Argument| all.iter().all(|others| others.contains(argument));
-    let has_varying_number = all
-        .iter()
-        .flatten()
-        .any(|argument| argument.value.contains(|c: char| c.is_ascii_digit()) && !is_everywhere(argument));
+    let has_varying_number = all.iter().flatten().any(|argument| {
+        argument.value.contains(|c: char| c.is_ascii_digit()) && !is_everywhere(argument)
+    });
     if shared.len() > 1 || has_varying_number {
         shared.retain(|(_, values)| values.iter().any(|value| *value != values[0]));
     }
@@ -32,8 +34,10 @@ pub fn logged_timeouts(runs: &[&RunSpec]) -> Option<(String, Vec<Duration>)> {
 pub(super) fn designs(runs: &[&RunSpec]) -> Vec<String> {
     let mut all: Vec<Vec<Argument>> = runs.iter().map(|run| Argument::all(&run.args)).collect();
     let mut is_timeout: BTreeMap<String, bool> = BTreeMap::new();
-    for (run, Argument { name, value, .. }) in
-        runs.iter().zip(&all).flat_map(|(run, own)| own.iter().map(move |it| (run, it)))
+    for (run, Argument { name, value, .. }) in runs
+        .iter()
+        .zip(&all)
+        .flat_map(|(run, own)| own.iter().map(move |it| (run, it)))
     {
         *is_timeout.entry(name.clone()).or_insert(true) &= without_timeout(value, run).is_some();
     }
@@ -45,8 +49,13 @@ pub(super) fn designs(runs: &[&RunSpec]) -> Vec<String> {
         own.sort();
     }
     let design = |(program, own): (String, &Vec<Argument>)| {
-        let differing = own.iter().filter(|argument| !all.iter().all(|other| other.contains(argument)));
-        std::iter::once(program).chain(differing.map(Argument::shown)).collect::<Vec<_>>().join(" ")
+        let differing = own
+            .iter()
+            .filter(|argument| !all.iter().all(|other| other.contains(argument)));
+        std::iter::once(program)
+            .chain(differing.map(Argument::shown))
+            .collect::<Vec<_>>()
+            .join(" ")
     };
     programs(runs).into_iter().zip(&all).map(design).collect()
 }
@@ -58,42 +67,72 @@ fn programs(runs: &[&RunSpec]) -> Vec<String> {
         Node::Program(path) => path.clone(),
         Node::Bundled => run.series().into(),
     };
-    let paths: Vec<String> = runs.iter().map(|run| Path::new(&path(run)).display().to_string()).collect();
-    let general = runs.iter().zip(&paths).map(|(run, path)| without_timeout(path, run));
-    let general = general.collect::<Option<Vec<_>>>().filter(|_| paths.iter().any(|path| *path != paths[0]));
+    let paths: Vec<String> = runs
+        .iter()
+        .map(|run| Path::new(&path(run)).display().to_string())
+        .collect();
+    let general = runs
+        .iter()
+        .zip(&paths)
+        .map(|(run, path)| without_timeout(path, run));
+    let general = general
+        .collect::<Option<Vec<_>>>()
+        .filter(|_| paths.iter().any(|path| *path != paths[0]));
     let parts = |path: &String| {
         let named = Path::new(path)
             .components()
             .filter(|part| !matches!(part, Component::CurDir | Component::RootDir));
-        named.map(|part| part.as_os_str().to_string_lossy().into_owned()).collect::<Vec<_>>()
+        named
+            .map(|part| part.as_os_str().to_string_lossy().into_owned())
+            .collect::<Vec<_>>()
     };
-    let paths: Vec<Vec<String>> = general.as_ref().unwrap_or(&paths).iter().map(parts).collect();
+    let paths: Vec<Vec<String>> = general
+        .as_ref()
+        .unwrap_or(&paths)
+        .iter()
+        .map(parts)
+        .collect();
     let stem = |path: &Vec<String>| {
         let stem = path.last().and_then(|name| Path::new(name).file_stem());
         stem.map_or("node".into(), |stem| stem.to_string_lossy().into_owned())
     };
     let ends = |length: usize| -> Vec<String> {
         let end = |path: &Vec<String>| path[path.len().saturating_sub(length)..].join("/");
-        paths.iter().map(|path| if length == 0 { stem(path) } else { end(path) }).collect()
+        paths
+            .iter()
+            .map(|path| if length == 0 { stem(path) } else { end(path) })
+            .collect()
     };
     let programs = paths.iter().collect::<BTreeSet<_>>().len();
     let longest = paths.iter().map(Vec::len).max().unwrap_or(0);
     let is_enough = |names: &Vec<String>| names.iter().collect::<BTreeSet<_>>().len() == programs;
-    (0..longest).map(ends).find(is_enough).unwrap_or_else(|| ends(longest))
+    (0..longest)
+        .map(ends)
+        .find(is_enough)
+        .unwrap_or_else(|| ends(longest))
 }
 
 /// Removes the run's batch timeout from `text`, if that has it as a number of milliseconds or seconds.
 fn without_timeout(text: &str, run: &RunSpec) -> Option<String> {
     let timeout = run.batch_timeout?;
     let is_numeric = |c: char| c.is_ascii_digit() || c == '.';
-    let starts =
-        text.char_indices().filter(|&(at, c)| c.is_ascii_digit() && !text[..at].ends_with(is_numeric));
+    let starts = text
+        .char_indices()
+        .filter(|&(at, c)| c.is_ascii_digit() && !text[..at].ends_with(is_numeric));
     starts.rev().find_map(|(at, _)| {
-        let number = text[at..].split(|c| !is_numeric(c)).next()?.trim_end_matches('.');
+        let number = text[at..]
+            .split(|c| !is_numeric(c))
+            .next()?
+            .trim_end_matches('.');
         let units = [DefaultUnit::Milliseconds, DefaultUnit::Seconds];
-        units.into_iter().find(|unit| parse_duration(number, *unit).ok() == Some(timeout))?;
+        units
+            .into_iter()
+            .find(|unit| parse_duration(number, *unit).ok() == Some(timeout))?;
         let rest = &text[at + number.len()..];
-        let rest = rest.strip_prefix("ms").or(rest.strip_prefix('s')).unwrap_or(rest);
+        let rest = rest
+            .strip_prefix("ms")
+            .or(rest.strip_prefix('s'))
+            .unwrap_or(rest);
         Some(format!("{}{rest}", text[..at].trim_end_matches(['-', '_'])))
     })
 }
@@ -115,7 +154,9 @@ impl Argument {
                 Some((name, value)) => (Some(name), value),
                 None if word.starts_with('-') => (
                     Some(&**word),
-                    words.next_if(|(_, next)| !next.starts_with('-')).map_or("", |(_, next)| next),
+                    words
+                        .next_if(|(_, next)| !next.starts_with('-'))
+                        .map_or("", |(_, next)| next),
                 ),
                 None => (None, &**word),
             };
@@ -143,8 +184,9 @@ impl Argument {
         let has = |words: &[&str]| words.iter().any(|word| lower.contains(word));
         // A word begins after a sign, or with a capital as in `flushMs`.
         let after_sign = self.name.rsplit(['-', '_', '.']).next().unwrap_or_default();
-        let capital =
-            after_sign.rfind(char::is_uppercase).filter(|_| after_sign.ends_with(char::is_lowercase));
+        let capital = after_sign
+            .rfind(char::is_uppercase)
+            .filter(|_| after_sign.ends_with(char::is_lowercase));
         let stated_unit = match &*after_sign[capital.unwrap_or(0)..].to_lowercase() {
             "ns" | "nanos" | "nanoseconds" => Some("ns"),
             "us" | "usec" | "micros" | "microseconds" => Some("us"),
@@ -152,12 +194,16 @@ impl Argument {
             "s" | "sec" | "secs" | "seconds" if lower.len() > "-s".len() => Some("s"),
             _ => None,
         };
-        let is_named = has(&["timeout", "batch", "interval", "delay", "period", "flush", "tick"]);
+        let is_named = has(&[
+            "timeout", "batch", "interval", "delay", "period", "flush", "tick",
+        ]);
         let is_timer = is_named || stated_unit.is_some() || self.value.ends_with('s');
         if !is_timer || has(&["size", "count", "retry", "rpc"]) {
             return None;
         }
-        let unit = stated_unit.filter(|_| !self.value.ends_with('s')).unwrap_or_default();
+        let unit = stated_unit
+            .filter(|_| !self.value.ends_with('s'))
+            .unwrap_or_default();
         parse_duration(&format!("{}{unit}", self.value), DefaultUnit::Milliseconds).ok()
     }
 }
@@ -169,8 +215,14 @@ mod tests {
     #[test]
     fn only_an_unmistakable_timeout_is_taken() {
         for (lines, expected) in [
-            (["--batch-timeout=100ms", "--batch-timeout=0.2s"], Some([100, 200])),
-            (["-interval 100 -wait 1s", "-interval 200 -wait 1s"], Some([100, 200])),
+            (
+                ["--batch-timeout=100ms", "--batch-timeout=0.2s"],
+                Some([100, 200]),
+            ),
+            (
+                ["-interval 100 -wait 1s", "-interval 200 -wait 1s"],
+                Some([100, 200]),
+            ),
             (["--flush-secs 0.1", "--flush-secs 2"], Some([100, 2_000])),
             (["100ms", "200ms"], Some([100, 200])),
             (["100", "200"], None),
@@ -184,14 +236,24 @@ mod tests {
                 ..RunSpec::without_settings(Node::Bundled)
             });
             let found = logged_timeouts(&[&one, &other]).map(|(_, values)| values);
-            assert_eq!(found, expected.map(|all| all.map(Duration::from_millis).to_vec()), "{lines:?}");
+            assert_eq!(
+                found,
+                expected.map(|all| all.map(Duration::from_millis).to_vec()),
+                "{lines:?}"
+            );
         }
     }
 
     #[test]
     fn runs_are_of_one_design_if_only_their_timeouts_differ() {
         for (lines, expected) in [
-            (["./a.py --wait 100ms --retry 200ms", "a.py --retry 200ms --wait=0.2s"], ["a", "a"]),
+            (
+                [
+                    "./a.py --wait 100ms --retry 200ms",
+                    "a.py --retry 200ms --wait=0.2s",
+                ],
+                ["a", "a"],
+            ),
             (["a 100", "a 200"], ["a", "a"]),
             (["bin/a-100", "bin/a-200"], ["a", "a"]),
             (["100ms/a", "200ms/a"], ["a", "a"]),
@@ -200,7 +262,10 @@ mod tests {
                 ["a --strategy hub -t 100", "a --strategy tree -t 200"],
                 ["a --strategy hub", "a --strategy tree"],
             ),
-            (["a -fanout 2", "a -fanout 4 -v"], ["a -fanout 2", "a -fanout 4 -v"]),
+            (
+                ["a -fanout 2", "a -fanout 4 -v"],
+                ["a -fanout 2", "a -fanout 4 -v"],
+            ),
             (["/go/3d/main", "/go/3e/main"], ["3d/main", "3e/main"]),
             (["tree", "star"], ["tree", "star"]),
             (["a.py", "a.js"], ["a.py", "a.js"]),
@@ -208,7 +273,11 @@ mod tests {
             let [one, other] = [(lines[0], 100), (lines[1], 200)].map(|(line, ms)| {
                 let mut words = line.split(' ').map(str::to_owned);
                 let run = RunSpec::without_settings(Node::Program(words.next().unwrap().into()));
-                RunSpec { args: words.collect(), batch_timeout: Some(Duration::from_millis(ms)), ..run }
+                RunSpec {
+                    args: words.collect(),
+                    batch_timeout: Some(Duration::from_millis(ms)),
+                    ..run
+                }
             });
             assert_eq!(designs(&[&one, &other]), expected, "{lines:?}");
         }
@@ -218,13 +287,21 @@ mod tests {
     fn a_constant_argument_is_not_the_timeout_while_another_number_varies() {
         let timeouts = |template: &str| {
             let run = |ms: &str| RunSpec {
-                args: template.replace("MS", ms).split(' ').map(str::to_owned).collect(),
+                args: template
+                    .replace("MS", ms)
+                    .split(' ')
+                    .map(str::to_owned)
+                    .collect(),
                 ..RunSpec::without_settings(Node::Bundled)
             };
             let (_, timeouts) = logged_timeouts(&[&run("100"), &run("200")])?;
             Some(timeouts.iter().map(Duration::as_millis).collect::<Vec<_>>())
         };
-        for template in ["-gossip-ms MS -timeout 5s", "--interval-us MS000", "--flushMs=MS"] {
+        for template in [
+            "-gossip-ms MS -timeout 5s",
+            "--interval-us MS000",
+            "--flushMs=MS",
+        ] {
             assert_eq!(timeouts(template), Some(vec![100, 200]), "{template}");
         }
         assert_eq!(timeouts("-gossip MS -timeout 5s"), None);

@@ -43,12 +43,22 @@ impl StoredRun {
         const FILES: [&str; 4] = [RESULTS_FILE, "history.edn", "jepsen.log", "settings.edn"];
         if !path.is_file() {
             let is_run = FILES.iter().any(|name| path.join(name).is_file());
-            return is_run.then(|| StoredRun { path: path.to_owned(), is_folder: true });
+            return is_run.then(|| StoredRun {
+                path: path.to_owned(),
+                is_folder: true,
+            });
         }
         if !FILES.iter().any(|name| path.ends_with(name)) {
-            return Some(StoredRun { path: path.to_owned(), is_folder: false });
+            return Some(StoredRun {
+                path: path.to_owned(),
+                is_folder: false,
+            });
         }
-        StoredRun::at(path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new(".")))
+        StoredRun::at(
+            path.parent()
+                .filter(|folder| *folder != Path::new(""))
+                .unwrap_or(Path::new(".")),
+        )
     }
 
     /// Lists the runs that `path` stands for: a run, or those of a store in order of time.
@@ -58,32 +68,53 @@ impl StoredRun {
                 Some(run) => vec![run],
                 None if depth == 0 => Vec::new(),
                 None => {
-                    let inner =
-                        listing::paths(path).into_iter().filter(|path| path.is_dir() && !is_link(path));
+                    let inner = listing::paths(path)
+                        .into_iter()
+                        .filter(|path| path.is_dir() && !is_link(path));
                     inner.flat_map(|folder| below(&folder, depth - 1)).collect()
                 }
             }
         }
         let store = path.join("store");
-        let mut runs = below(if store.is_dir() && StoredRun::at(path).is_none() { &store } else { path }, 2);
+        let mut runs = below(
+            if store.is_dir() && StoredRun::at(path).is_none() {
+                &store
+            } else {
+                path
+            },
+            2,
+        );
         runs.sort_by_cached_key(|run| (run.started_at(), run.path.clone()));
         runs
     }
 
     /// Returns the time in the name of the run's folder.
     fn started_at(&self) -> Option<Timestamp> {
-        let name = self.path.canonicalize().ok()?.file_name()?.to_str()?.replace('Z', "+0000");
+        let name = self
+            .path
+            .canonicalize()
+            .ok()?
+            .file_name()?
+            .to_str()?
+            .replace('Z', "+0000");
         Timestamp::strptime("%Y%m%dT%H%M%S%.f%z", name).ok()
     }
 
     /// Returns the folder `store` that contains the run, if one does.
     pub fn store(&self) -> Option<PathBuf> {
         let path = self.path.canonicalize().ok()?;
-        path.ancestors().take(3).find(|folder| folder.ends_with("store")).map(Path::to_owned)
+        path.ancestors()
+            .take(3)
+            .find(|folder| folder.ends_with("store"))
+            .map(Path::to_owned)
     }
 
     pub fn results(&self) -> PathBuf {
-        if self.is_folder { self.path.join(RESULTS_FILE) } else { self.path.clone() }
+        if self.is_folder {
+            self.path.join(RESULTS_FILE)
+        } else {
+            self.path.clone()
+        }
     }
 
     fn folder(&self) -> Option<&Path> {
@@ -96,8 +127,8 @@ impl StoredRun {
         let (bin, args, batcher_timeout) = invocation.node();
         let node = Node::Program(bin.unwrap_or_else(|| "node".into()));
         let settings = invocation.settings();
-        let Some(settings) =
-            settings.with_context(|| format!("cannot read the settings of {}", self.path.display()))?
+        let Some(settings) = settings
+            .with_context(|| format!("cannot read the settings of {}", self.path.display()))?
         else {
             let mut run = RunSpec::without_settings(node);
             run.settings.workload = self.workload().unwrap_or_default();
@@ -119,10 +150,15 @@ impl StoredRun {
             let results = results_edn::parse(&text::read(&self.results()).ok()?).ok()?;
             results.at(&[":workload", ":stable-count"])?;
             let has_adds = results.at(&[":stats", ":by-f", ":add"]).is_some();
-            Some(if has_adds { WorkloadKind::GSet } else { WorkloadKind::Broadcast })
+            Some(if has_adds {
+                WorkloadKind::GSet
+            } else {
+                WorkloadKind::Broadcast
+            })
         };
-        let from_history =
-            || history::file::workload_of(&text::read(&self.folder()?.join("history.edn")).ok()?, None);
+        let from_history = || {
+            history::file::workload_of(&text::read(&self.folder()?.join("history.edn")).ok()?, None)
+        };
         from_results().or_else(from_history)
     }
 
@@ -132,8 +168,12 @@ impl StoredRun {
     /// If nothing shows that the files are those of a run. A run that failed is no error.
     pub fn record(&self) -> anyhow::Result<RunRecord> {
         let run = self.spec()?;
-        let EngineResult { outcome, timer_p99, distribution, .. } =
-            stored::measure(&run, self.folder(), &self.results())?;
+        let EngineResult {
+            outcome,
+            timer_p99,
+            distribution,
+            ..
+        } = stored::measure(&run, self.folder(), &self.results())?;
         let log = self.path.join("jepsen.log").canonicalize();
         let measured = Measured {
             status: outcome.status(),
@@ -159,12 +199,19 @@ fn is_link(path: &Path) -> bool {
 /// Lists the runs of `paths`, each once.
 pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
     // A shell's `store/broadcast/*` includes the link.
-    let is_globbed =
-        |link: &PathBuf| is_link(link) && paths.iter().any(|it| !is_link(it) && it.parent() == link.parent());
+    let is_globbed = |link: &PathBuf| {
+        is_link(link)
+            && paths
+                .iter()
+                .any(|it| !is_link(it) && it.parent() == link.parent())
+    };
     let mut runs = Vec::new();
     for path in paths.iter().filter(|path| !is_globbed(path)) {
         let (found, shown) = (StoredRun::all_in(path), path.display());
-        ensure!(path.exists(), "{shown} does not exist; name a store, the folder of a run, or a results.edn");
+        ensure!(
+            path.exists(),
+            "{shown} does not exist; name a store, the folder of a run, or a results.edn"
+        );
         ensure!(
             !found.is_empty(),
             "{shown} has no runs; name a store, the folder of a run, or a results.edn"
@@ -193,8 +240,16 @@ pub fn set_timeouts(records: &mut [RunRecord], timeouts: &[Option<Duration>], la
 /// Writes the tables of a sweep into `folder`.
 pub fn write(folder: &Path, records: &[RunRecord]) -> anyhow::Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), ParameterColumns::default(), false, false)?;
-    if records.iter().any(|record| record.stable_distribution().is_some() || !record.causes().0.is_empty()) {
+    let (mut csv, _) = CsvFile::open(
+        &folder.join(CSV_FILE),
+        ParameterColumns::default(),
+        false,
+        false,
+    )?;
+    if records
+        .iter()
+        .any(|record| record.stable_distribution().is_some() || !record.causes().0.is_empty())
+    {
         LatencyFile::open(folder, ParameterColumns::default(), false)?.append(records)?;
     }
     csv.rewrite(records)

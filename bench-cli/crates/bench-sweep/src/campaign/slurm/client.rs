@@ -53,7 +53,10 @@ impl Task {
         let mut fields = line.split('|').map(str::trim);
         // For a plain job, some Slurm versions print no array ID, and others print the job's own ID.
         let [array, own] = [fields.next()?, fields.next()?].map(|field| field.parse::<u32>().ok());
-        Some(Task { job: array.filter(|&array| array != 0).or(own)?, state: fields.next()?.to_owned() })
+        Some(Task {
+            job: array.filter(|&array| array != 0).or(own)?,
+            state: fields.next()?.to_owned(),
+        })
     }
 
     /// Returns whether the task has ended, successfully or not.
@@ -80,13 +83,21 @@ pub fn submit(script: &Path, after: Option<&Submitted>) -> anyhow::Result<Submit
     let mut sbatch = Command::new(SBATCH);
     sbatch.arg("--parsable");
     if let Some(Submitted { job, cluster }) = after {
-        sbatch.args(cluster_option(cluster.as_deref())).arg(format!("--dependency=afterany:{job}"));
+        sbatch
+            .args(cluster_option(cluster.as_deref()))
+            .arg(format!("--dependency=afterany:{job}"));
     }
     let said = output(SBATCH, sbatch.arg(script))?;
     let (job, cluster) = said.trim().split_once(';').unwrap_or((said.trim(), ""));
     let cluster = Some(cluster.to_owned()).filter(|cluster| !cluster.is_empty());
-    let refused = |_| SlurmError { program: SBATCH, words: one_line(&said) };
-    Ok(Submitted { job: job.parse().map_err(refused)?, cluster })
+    let refused = |_| SlurmError {
+        program: SBATCH,
+        words: one_line(&said),
+    };
+    Ok(Submitted {
+        job: job.parse().map_err(refused)?,
+        cluster,
+    })
 }
 
 /// Returns the `--clusters` option, or `None` for the local cluster.
@@ -109,9 +120,21 @@ pub fn find_sbatch() -> anyhow::Result<()> {
 /// If `squeue` is missing or cannot reach the controller.
 pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
     const PROGRAM: &str = "squeue";
-    let jobs = jobs.iter().map(u32::to_string).collect::<Vec<_>>().join(",");
+    let jobs = jobs
+        .iter()
+        .map(u32::to_string)
+        .collect::<Vec<_>>()
+        .join(",");
     let mut squeue = Command::new(PROGRAM);
-    squeue.args(["--states=all", "--array", "--noheader", "--Format", FIELDS, "--jobs", &jobs]);
+    squeue.args([
+        "--states=all",
+        "--array",
+        "--noheader",
+        "--Format",
+        FIELDS,
+        "--jobs",
+        &jobs,
+    ]);
     squeue.args(cluster_option(cluster));
     match output(PROGRAM, &mut squeue) {
         Ok(said) => Ok(said.lines().filter_map(Task::parse).collect()),
@@ -124,8 +147,12 @@ pub fn tasks(jobs: &[u32], cluster: Option<&str>) -> anyhow::Result<Vec<Task>> {
 pub fn cancel(Submitted { job, cluster }: &Submitted) {
     const PROGRAM: &str = "scancel";
     let mut scancel = Command::new(PROGRAM);
-    if let Err(error) = output(PROGRAM, scancel.args(cluster_option(cluster.as_deref())).arg(job.to_string()))
-    {
+    if let Err(error) = output(
+        PROGRAM,
+        scancel
+            .args(cluster_option(cluster.as_deref()))
+            .arg(job.to_string()),
+    ) {
         log::warn!("cannot cancel job {job}: {error}");
     }
 }
@@ -137,7 +164,10 @@ const ENV_PREFIXES: [&[u8]; 4] = [b"SBATCH_", b"SQUEUE_", b"SCANCEL_", b"SLURM_C
 /// which could hide jobs or select others.
 fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String> {
     for (name, _) in env::vars_os() {
-        if ENV_PREFIXES.iter().any(|beginning| name.as_bytes().starts_with(beginning)) {
+        if ENV_PREFIXES
+            .iter()
+            .any(|beginning| name.as_bytes().starts_with(beginning))
+        {
             command.env_remove(name);
         }
     }
@@ -149,15 +179,29 @@ fn output(program: &'static str, command: &mut Command) -> anyhow::Result<String
              with --shard I/N"
         )
     })?;
-    log::debug!("{:?} has ended: {}", command.get_args().collect::<Vec<&OsStr>>(), output.status);
+    log::debug!(
+        "{:?} has ended: {}",
+        command.get_args().collect::<Vec<&OsStr>>(),
+        output.status
+    );
     let words = || one_line(&String::from_utf8_lossy(&output.stderr));
-    ensure!(output.status.success(), SlurmError { program, words: words() });
+    ensure!(
+        output.status.success(),
+        SlurmError {
+            program,
+            words: words()
+        }
+    );
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// Joins Slurm's error lines with semicolons, dropping prefixes such as `sbatch: error: `.
 fn one_line(text: &str) -> String {
-    let said = text.lines().map(|line| line.rsplit_once(" error: ").map_or(line, |(_, said)| said).trim());
+    let said = text.lines().map(|line| {
+        line.rsplit_once(" error: ")
+            .map_or(line, |(_, said)| said)
+            .trim()
+    });
     said.collect::<Vec<_>>().join("; ")
 }
 

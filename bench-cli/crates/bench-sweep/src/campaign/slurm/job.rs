@@ -45,7 +45,8 @@ impl SlurmJobs {
 
     /// Returns the `scancel` command that cancels both jobs.
     pub fn cancelling(&self) -> String {
-        let cluster = client::cluster_option(self.cluster.as_deref()).map(|option| format!("{option} "));
+        let cluster =
+            client::cluster_option(self.cluster.as_deref()).map(|option| format!("{option} "));
         format!("scancel {}{}", cluster.unwrap_or_default(), self.shown())
     }
 }
@@ -79,6 +80,9 @@ impl SlurmPaths<'_> {
     pub fn of_slurm(self) -> Vec<PathBuf> {
         let is_log = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "log");
         let logs = files_in(&self.slurm()).into_iter().filter(is_log);
-        [self.jobs(), self.array_script(), self.merge_script()].into_iter().chain(logs).collect()
+        [self.jobs(), self.array_script(), self.merge_script()]
+            .into_iter()
+            .chain(logs)
+            .collect()
     }
 }

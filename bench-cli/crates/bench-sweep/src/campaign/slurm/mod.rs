@@ -39,17 +39,21 @@ use crate::spec::{Names, SweepSpec};
 use crate::supervise::stop::Stop;
 
 /// The interval between polls of the shards' CSV files, as `(base interval, extra time per shard)`.
-const ROWS_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(1), Duration::from_millis(20));
+const ROWS_POLL_INTERVAL: (Duration, Duration) =
+    (Duration::from_secs(1), Duration::from_millis(20));
 /// The interval between `squeue` calls, as `(base interval, extra time per shard)`. The interval is long
 /// because every call loads the Slurm controller, which all users of the cluster share.
-const QUEUE_POLL_INTERVAL: (Duration, Duration) = (Duration::from_secs(4), Duration::from_millis(20));
+const QUEUE_POLL_INTERVAL: (Duration, Duration) =
+    (Duration::from_secs(4), Duration::from_millis(20));
 
 /// Returns the jobs of the sweep in `folder`, if any of their tasks is still queued or running.
 ///
 /// # Errors
 /// If the job file cannot be read, or `squeue` fails.
 pub fn active_jobs(folder: &Path) -> anyhow::Result<Option<SlurmJobs>> {
-    let Some(jobs) = SlurmJobs::read(folder)? else { return Ok(None) };
+    let Some(jobs) = SlurmJobs::read(folder)? else {
+        return Ok(None);
+    };
     let tasks = jobs.tasks()?;
     Ok(tasks.iter().any(|task| !task.is_over()).then_some(jobs))
 }
@@ -99,13 +103,28 @@ impl<'a> ClusterSweep<'a> {
         let mut remaining = Vec::new();
         let done = ended_runs(&records, existing == Existing::RetryFailed);
         for (shard, runs) in spec.shards(shards)? {
-            let left = runs.iter().filter(|run| !done.contains_key(&run.identity())).count();
+            let left = runs
+                .iter()
+                .filter(|run| !done.contains_key(&run.identity()))
+                .count();
             if left > 0 {
                 remaining.push((shard, left));
             }
         }
-        let build = if existing == Existing::Replace { Build::default() } else { folder::build_in(folder) };
-        Ok(ClusterSweep { folder, spec, build, shards, rows, known: records.len(), remaining })
+        let build = if existing == Existing::Replace {
+            Build::default()
+        } else {
+            folder::build_in(folder)
+        };
+        Ok(ClusterSweep {
+            folder,
+            spec,
+            build,
+            shards,
+            rows,
+            known: records.len(),
+            remaining,
+        })
     }
 
     /// Sets how the node was built, which is stored with the sweep.
@@ -127,19 +146,29 @@ impl<'a> ClusterSweep<'a> {
         folder::write_spec(self.folder, self.spec, &self.build, true, ledger.as_ref())?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
         replace_file(&layout.merge_script(), &scripts.merge())?;
-        let array = client::submit(&layout.array_script(), None).map_err(|error| explain(error, &layout))?;
+        let array = client::submit(&layout.array_script(), None)
+            .map_err(|error| explain(error, &layout))?;
         let merge = client::submit(&layout.merge_script(), Some(&array))
             .map_err(|error| explain(error, &layout))
             .inspect_err(|_| client::cancel(&array))?;
         let cluster = array.cluster.clone();
-        let jobs = SlurmJobs { shards: self.shards, array: array.job, merge: merge.job, cluster };
-        jobs.write(self.folder).inspect_err(|_| [&merge, &array].into_iter().for_each(client::cancel))?;
+        let jobs = SlurmJobs {
+            shards: self.shards,
+            array: array.job,
+            merge: merge.job,
+            cluster,
+        };
+        jobs.write(self.folder)
+            .inspect_err(|_| [&merge, &array].into_iter().for_each(client::cancel))?;
         Ok(jobs)
     }
 
     /// Returns the numbers of the unfinished shards.
     pub fn numbers(&self) -> Vec<u32> {
-        self.remaining.iter().map(|(shard, _)| shard.index()).collect()
+        self.remaining
+            .iter()
+            .map(|(shard, _)| shard.index())
+            .collect()
     }
 
     /// Reports progress to `observer` until the jobs end or a stop is requested. Returns whether the jobs
@@ -180,20 +209,24 @@ impl<'a> ClusterSweep<'a> {
                         let now = count_states(tasks.iter().filter(|task| task.job == jobs.array));
                         if now != states && !now.is_empty() {
                             let logs = SlurmPaths(self.folder).slurm();
-                            observer
-                                .on(Event::Noted(&format!("tasks: {now}; their logs: {}", logs.display())))?;
+                            observer.on(Event::Noted(&format!(
+                                "tasks: {now}; their logs: {}",
+                                logs.display()
+                            )))?;
                         }
                         states = now;
                     }
                     Err(error) => {
                         if answered {
-                            let text = format!("Slurm does not answer ({error:#}); its jobs keep running");
+                            let text =
+                                format!("Slurm does not answer ({error:#}); its jobs keep running");
                             observer.on(Event::Warned(&text))?;
                         }
                         answered = false;
                     }
                 }
-                queue_at = Instant::now() + QUEUE_POLL_INTERVAL.0 + QUEUE_POLL_INTERVAL.1 * self.shards;
+                queue_at =
+                    Instant::now() + QUEUE_POLL_INTERVAL.0 + QUEUE_POLL_INTERVAL.1 * self.shards;
             }
             // Tasks write their records before they end, so one last poll finds them all.
             if now >= rows_at || is_over {
@@ -215,13 +248,20 @@ impl<'a> ClusterSweep<'a> {
 fn count_states<'a>(tasks: impl Iterator<Item = &'a Task>) -> String {
     let mut counts = BTreeMap::new();
     tasks.for_each(|task| *counts.entry(task.state.to_lowercase()).or_insert(0) += 1);
-    counts.iter().map(|(state, count)| format!("{count} {state}")).collect::<Vec<_>>().join(", ")
+    counts
+        .iter()
+        .map(|(state, count)| format!("{count} {state}"))
+        .collect::<Vec<_>>()
+        .join(", ")
 }
 
 /// Fails if `folder` holds a sweep that is unsharded or has a different shard count.
 fn ensure_shard_count(folder: &Path, shards: u32) -> anyhow::Result<()> {
     if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|there| there.is_whole) {
-        bail!("{} has a sweep that was not made in shards; give another --out or --name", folder.display());
+        bail!(
+            "{} has a sweep that was not made in shards; give another --out or --name",
+            folder.display()
+        );
     }
     if let Some(jobs) = SlurmJobs::read(folder)?.filter(|jobs| jobs.shards != shards) {
         bail!(

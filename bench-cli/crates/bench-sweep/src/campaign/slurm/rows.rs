@@ -23,7 +23,10 @@ impl ShardRows {
     /// Creates a poller for the sweep in `folder`, without reading anything yet.
     pub(super) fn new(folder: &Path, shards: u32) -> ShardRows {
         let csv = |shard| shard_folder(folder, shard).join(CSV_FILE);
-        ShardRows { files: Shard::all(shards).map(|shard| (csv(shard), 0)).collect(), seen: HashSet::new() }
+        ShardRows {
+            files: Shard::all(shards).map(|shard| (csv(shard), 0)).collect(),
+            seen: HashSet::new(),
+        }
     }
 
     /// Returns the records added since the last call. Skips unreadable files: either a shard is still writing
@@ -31,13 +34,18 @@ impl ShardRows {
     pub(super) fn new_rows(&mut self) -> Vec<RunRecord> {
         let mut new = Vec::new();
         for (csv, length) in &mut self.files {
-            let Some(now) = length_of(csv).filter(|now| now != length) else { continue };
+            let Some(now) = length_of(csv).filter(|now| now != length) else {
+                continue;
+            };
             if let Ok(rows) = csv_file::read(csv) {
                 *length = now;
                 new.extend(rows.records);
             }
         }
-        new.retain(|record| self.seen.insert((record.run.identity(), record.measured.attempts)));
+        new.retain(|record| {
+            self.seen
+                .insert((record.run.identity(), record.measured.attempts))
+        });
         new
     }
 }

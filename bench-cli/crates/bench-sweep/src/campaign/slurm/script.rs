@@ -38,7 +38,11 @@ impl Scripts {
         );
         let _ = writeln!(text, "#SBATCH --array={}", ranges(numbers));
         let spec = self.folder.join(SPEC_FILE).display().to_string();
-        let words = [vec!["sweep".to_owned(), "--spec".to_owned(), spec], self.sweep_flags.clone()].concat();
+        let words = [
+            vec!["sweep".to_owned(), "--spec".to_owned(), spec],
+            self.sweep_flags.clone(),
+        ]
+        .concat();
         let _ = writeln!(
             text,
             "\nexec {} {} --out {} --shard \"$SLURM_ARRAY_TASK_ID/{}\"",
@@ -52,26 +56,51 @@ impl Scripts {
 
     /// Returns the script that merges the shards.
     pub fn merge(&self) -> String {
-        let mut text = self.head("Merges the shards after all tasks have ended.", "merge", "merge.log", None);
-        let words = [vec!["merge".to_owned(), self.folder.display().to_string()], self.merge_flags.clone()];
-        let _ = writeln!(text, "\nexec {} {}", shell::path(&self.program), shell::join(&words.concat()));
+        let mut text = self.head(
+            "Merges the shards after all tasks have ended.",
+            "merge",
+            "merge.log",
+            None,
+        );
+        let words = [
+            vec!["merge".to_owned(), self.folder.display().to_string()],
+            self.merge_flags.clone(),
+        ];
+        let _ = writeln!(
+            text,
+            "\nexec {} {}",
+            shell::path(&self.program),
+            shell::join(&words.concat())
+        );
         text
     }
 
     /// Returns the shebang and `#SBATCH` lines of a script. The user's options come last, so that they take
     /// precedence.
     fn head(&self, purpose: &str, job: &str, log: &str, more: Option<&str>) -> String {
-        let name = self.folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let name = self
+            .folder
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
         let mut text = format!("#!/bin/bash\n# Written by bench-cli sweep --on slurm. {purpose}\n");
         // Escape `%`, since Slurm expands patterns such as `%a` in the log path.
-        let logs = SlurmPaths(&self.folder).slurm().display().to_string().replace('%', "%%");
+        let logs = SlurmPaths(&self.folder)
+            .slurm()
+            .display()
+            .to_string()
+            .replace('%', "%%");
         let own = [
             format!("--job-name={job}-{name}"),
             format!("--chdir={}", self.working_directory.display()),
             format!("--output={logs}/{log}"),
             "--open-mode=append".to_owned(),
         ];
-        let own = own.into_iter().chain(more.map(str::to_owned)).map(|option| vec![option]);
+        let own = own
+            .into_iter()
+            .chain(more.map(str::to_owned))
+            .map(|option| vec![option]);
         for option in own.chain(self.options.iter().cloned()) {
             let _ = writeln!(text, "#SBATCH {}", shell::join(&option));
         }
@@ -103,10 +132,12 @@ pub fn defaults(variable: impl Fn(&str) -> Option<String>) -> Vec<Vec<String>> {
         ("SBATCH_CONSTRAINT", "constraint"),
         ("SBATCH_TIMELIMIT", "time"),
     ];
-    let chosen = OPTIONS
-        .iter()
-        .filter_map(|(name, option)| Some((option, variable(name).filter(|value| !value.is_empty())?)));
-    chosen.map(|(option, value)| vec![format!("--{option}={value}")]).collect()
+    let chosen = OPTIONS.iter().filter_map(|(name, option)| {
+        Some((option, variable(name).filter(|value| !value.is_empty())?))
+    });
+    chosen
+        .map(|(option, value)| vec![format!("--{option}={value}")])
+        .collect()
 }
 
 /// Splits the value of `--sbatch` into options. Each is a word that starts with a hyphen, followed by its
@@ -115,16 +146,23 @@ pub fn defaults(variable: impl Fn(&str) -> Option<String>) -> Vec<Vec<String>> {
 /// # Errors
 /// If the quotes are not closed, the first word is not an option, or an option is one that the sweep sets.
 pub fn options(text: &str) -> Result<Vec<Vec<String>>, String> {
-    const OWN: [(&str, &str); 4] =
-        [("--array", "-a"), ("--dependency", "-d"), ("--output", "-o"), ("--chdir", "-D")];
-    let words = shlex::split(text).ok_or_else(|| format!("{text:?} has a quote that is not closed"))?;
+    const OWN: [(&str, &str); 4] = [
+        ("--array", "-a"),
+        ("--dependency", "-d"),
+        ("--output", "-o"),
+        ("--chdir", "-D"),
+    ];
+    let words =
+        shlex::split(text).ok_or_else(|| format!("{text:?} has a quote that is not closed"))?;
     let mut options: Vec<Vec<String>> = Vec::new();
     for word in words {
         match options.last_mut() {
             _ if word.starts_with('-') => options.push(vec![word]),
             Some(option) => option.push(word),
             None => {
-                return Err(format!("{word:?} is not an option; use --NAME=VALUE, such as --time=2:00:00"));
+                return Err(format!(
+                    "{word:?} is not an option; use --NAME=VALUE, such as --time=2:00:00"
+                ));
             }
         }
     }
@@ -133,7 +171,9 @@ pub fn options(text: &str) -> Result<Vec<Vec<String>>, String> {
         true => long.starts_with(word.split('=').next().unwrap_or(word)),
         false => word.starts_with(short),
     };
-    let own = options.iter().find_map(|option| OWN.iter().find(|own| is_own(&option[0], own)));
+    let own = options
+        .iter()
+        .find_map(|option| OWN.iter().find(|own| is_own(&option[0], own)));
     match own {
         Some((long, _)) => Err(format!("the sweep sets {long} itself; leave it out")),
         None => Ok(options),
@@ -172,7 +212,11 @@ mod tests {
              exec /opt/bench-cli sweep --spec '/data/my 5% sweep/sweep.toml' --keep failed --out '/data/my 5% sweep' --shard \
              \"$SLURM_ARRAY_TASK_ID/16\"\n"
         );
-        assert!(scripts.merge().ends_with("\nexec /opt/bench-cli merge '/data/my 5% sweep'\n"));
+        assert!(
+            scripts
+                .merge()
+                .ends_with("\nexec /opt/bench-cli merge '/data/my 5% sweep'\n")
+        );
     }
 
     #[test]
@@ -184,10 +228,17 @@ mod tests {
             ("--chd=/x", "--chdir"),
             ("-o/x", "--output"),
         ] {
-            assert_eq!(options(own).unwrap_err(), format!("the sweep sets {name} itself; leave it out"));
+            assert_eq!(
+                options(own).unwrap_err(),
+                format!("the sweep sets {name} itself; leave it out")
+            );
         }
         assert!(options("--deadline=now+1hour --oversubscribe -A me --no-requeue").is_ok());
-        assert!(options("short").unwrap_err().contains("\"short\" is not an option"));
+        assert!(
+            options("short")
+                .unwrap_err()
+                .contains("\"short\" is not an option")
+        );
         assert!(options("--comment='a").unwrap_err().contains("not closed"));
         assert_eq!(options("").unwrap(), Vec::<Vec<String>>::new());
     }

@@ -24,13 +24,18 @@ pub struct PreflightError {
 }
 
 fn shown(findings: &[Finding]) -> String {
-    findings.iter().map(Finding::to_string).collect::<Vec<_>>().join("\n")
+    findings
+        .iter()
+        .map(Finding::to_string)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Fails with a [`UsageError`] if a setting would have no effect, or the engine cannot run the node as
 /// specified.
 pub fn ensure_runnable(spec: &SweepSpec) -> anyhow::Result<()> {
-    spec.refuse_idle_settings().map_err(|error| UsageError::caused_by(&error))?;
+    spec.refuse_idle_settings()
+        .map_err(|error| UsageError::caused_by(&error))?;
     if spec.backend() != Backend::InProcess {
         return Ok(());
     }
@@ -56,7 +61,9 @@ fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
         subject: format!("--param {name}"),
         severity: Severity::Note,
         text: format!("its list has words, so {text} is a word, too, and {name} cannot be an axis"),
-        remedy: Some(format!("give only durations, if {{{name}_ms}} or an axis is needed")),
+        remedy: Some(format!(
+            "give only durations, if {{{name}_ms}} or an axis is needed"
+        )),
     })
 }
 
@@ -70,12 +77,22 @@ pub(super) async fn check(
     engine: &Engine,
     options: &Options,
 ) -> anyhow::Result<Vec<Finding>> {
-    let refused = runs.iter().find_map(|run| ensure_valid_settings(&run.settings).err());
-    let refused = refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
+    let refused = runs
+        .iter()
+        .find_map(|run| ensure_valid_settings(&run.settings).err());
+    let refused =
+        refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
     let mut others = "";
-    let mut findings: Vec<Finding> = refused.into_iter().chain(spec.grid.users().filter_map(mixed)).collect();
+    let mut findings: Vec<Finding> = refused
+        .into_iter()
+        .chain(spec.grid.users().filter_map(mixed))
+        .collect();
     let is_traced = spec.backend() == Backend::Runner(ClockKind::Simulated);
-    if !is_traced && runs.iter().any(|run| run.settings.nemesis.faults.has_power_loss()) {
+    if !is_traced
+        && runs
+            .iter()
+            .any(|run| run.settings.nemesis.faults.has_power_loss())
+    {
         let problem = "power loss needs a program in simulated time".to_owned();
         findings.push(Finding::fault(
             "--nemesis power",
@@ -92,7 +109,10 @@ pub(super) async fn check(
         } else {
             options.jobs_of(engine, &spec.node).most.get()
         };
-        let faults = Faults::of(runs.iter().flat_map(|run| run.settings.nemesis.faults.kinds()));
+        let faults = Faults::of(
+            runs.iter()
+                .flat_map(|run| run.settings.nemesis.faults.kinds()),
+        );
         findings.extend(maelstrom::lacks(&launcher, faults));
         if findings[own..].iter().any(Finding::is_fault) {
             others = "--engine embedded needs neither Maelstrom nor its dependencies; ";
@@ -107,7 +127,8 @@ pub(super) async fn check(
         preflight::node::suggest_format(&mut started, spec, &options.programs).await;
         findings.push(started);
     }
-    let (faults, mut notes): (Vec<Finding>, Vec<Finding>) = findings.into_iter().partition(Finding::is_fault);
+    let (faults, mut notes): (Vec<Finding>, Vec<Finding>) =
+        findings.into_iter().partition(Finding::is_fault);
     ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
     Ok(notes)

@@ -27,7 +27,11 @@ pub fn read(directory: &Path) -> anyhow::Result<Option<SweepSpec>> {
 /// As [`SweepSpec::runs`].
 pub fn missing_runs(spec: &SweepSpec, records: &[RunRecord]) -> anyhow::Result<usize> {
     let ended = resume::ended_runs(records, false);
-    Ok(spec.runs()?.iter().filter(|run| !ended.contains_key(&run.identity())).count())
+    Ok(spec
+        .runs()?
+        .iter()
+        .filter(|run| !ended.contains_key(&run.identity()))
+        .count())
 }
 
 /// Counts the runs of a sweep that lacks some of those that were asked for.
@@ -41,7 +45,10 @@ pub(crate) fn unfinished(
         return Ok(None);
     }
     let done = spec.run_count() - missing_runs(spec, records)?;
-    Ok(Some(RunCount { done, planned: done + missing }))
+    Ok(Some(RunCount {
+        done,
+        planned: done + missing,
+    }))
 }
 
 /// Returns the extension after a command that asks for `wanted`. It includes the previous request if that is
@@ -56,14 +63,17 @@ pub(super) fn after(
         return Ok(None);
     }
     let asked = match read(directory)?.or(folder::spec_in(directory)?) {
-        Some(previous) if missing_runs(&previous, records)? > 0 => resume::covering(&previous, wanted),
+        Some(previous) if missing_runs(&previous, records)? > 0 => {
+            resume::covering(&previous, wanted)
+        }
         _ => wanted,
     };
     Ok(Some(asked).filter(is_part))
 }
 
 pub(super) fn write(directory: &Path, extension: &SweepSpec) -> anyhow::Result<()> {
-    let heading = "# The runs with which this sweep was last extended; sweep.toml has all its values.";
+    let heading =
+        "# The runs with which this sweep was last extended; sweep.toml has all its values.";
     let text = format!("{heading}\n{}", SpecFile::from(extension).to_toml()?);
     folder::replace_file(&directory.join(EXTENSION_FILE), &text)
 }

@@ -64,7 +64,11 @@ pub const COPY_FOLDER: &str = "node-copy";
 
 /// Returns the path of a sweep's CSV, given either the sweep's folder or the CSV itself.
 pub fn csv_of(path: &Path) -> PathBuf {
-    if path.is_dir() { path.join(CSV_FILE) } else { path.to_owned() }
+    if path.is_dir() {
+        path.join(CSV_FILE)
+    } else {
+        path.to_owned()
+    }
 }
 
 /// Lists the `check-N` folders of the search in `directory`.
@@ -118,13 +122,27 @@ impl StoredSweep {
             "{} does not exist; name the folder of a sweep or its {CSV_FILE}",
             path.display()
         );
-        ensure!(csv.exists(), "{} has no {CSV_FILE}; name the folder of a sweep", path.display());
-        if csv.with_file_name(SPEC_FILE).exists() && !csv.metadata().is_ok_and(|file| file.len() > 0) {
+        ensure!(
+            csv.exists(),
+            "{} has no {CSV_FILE}; name the folder of a sweep",
+            path.display()
+        );
+        if csv.with_file_name(SPEC_FILE).exists()
+            && !csv.metadata().is_ok_and(|file| file.len() > 0)
+        {
             return Err(without_rows(
-                &Path::new(".").join(&csv).with_file_name("").components().collect::<PathBuf>(),
+                &Path::new(".")
+                    .join(&csv)
+                    .with_file_name("")
+                    .components()
+                    .collect::<PathBuf>(),
             ));
         }
-        let Rows { mut records, torn_line, .. } = csv_file::read(&csv)?;
+        let Rows {
+            mut records,
+            torn_line,
+            ..
+        } = csv_file::read(&csv)?;
         // `sweep.toml` describes only `sweep.csv`, not other CSVs in the same folder.
         let spec = match csv.file_name() {
             Some(name) if name == CSV_FILE => spec_in(csv.parent().unwrap_or(Path::new(".")))?,
@@ -133,7 +151,13 @@ impl StoredSweep {
         if let Some(spec) = &spec {
             label(&mut records, spec);
         }
-        Ok(StoredSweep { csv, records, spec, torn_line, unread_latencies: 0 })
+        Ok(StoredSweep {
+            csv,
+            records,
+            spec,
+            torn_line,
+            unread_latencies: 0,
+        })
     }
 
     /// Returns warnings about a truncated last line, duplicate rows and unreadable latencies or routes.
@@ -147,9 +171,19 @@ impl StoredSweep {
         let mut seen = HashSet::new();
         // Real Maelstrom takes no seed, so only the start time tells its runs apart.
         let key = |record: &'_ RunRecord| {
-            (record.run.clone(), record.measured.started_at.filter(|_| record.run.seed.is_none()))
+            (
+                record.run.clone(),
+                record
+                    .measured
+                    .started_at
+                    .filter(|_| record.run.seed.is_none()),
+            )
         };
-        let repeated = self.records.iter().filter(|record| !seen.insert(key(record))).count();
+        let repeated = self
+            .records
+            .iter()
+            .filter(|record| !seen.insert(key(record)))
+            .count();
         let repeated = (repeated > 0).then(|| {
             format!(
                 "{} of {csv} {} the settings and the seed of an earlier one, and count twice; remove them",
@@ -159,7 +193,10 @@ impl StoredSweep {
         });
         let unread = (self.unread_latencies > 0)
             .then(|| distribution::warnings(&self.csv.with_file_name(""), &self.records));
-        torn.into_iter().chain(repeated).chain(unread.into_iter().flatten()).collect()
+        torn.into_iter()
+            .chain(repeated)
+            .chain(unread.into_iter().flatten())
+            .collect()
     }
 }
 
@@ -172,18 +209,29 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
     let mut others = foreign_files(folder);
     others.extend(answer::removal::foreign_files(folder));
     for part in parts {
-        if [CSV_FILE, SPEC_FILE, ORIGIN_FILE].iter().any(|name| part.join(name).is_file()) {
+        if [CSV_FILE, SPEC_FILE, ORIGIN_FILE]
+            .iter()
+            .any(|name| part.join(name).is_file())
+        {
             others.extend(foreign_files_of_part(part));
         } else {
             others.push(part.clone());
         }
     }
     others.sort();
-    let shown: Vec<String> = others.iter().take(5).map(|file| format!("\n  {}", file.display())).collect();
+    let shown: Vec<String> = others
+        .iter()
+        .take(5)
+        .map(|file| format!("\n  {}", file.display()))
+        .collect();
     ensure!(
         others.is_empty(),
         "{} in the way that no sweep wrote:{}\nMove {}, or give another --out or --name",
-        if others.len() == 1 { "a file is".to_owned() } else { format!("{} files are", others.len()) },
+        if others.len() == 1 {
+            "a file is".to_owned()
+        } else {
+            format!("{} files are", others.len())
+        },
         shown.concat(),
         if others.len() == 1 { "it" } else { "them" }
     );
@@ -193,7 +241,11 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
 /// Lists the files that no sweep wrote in `part`, a subfolder with a sweep of its own and without reports.
 pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
     let mut others = foreign_files(part);
-    others.extend(files_in(part).into_iter().filter(|file| !is_named_like_ours(file)));
+    others.extend(
+        files_in(part)
+            .into_iter()
+            .filter(|file| !is_named_like_ours(file)),
+    );
     others
 }
 
@@ -230,7 +282,11 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
     let mut others: Vec<PathBuf> = Vec::new();
     for run in files_in(&folder.join(RUNS_FOLDER)) {
         match fs::metadata(run.join(LOG_FILE)).and_then(|log| log.modified()) {
-            Ok(ended) => others.extend(files_in(&run).into_iter().filter(|file| is_added(file, ended))),
+            Ok(ended) => others.extend(
+                files_in(&run)
+                    .into_iter()
+                    .filter(|file| is_added(file, ended)),
+            ),
             Err(_) if files_in(&run).is_empty() && run.is_dir() => {}
             Err(_) => others.push(run),
         }
@@ -250,10 +306,16 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
 /// count, since the node may have written them.
 fn is_added(file: &Path, ended: SystemTime) -> bool {
     const SLACK: Duration = Duration::from_secs(60);
-    let is_known = file
-        .file_name()
-        .is_some_and(|name| [LOG_FILE, DATA_FOLDER, STORE_FOLDER].iter().any(|own| name == *own));
-    !is_known && file.symlink_metadata().and_then(|file| file.modified()).is_ok_and(|at| at > ended + SLACK)
+    let is_known = file.file_name().is_some_and(|name| {
+        [LOG_FILE, DATA_FOLDER, STORE_FOLDER]
+            .iter()
+            .any(|own| name == *own)
+    });
+    !is_known
+        && file
+            .symlink_metadata()
+            .and_then(|file| file.modified())
+            .is_ok_and(|at| at > ended + SLACK)
 }
 
 /// Reads the side tables in `folder`, and attaches their rows to `records`. Returns the number of unreadable lines.
@@ -274,10 +336,9 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
 /// under another name come from several sweeps, so then all keep their names.
 pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     let mut labels = HashMap::new();
-    if records
-        .iter()
-        .any(|RunRecord { run, .. }| *labels.entry(run.identity()).or_insert(&run.label) != &run.label)
-    {
+    if records.iter().any(|RunRecord { run, .. }| {
+        *labels.entry(run.identity()).or_insert(&run.label) != &run.label
+    }) {
         return;
     }
     for record in records {
@@ -292,33 +353,55 @@ pub(super) fn ignored() -> String {
 
 #[doc(hidden)]
 pub fn has_rows(folder: &Path) -> bool {
-    folder.join(CSV_FILE).metadata().is_ok_and(|csv| csv.len() > 0)
+    folder
+        .join(CSV_FILE)
+        .metadata()
+        .is_ok_and(|csv| csv.len() > 0)
 }
 
 /// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
 #[doc(hidden)]
 pub fn free_folder_beside(folder: &Path) -> PathBuf {
-    let name = folder.file_name().map_or("sweep".into(), |name| name.to_string_lossy());
+    let name = folder
+        .file_name()
+        .map_or("sweep".into(), |name| name.to_string_lossy());
     let mut folders = (2_u32..).map(|number| folder.with_file_name(format!("{name}-{number}")));
-    folders.find(|folder| !folder.exists()).expect("some number is free")
+    folders
+        .find(|folder| !folder.exists())
+        .expect("some number is free")
 }
 
 /// Reads the records in `folder`. A sweep that was stopped before its first run ended has none.
 pub(crate) fn records_in(folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
-    Ok(if has_rows(folder) { StoredSweep::read(folder)?.records } else { Vec::new() })
+    Ok(if has_rows(folder) {
+        StoredSweep::read(folder)?.records
+    } else {
+        Vec::new()
+    })
 }
 
 /// Says why the sweep in `folder` has no row, and how to get some.
 fn without_rows(folder: &Path) -> anyhow::Error {
     let name = shell::path(folder);
-    let runs = SweepRuns::read_so_far(folder).unwrap_or_default().with_changed_files(folder);
+    let runs = SweepRuns::read_so_far(folder)
+        .unwrap_or_default()
+        .with_changed_files(folder);
     if runs.or_simulated().gaps.abridged == Some(Abridged::Storm) {
-        let at_least = runs.or_simulated().storm().and_then(RunRecord::min_msgs_per_op);
-        let figure =
-            at_least.map(|at_least| format!(": at least {} msgs/op", at_least.floor())).unwrap_or_default();
-        return anyhow::anyhow!("{name} has no whole run, since its node sent far too many messages{figure}");
+        let at_least = runs
+            .or_simulated()
+            .storm()
+            .and_then(RunRecord::min_msgs_per_op);
+        let figure = at_least
+            .map(|at_least| format!(": at least {} msgs/op", at_least.floor()))
+            .unwrap_or_default();
+        return anyhow::anyhow!(
+            "{name} has no whole run, since its node sent far too many messages{figure}"
+        );
     }
-    let simulated = runs.simulated.as_ref().filter(|simulated| !simulated.grid().is_empty());
+    let simulated = runs
+        .simulated
+        .as_ref()
+        .filter(|simulated| !simulated.grid().is_empty());
     let simulated = simulated.map(|_| {
         format!(
             "\nFor its runs in simulated time: bench-cli plot {} -o simulated.svg",
@@ -332,7 +415,11 @@ fn without_rows(folder: &Path) -> anyhow::Error {
             "{name} is unfinished, and has no full run; its node has changed since ({files}){simulated}"
         );
     }
-    let flag = if runs.freedom.is_some_and(|freedom| freedom.skips_rest) { " --answer-only" } else { "" };
+    let flag = if runs.freedom.is_some_and(|freedom| freedom.skips_rest) {
+        " --answer-only"
+    } else {
+        ""
+    };
     anyhow::anyhow!(
         "{name} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {name} --out {name}{flag}{simulated}"
     )
@@ -359,7 +446,11 @@ pub fn description_in(folder: &Path) -> anyhow::Result<Option<Description>> {
 /// Returns how the node of the sweep in `folder` was built, as far as that is stored.
 #[doc(hidden)]
 pub fn build_in(folder: &Path) -> Build {
-    description_in(folder).ok().flatten().unwrap_or_default().build
+    description_in(folder)
+        .ok()
+        .flatten()
+        .unwrap_or_default()
+        .build
 }
 
 #[derive(Serialize, Deserialize)]
@@ -379,7 +470,10 @@ pub(super) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()>
     if maelstrom_in(folder).as_ref() == Some(&path) {
         return Ok(());
     }
-    replace_file(&folder.join(MAELSTROM_FILE), &toml::to_string(&MaelstromFile { path })?)
+    replace_file(
+        &folder.join(MAELSTROM_FILE),
+        &toml::to_string(&MaelstromFile { path })?,
+    )
 }
 
 /// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.
@@ -389,7 +483,8 @@ pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
     }
     // A stored spec is complete, so the default engine and seed are never used.
     let spec = SpecFile::read(path)?.resolve(EngineKind::Embedded, 0);
-    spec.map(Some).with_context(|| format!("{} does not describe a sweep", path.display()))
+    spec.map(Some)
+        .with_context(|| format!("{} does not describe a sweep", path.display()))
 }
 
 /// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
@@ -416,7 +511,11 @@ pub(crate) fn write_spec(
         date => format!("start_date = \"{date}\"\n"),
     };
     let ledger = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
-    let text = format!("{heading}\n{date}{}{}{ledger}", SpecFile::from(spec).to_toml()?, build.to_toml()?);
+    let text = format!(
+        "{heading}\n{date}{}{}{ledger}",
+        SpecFile::from(spec).to_toml()?,
+        build.to_toml()?
+    );
     // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
     if fs::read_to_string(&path).is_ok_and(|there| there == text) {
         return Ok(());
@@ -431,7 +530,8 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Opti
         text => text.map_err(anyhow::Error::from),
     };
     let read = text.and_then(|text| Ok(toml::from_str(&text)?));
-    read.map(Some).with_context(|| format!("{} cannot be read", path.display()))
+    read.map(Some)
+        .with_context(|| format!("{} cannot be read", path.display()))
 }
 
 /// Replaces a file atomically, by writing a temporary file and renaming it.

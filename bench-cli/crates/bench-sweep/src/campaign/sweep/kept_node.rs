@@ -72,18 +72,31 @@ impl Stamp {
     /// Returns `None` if any of the files does not exist.
     fn read(files: &[&Path]) -> Option<Stamp> {
         let of = |file: Metadata| {
-            let (device, number, length) = (file.dev() as i64, file.ino() as i64, file.len() as i64);
+            let (device, number, length) =
+                (file.dev() as i64, file.ino() as i64, file.len() as i64);
             let (modified, changed) = (file.mtime(), file.ctime());
-            [device, number, length, modified, file.mtime_nsec(), changed, file.ctime_nsec()]
+            [
+                device,
+                number,
+                length,
+                modified,
+                file.mtime_nsec(),
+                changed,
+                file.ctime_nsec(),
+            ]
         };
-        files.iter().map(|path| fs::metadata(path).ok().map(of)).collect::<Option<_>>().map(Stamp)
+        files
+            .iter()
+            .map(|path| fs::metadata(path).ok().map(of))
+            .collect::<Option<_>>()
+            .map(Stamp)
     }
 }
 
 /// Prefixes of the file names of known interpreters.
 const INTERPRETERS: [&str; 14] = [
-    "python", "pypy", "java", "node", "ruby", "perl", "php", "sh", "bash", "dotnet", "deno", "bun", "lua",
-    "elixir",
+    "python", "pypy", "java", "node", "ruby", "perl", "php", "sh", "bash", "dotnet", "deno", "bun",
+    "lua", "elixir",
 ];
 
 /// Returns the script that a node runs, if its program is an interpreter on `PATH`. Only absolute arguments
@@ -91,8 +104,15 @@ const INTERPRETERS: [&str; 14] = [
 pub(super) fn script(node: &NodeCommand) -> Option<PathBuf> {
     let name = node.bin.file_name()?.to_str()?;
     let is_interpreter = INTERPRETERS.iter().any(|own| name.starts_with(own));
-    let mut files = node.args.iter().map(Path::new).filter(|path| path.is_absolute() && path.is_file());
-    files.next().filter(|_| is_interpreter && on_path(name).as_ref() == Some(&node.bin)).map(Path::to_owned)
+    let mut files = node
+        .args
+        .iter()
+        .map(Path::new)
+        .filter(|path| path.is_absolute() && path.is_file());
+    files
+        .next()
+        .filter(|_| is_interpreter && on_path(name).as_ref() == Some(&node.bin))
+        .map(Path::to_owned)
 }
 
 /// The program that a run is to start.
@@ -107,7 +127,11 @@ impl KeptNode {
     /// Creates the state for a node that `build` has made. Each sweep stores `build` in its `sweep.toml`.
     #[doc(hidden)]
     pub fn new(build: Build, source: Option<Source>) -> KeptNode {
-        KeptNode { build: Some(build), source: source.map(Arc::new), ..KeptNode::default() }
+        KeptNode {
+            build: Some(build),
+            source: source.map(Arc::new),
+            ..KeptNode::default()
+        }
     }
 
     /// Creates the state for `node` as a sweep has stored it.
@@ -118,8 +142,12 @@ impl KeptNode {
         };
         let recipe = build.recipe(path).expect("it has a source");
         // A stored command is shown before it runs.
-        let mut source =
-            Source::open(recipe, Purpose::default(), Profile::Release, recipe.command.is_none())?;
+        let mut source = Source::open(
+            recipe,
+            Purpose::default(),
+            Profile::Release,
+            recipe.command.is_none(),
+        )?;
         source.select(&[], &table.vary)?;
         Ok(KeptNode::new(build, Some(source)))
     }
@@ -128,7 +156,10 @@ impl KeptNode {
     pub(super) fn for_other_folder(&self, start_date: StartDate) -> KeptNode {
         let kept = self.source().map(|_| self.clone()).unwrap_or_default();
         KeptNode {
-            build: Some(Build { start_date: Some(start_date), ..kept.build.unwrap_or_default() }),
+            build: Some(Build {
+                start_date: Some(start_date),
+                ..kept.build.unwrap_or_default()
+            }),
             ..kept
         }
     }
@@ -141,15 +172,24 @@ impl KeptNode {
     /// Returns the timeouts for a forecast with a batcher, if the node's source has no batch timeout.
     #[doc(hidden)]
     pub fn batcher_timeouts(&self) -> Option<&ValueList> {
-        self.build.as_ref()?.source.as_ref()?.batcher_timeouts.as_ref()
+        self.build
+            .as_ref()?
+            .source
+            .as_ref()?
+            .batcher_timeouts
+            .as_ref()
     }
 
     /// Returns `spec` with a batcher in front of its node, if the node has a source and no other parameter than a timer.
-    pub(crate) fn spec_behind_batcher(&self, spec: &SweepSpec) -> anyhow::Result<Option<SweepSpec>> {
+    pub(crate) fn spec_behind_batcher(
+        &self,
+        spec: &SweepSpec,
+    ) -> anyhow::Result<Option<SweepSpec>> {
         if let Some(timeouts) = self.batcher_timeouts() {
             return spec.behind_batcher(timeouts).map(Some);
         }
-        let (Some(source), Some(build), Node::Program(path)) = (self.source(), &self.build, &spec.node)
+        let (Some(source), Some(build), Node::Program(path)) =
+            (self.source(), &self.build, &spec.node)
         else {
             return Ok(None);
         };
@@ -157,10 +197,16 @@ impl KeptNode {
         if varied.is_empty() || spec.has_batcher() || spec.grid.users().next().is_some() {
             return Ok(None);
         }
-        varied.iter_mut().for_each(|vary| TIMER.clone_into(&mut vary.parameter));
+        varied
+            .iter_mut()
+            .for_each(|vary| TIMER.clone_into(&mut vary.parameter));
         let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))?;
-        batched.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
-        batched.env.extend(build.recipe(path).map(|recipe| recipe.variable(&varied)));
+        batched
+            .env
+            .retain(|variable| variable.name() != SOURCE_VARIABLE);
+        batched
+            .env
+            .extend(build.recipe(path).map(|recipe| recipe.variable(&varied)));
         Ok(Some(batched))
     }
 
@@ -168,9 +214,15 @@ impl KeptNode {
     pub(crate) fn behind_batcher(mut self) -> KeptNode {
         if let Some(source) = self.build.as_mut().and_then(|build| build.source.as_mut()) {
             source.batcher_timeouts = None;
-            source.vary.iter_mut().for_each(|anchor| TIMER.clone_into(&mut anchor.parameter));
+            source
+                .vary
+                .iter_mut()
+                .for_each(|anchor| TIMER.clone_into(&mut anchor.parameter));
         }
-        KeptNode { is_behind_batcher: true, ..self }
+        KeptNode {
+            is_behind_batcher: true,
+            ..self
+        }
     }
 
     /// Returns the values that `run` gives the varied constants.
@@ -179,28 +231,46 @@ impl KeptNode {
             return run.values();
         }
         let timer = run.parameters.iter().filter(|(name, _)| name == TIMER);
-        timer.map(|(_, value)| (BATCH_TIMEOUT.to_owned(), value.clone())).collect()
+        timer
+            .map(|(_, value)| (BATCH_TIMEOUT.to_owned(), value.clone()))
+            .collect()
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
     pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
-        self.build.as_ref().map(Build::own_values).unwrap_or_default()
+        self.build
+            .as_ref()
+            .map(Build::own_values)
+            .unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, after [`KeptNode::build`].
     #[doc(hidden)]
     pub fn command(&self, programs: &Programs, run: &RunSpec) -> anyhow::Result<NodeCommand> {
         let command = programs.unchecked_node_command(run)?;
-        let program = self.source().map(|source| source.program(&self.values_of(run))).transpose()?;
-        Ok(NodeCommand { bin: program.unwrap_or(command.bin), ..command })
+        let program = self
+            .source()
+            .map(|source| source.program(&self.values_of(run)))
+            .transpose()?;
+        Ok(NodeCommand {
+            bin: program.unwrap_or(command.bin),
+            ..command
+        })
     }
 
     /// Builds the programs of `runs`, if they come from source code.
     #[doc(hidden)]
     pub fn build(&self, runs: &[RunSpec]) -> anyhow::Result<()> {
-        self.source().filter(|_| !runs.is_empty()).map_or(Ok(()), |source| {
-            source.build(&runs.iter().map(|run| self.values_of(run)).collect::<Vec<_>>())
-        })
+        self.source()
+            .filter(|_| !runs.is_empty())
+            .map_or(Ok(()), |source| {
+                source.build(
+                    &runs
+                        .iter()
+                        .map(|run| self.values_of(run))
+                        .collect::<Vec<_>>(),
+                )
+            })
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Kept>> {
@@ -219,8 +289,12 @@ impl KeptNode {
             let files = files(&program, script.as_deref());
             let (seen, build) = (Stamp::read(&files), digest(&files)?);
             // A failed copy is not fatal: the sweep works as long as the node is not rebuilt.
-            let copy = if script.is_some() { Ok(None) } else { copy(&program, &folder.join(COPY_FOLDER)) }
-                .inspect_err(|error| log::warn!("cannot copy {}: {error}", program.display()));
+            let copy = if script.is_some() {
+                Ok(None)
+            } else {
+                copy(&program, &folder.join(COPY_FOLDER))
+            }
+            .inspect_err(|error| log::warn!("cannot copy {}: {error}", program.display()));
             *kept = Some(Kept {
                 program,
                 script,
@@ -243,16 +317,26 @@ impl KeptNode {
     pub(super) fn current(&self, program: &Path, run: Option<usize>) -> anyhow::Result<Current> {
         let mut kept = self.lock();
         let Some(kept) = kept.as_mut().filter(|kept| kept.program == program) else {
-            return Ok(Current { program: program.to_owned(), is_first_copy: false });
+            return Ok(Current {
+                program: program.to_owned(),
+                is_first_copy: false,
+            });
         };
         if !kept.is_replaced && kept.is_same() {
             kept.began.extend(run.zip(kept.seen.clone()));
-            return Ok(Current { program: program.to_owned(), is_first_copy: false });
+            return Ok(Current {
+                program: program.to_owned(),
+                is_first_copy: false,
+            });
         }
         kept.is_replaced = true;
-        let is_first_copy = run.is_some() && !std::mem::replace(&mut kept.has_warned, run.is_some());
+        let is_first_copy =
+            run.is_some() && !std::mem::replace(&mut kept.has_warned, run.is_some());
         match &kept.copy {
-            Some(copy) => Ok(Current { program: copy.clone(), is_first_copy }),
+            Some(copy) => Ok(Current {
+                program: copy.clone(),
+                is_first_copy,
+            }),
             None => bail!(
                 "{} was changed or removed while its sweep was running; runs of two builds are not one sweep\n\
                  Finished runs are saved. Restore the program to resume the sweep, or give another --out or --name",
@@ -266,8 +350,12 @@ impl KeptNode {
     /// have caused the failure.
     pub(super) fn was_one_build(&self, run: usize, is_ok: bool) -> bool {
         let mut kept = self.lock();
-        let Some(kept) = kept.as_mut() else { return true };
-        let Some(began) = kept.began.remove(&run) else { return true };
+        let Some(kept) = kept.as_mut() else {
+            return true;
+        };
+        let Some(began) = kept.began.remove(&run) else {
+            return true;
+        };
         Stamp::read(&kept.files()) == Some(began) || is_ok && kept.is_same()
     }
 }
@@ -311,15 +399,24 @@ fn copy(program: &Path, folder: &Path) -> io::Result<Option<PathBuf>> {
     }
     let mut head = [0; 4];
     let is_native = File::open(program)?.read_exact(&mut head).is_ok()
-        && [*b"\x7fELF", [0xcf, 0xfa, 0xed, 0xfe], [0xca, 0xfe, 0xba, 0xbe]].contains(&head);
-    let Some(name) = program.file_name().filter(|_| is_native) else { return Ok(None) };
+        && [
+            *b"\x7fELF",
+            [0xcf, 0xfa, 0xed, 0xfe],
+            [0xca, 0xfe, 0xba, 0xbe],
+        ]
+        .contains(&head);
+    let Some(name) = program.file_name().filter(|_| is_native) else {
+        return Ok(None);
+    };
     let folder = std::path::absolute(folder)?;
     fs::create_dir(&folder)?;
     let copy = folder.join(name);
-    fs::copy(program, &copy).map(|_| Some(copy)).inspect_err(|_| {
-        // Remove a partial copy, to leave disk space for results.
-        let _ = fs::remove_dir_all(&folder);
-    })
+    fs::copy(program, &copy)
+        .map(|_| Some(copy))
+        .inspect_err(|_| {
+            // Remove a partial copy, to leave disk space for results.
+            let _ = fs::remove_dir_all(&folder);
+        })
 }
 
 #[cfg(test)]
@@ -336,7 +433,11 @@ mod tests {
 
     fn command(program: &Path, args: &[&Path]) -> NodeCommand {
         let args = args.iter().map(|arg| arg.display().to_string()).collect();
-        NodeCommand { bin: program.to_owned(), args, env: Vec::new() }
+        NodeCommand {
+            bin: program.to_owned(),
+            args,
+            env: Vec::new(),
+        }
     }
 
     #[test]
@@ -344,11 +445,15 @@ mod tests {
         let (dir, main) = node(b"first");
         let shell = on_path("sh").unwrap();
         let kept = KeptNode::default();
-        kept.keep(&command(&shell, &[Path::new("-x"), &main]), dir.path()).unwrap();
+        kept.keep(&command(&shell, &[Path::new("-x"), &main]), dir.path())
+            .unwrap();
         assert!(kept.current(&shell, None).is_ok() && !dir.path().join(COPY_FOLDER).exists());
         fs::write(&main, b"second").unwrap();
         let error = kept.current(&shell, None).unwrap_err().to_string();
-        assert!(error.starts_with(&format!("{} was changed", main.display())), "{error}");
+        assert!(
+            error.starts_with(&format!("{} was changed", main.display())),
+            "{error}"
+        );
         // A file argument counts as a script only if the program is an interpreter.
         assert_eq!(script(&command(&main, &[&shell])), None);
     }
@@ -364,13 +469,17 @@ mod tests {
         current(Some(1));
         current(Some(2));
         fs::write(&program, b"\x7fELF second").unwrap();
-        assert!(!kept.was_one_build(1, true), "its last nodes may be of the second build");
+        assert!(
+            !kept.was_one_build(1, true),
+            "its last nodes may be of the second build"
+        );
         let copy = current(Some(3));
         assert!(copy.is_first_copy && fs::read(&copy.program).unwrap() == b"\x7fELF first");
         assert_eq!(copy.program.file_name(), program.file_name());
         assert!(!kept.was_one_build(2, true) && kept.was_one_build(3, false));
         // A later sweep of the same search still uses the first build.
-        kept.keep(&command(&program, &[]), &dir.path().join("check-1")).unwrap();
+        kept.keep(&command(&program, &[]), &dir.path().join("check-1"))
+            .unwrap();
         assert!(!current(None).is_first_copy);
         fs::remove_file(&program).unwrap();
         assert_eq!(current(None).program, copy.program);
@@ -389,10 +498,16 @@ mod tests {
         fs::remove_file(&program).unwrap();
         fs::write(&program, b"#!/bin/sh\n").unwrap();
         assert!(kept.was_one_build(0, true));
-        assert!(!kept.was_one_build(1, false), "it may have failed for lack of the file");
+        assert!(
+            !kept.was_one_build(1, false),
+            "it may have failed for lack of the file"
+        );
         assert!(!kept.current(&program, None).unwrap().is_first_copy);
         fs::write(&program, b"#!/bin/bash\n").unwrap();
         let error = kept.current(&program, None).unwrap_err().to_string();
-        assert!(error.contains("was changed or removed while its sweep was running"), "{error}");
+        assert!(
+            error.contains("was changed or removed while its sweep was running"),
+            "{error}"
+        );
     }
 }

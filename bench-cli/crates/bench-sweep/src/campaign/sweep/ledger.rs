@@ -70,7 +70,11 @@ impl Entry {
     }
 
     fn attempt(&self) -> anyhow::Result<StoredAttempt> {
-        let retried = self.retry_reason.as_deref().map(str::parse::<RetryReason>).transpose();
+        let retried = self
+            .retry_reason
+            .as_deref()
+            .map(str::parse::<RetryReason>)
+            .transpose();
         Ok(StoredAttempt {
             record: attempts::from_fields(&self.row)?,
             purpose: self.purpose,
@@ -94,7 +98,12 @@ impl Ledger {
 
     /// Formats the table, to be appended to the rest of `sweep.toml`.
     pub(super) fn to_toml(&self) -> anyhow::Result<String> {
-        Ok(format!("\n{HEADING}{}", toml::to_string(&InSpecFile { attempts: Some(self) })?))
+        Ok(format!(
+            "\n{HEADING}{}",
+            toml::to_string(&InSpecFile {
+                attempts: Some(self)
+            })?
+        ))
     }
 
     /// Describes `runs`, which are in `folder`.
@@ -103,12 +112,21 @@ impl Ledger {
         let rows = failures
             .iter()
             .filter(|failure| failure.attempt.is_row() && failure.kind != FailureKind::NoResult);
-        let failed_in_grid: HashSet<_> =
-            rows.map(|failure| failure.attempt.record.run.configuration()).collect();
+        let failed_in_grid: HashSet<_> = rows
+            .map(|failure| failure.attempt.record.run.configuration())
+            .collect();
         let mut seen = HashSet::new();
         let mut failed = Vec::new();
-        for failure in failures.iter().filter(|failure| failure.kind != FailureKind::NoResult) {
-            let Attempt { record, purpose, retried, .. } = failure.attempt;
+        for failure in failures
+            .iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult)
+        {
+            let Attempt {
+                record,
+                purpose,
+                retried,
+                ..
+            } = failure.attempt;
             let configuration = record.run.configuration();
             if !failed_in_grid.contains(&configuration)
                 && seen.insert((configuration, purpose, retried.is_some()))
@@ -124,7 +142,8 @@ impl Ledger {
             batches: runs.batches,
             timer: runs.timer.clone(),
             former_timeouts_ms: runs.former_timeouts_ms.clone(),
-            replaced: attempts::replaced_count(runs.grid()).saturating_sub(runs.gaps.unknown_attempts),
+            replaced: attempts::replaced_count(runs.grid())
+                .saturating_sub(runs.gaps.unknown_attempts),
             files,
             failed,
         }
@@ -133,7 +152,9 @@ impl Ledger {
 
 /// Brings the table of the sweep in `folder` up to date with `runs`.
 pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
-    let Some(spec) = &runs.spec else { return Ok(()) };
+    let Some(spec) = &runs.spec else {
+        return Ok(());
+    };
     let ledger = Ledger::new(folder, runs);
     // An empty table says that nothing has failed, which an older folder cannot.
     let is_needed =
@@ -151,7 +172,11 @@ fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<
 /// Adds the failures of `earlier`, the sweep in `from`, to the sweep in `folder`.
 pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow::Result<()> {
     update(folder, |runs| {
-        for failure in earlier.failures().iter().filter(|failure| failure.kind != FailureKind::NoResult) {
+        for failure in earlier
+            .failures()
+            .iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult)
+        {
             let mut attempt = failure.attempt.stored();
             relocate_log(&mut attempt.record, from, folder);
             if attempt.purpose != Purpose::Partitions {
@@ -197,9 +222,14 @@ fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy();
         let path = subfolder.join(&*name);
-        let is_part =
-            !is_top || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name) || name.starts_with("check-");
-        if entry.is_dir() && is_part && name != RUNS_FOLDER && path != Path::new(Design::SIMULATED_FOLDER) {
+        let is_part = !is_top
+            || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name)
+            || name.starts_with("check-");
+        if entry.is_dir()
+            && is_part
+            && name != RUNS_FOLDER
+            && path != Path::new(Design::SIMULATED_FOLDER)
+        {
             list_files(folder, &path, files);
         } else if name == ATTEMPTS_FILE
             || path.ends_with(manifest::FILE)
@@ -219,8 +249,9 @@ mod tests {
 
     #[test]
     fn a_failure_reads_back_whatever_its_reason_says_and_leaves_the_other_tables_alone() {
-        let record = failed(100, 1, Status::Crashed)
-            .with(|record| record.measured.reason = "n1 said \"no\", twice: [attempts] \\ é".to_owned());
+        let record = failed(100, 1, Status::Crashed).with(|record| {
+            record.measured.reason = "n1 said \"no\", twice: [attempts] \\ é".to_owned()
+        });
         let attempt = Attempt {
             record: &record,
             purpose: Purpose::Check,
@@ -228,17 +259,27 @@ mod tests {
             retried: Some(RetryReason::Requested),
             length: None,
         };
-        let ledger = Ledger { failed: vec![Entry::new(attempt)], ..Ledger::default() };
-        let text = format!("seed = 1\n{}\n[build]\ncommand = 'make'\n", ledger.to_toml().unwrap());
+        let ledger = Ledger {
+            failed: vec![Entry::new(attempt)],
+            ..Ledger::default()
+        };
+        let text = format!(
+            "seed = 1\n{}\n[build]\ncommand = 'make'\n",
+            ledger.to_toml().unwrap()
+        );
         let read: InSpecFile<Ledger> = toml::from_str(&text).unwrap();
         let read = read.attempts.unwrap().failed().unwrap().remove(0);
         assert!(
-            is_same_attempt(&read.record, &record) && read.record.measured.reason == record.measured.reason
+            is_same_attempt(&read.record, &record)
+                && read.record.measured.reason == record.measured.reason
         );
         assert_eq!(
             (read.purpose, read.design, read.retried),
             (attempt.purpose, attempt.design, attempt.retried)
         );
-        assert_eq!(without_table(&text), "seed = 1\n\n[build]\ncommand = 'make'\n");
+        assert_eq!(
+            without_table(&text),
+            "seed = 1\n\n[build]\ncommand = 'make'\n"
+        );
     }
 }

@@ -168,7 +168,9 @@ pub(crate) const MAX_RUNS: usize = 1_000_000;
 /// If the sweep has too many runs, its settings are invalid, or a required program is missing.
 pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     if spec.run_count() > MAX_RUNS {
-        bail!("the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them");
+        bail!(
+            "the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them"
+        );
     }
     validate_chosen(spec, options)
 }
@@ -177,22 +179,34 @@ pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
 pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     checks::ensure_runnable(spec)?;
     Engine::new(spec.engine, &options.programs)?;
-    let runs = if options.kept_node.source().is_some() { spec.outline()? } else { vec![spec.first_run()?] };
-    runs.iter().try_for_each(|run| options.node_command(run).map(drop))
+    let runs = if options.kept_node.source().is_some() {
+        spec.outline()?
+    } else {
+        vec![spec.first_run()?]
+    };
+    runs.iter()
+        .try_for_each(|run| options.node_command(run).map(drop))
 }
 
 /// Estimates the average duration of one of `runs`.
 pub fn expected_duration(engine: &Engine, runs: &[RunSpec]) -> Duration {
     let all: Duration = runs.iter().map(|run| engine.expected_duration(run)).sum();
-    all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX)).unwrap_or_default()
+    all.checked_div(u32::try_from(runs.len()).unwrap_or(u32::MAX))
+        .unwrap_or_default()
 }
 
 /// Like [`expected_duration`], but calibrates the estimate with the measured durations of the successful runs
 /// in `records` that used this engine.
 pub fn measured_duration(engine: &Engine, runs: &[RunSpec], records: &[RunRecord]) -> Duration {
-    let usable = || records.iter().filter(|record| record.is_ok() && record.run.engine == engine.kind());
+    let usable = || {
+        records
+            .iter()
+            .filter(|record| record.is_ok() && record.run.engine == engine.kind())
+    };
     let measured: Duration = usable().filter_map(|record| record.duration()).sum();
-    let modelled: Duration = usable().map(|record| engine.expected_duration(&record.run)).sum();
+    let modelled: Duration = usable()
+        .map(|record| engine.expected_duration(&record.run))
+        .sum();
     let expected = expected_duration(engine, runs);
     if measured.is_zero() || modelled.is_zero() {
         return expected;
@@ -213,7 +227,10 @@ pub fn commands(
     validate(spec, options)?;
     let engine = Engine::new(spec.engine, &options.programs)?;
     let command = |job: Job| (job.name, engine.command_line(&job.run, &job.node));
-    Ok(list_jobs(spec, runs.to_vec(), options)?.into_iter().map(command).collect())
+    Ok(list_jobs(spec, runs.to_vec(), options)?
+        .into_iter()
+        .map(command)
+        .collect())
 }
 
 /// Returns the spec that results from extending the sweep in `directory` with `spec`.
@@ -222,7 +239,9 @@ pub fn commands(
 /// Returns [`CannotResume`] if the existing sweep is incompatible.
 pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec> {
     match folder::spec_in(directory)? {
-        Some(there) => resume::extended(&there, spec).with_context(|| CannotResume(directory.to_owned())),
+        Some(there) => {
+            resume::extended(&there, spec).with_context(|| CannotResume(directory.to_owned()))
+        }
         None => Ok(spec.clone()),
     }
 }
@@ -232,7 +251,11 @@ pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec>
 /// # Errors
 /// If a required program is missing, the directory holds an incompatible sweep ([`CannotResume`]), or results
 /// cannot be written. Records that were already written are kept.
-pub fn run(spec: &SweepSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<SweepResult> {
+pub fn run(
+    spec: &SweepSpec,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<SweepResult> {
     run_chosen(spec, None, options, observer)
 }
 
@@ -256,12 +279,17 @@ pub fn run_chosen(
         remark: String::new(),
     };
     let is_whole = matches!(part.runs, Runs::All);
-    let sweep =
-        parts::execute(vec![part], &options.directory, options.preflight, observer)?.swap_remove(0).sweep;
+    let sweep = parts::execute(vec![part], &options.directory, options.preflight, observer)?
+        .swap_remove(0)
+        .sweep;
     if is_whole && !sweep.records.is_empty()
-        || sweep.records.iter().any(|record| record.measured.attempts > 1)
+        || sweep
+            .records
+            .iter()
+            .any(|record| record.measured.attempts > 1)
     {
-        let mut runs = SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
+        let mut runs =
+            SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
         runs.gaps.may_lack_answer = false;
         ledger::write(&options.directory, &runs)?;
     }
@@ -281,7 +309,10 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
         Ok(Job {
             node,
             name: names.run(&run),
-            directory: options.directory.join(RUNS_FOLDER).join(names.directory(&run)),
+            directory: options
+                .directory
+                .join(RUNS_FOLDER)
+                .join(names.directory(&run)),
             max_messages: None,
             has_long_cut: false,
             run,

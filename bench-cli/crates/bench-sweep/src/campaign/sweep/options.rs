@@ -94,7 +94,11 @@ struct BetweenSweeps {
 
 impl MeasuredJobs {
     pub(crate) fn get(&self) -> Option<Pacing> {
-        self.0.pacing.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0
+            .pacing
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     pub(super) fn set(&self, pacing: Pacing) {
@@ -137,10 +141,14 @@ impl Options {
     /// takes that of the others.
     pub(super) fn start_date(&self) -> StartDate {
         let resumes = self.existing != Existing::Replace;
-        let folders = std::iter::once(self.directory.clone()).chain(super::prepared::siblings(self));
-        let stored =
-            folders.filter(|_| resumes).find_map(|folder| super::folder::build_in(&folder).start_date);
-        stored.or_else(|| self.kept_node.build.as_ref()?.start_date).unwrap_or_default()
+        let folders =
+            std::iter::once(self.directory.clone()).chain(super::prepared::siblings(self));
+        let stored = folders
+            .filter(|_| resumes)
+            .find_map(|folder| super::folder::build_in(&folder).start_date);
+        stored
+            .or_else(|| self.kept_node.build.as_ref()?.start_date)
+            .unwrap_or_default()
     }
 
     /// Returns the command that starts a node of `run`, and fails if its program cannot exist.
@@ -161,19 +169,28 @@ impl Options {
     #[doc(hidden)]
     pub fn interval(&self, engine: &Engine, runs: &[RunSpec], each: Duration) -> Duration {
         match runs {
-            [run, _, ..] => each.saturating_sub(self.pacing(engine, &run.node).overlap.saving(&run.settings)),
+            [run, _, ..] => {
+                each.saturating_sub(self.pacing(engine, &run.node).overlap.saving(&run.settings))
+            }
             _ => each,
         }
     }
 
     pub(super) fn pacing(&self, engine: &Engine, node: &Node) -> Pacing {
         let backend = Backend::new(engine.kind(), node);
-        let measured = self.measured_jobs.get().filter(|_| backend.clock() == ClockKind::Real);
+        let measured = self
+            .measured_jobs
+            .get()
+            .filter(|_| backend.clock() == ClockKind::Real);
         measured.unwrap_or_else(|| {
             let most = self.jobs.unwrap_or_else(|| engine.default_jobs());
-            let is_known =
-                self.jobs.is_some() || backend != Backend::Runner(ClockKind::Real) || *node == Node::Bundled;
-            let mut pacing = Pacing::new(Jobs { most, now: is_known.then_some(most) });
+            let is_known = self.jobs.is_some()
+                || backend != Backend::Runner(ClockKind::Real)
+                || *node == Node::Bundled;
+            let mut pacing = Pacing::new(Jobs {
+                most,
+                now: is_known.then_some(most),
+            });
             pacing.overlap = match backend {
                 Backend::Maelstrom if self.jobs.is_none() => Overlap::AtOnce,
                 _ if !is_known => Overlap::WhenQuiet,

@@ -13,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
 use super::folder::{
-    CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml, replace_file,
+    CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml,
+    replace_file,
 };
 use super::versions::Version;
 use crate::record::csv_file;
@@ -47,7 +48,8 @@ pub struct Origin {
 pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
     let mut digest = SipHasher13::new();
     for program in programs {
-        let bytes = fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
+        let bytes =
+            fs::read(program).with_context(|| format!("cannot read {}", program.display()))?;
         digest.write(&bytes);
     }
     Ok(format!("{:016x}", digest.finish()))
@@ -55,11 +57,15 @@ pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
 
 /// Like [`digest`], but much faster. It only tells apart the builds within one release, so it may change.
 fn checksum(program: &Path) -> anyhow::Result<String> {
-    let mut file = fs::File::open(program).with_context(|| format!("cannot read {}", program.display()))?;
+    let mut file =
+        fs::File::open(program).with_context(|| format!("cannot read {}", program.display()))?;
     let mut hasher = crc32fast::Hasher::new();
     let mut buffer = vec![0; 1 << 16];
     loop {
-        match file.read(&mut buffer).with_context(|| format!("cannot read {}", program.display()))? {
+        match file
+            .read(&mut buffer)
+            .with_context(|| format!("cannot read {}", program.display()))?
+        {
             0 => return Ok(format!("{:08x}", hasher.finalize())),
             length => hasher.update(&buffer[..length]),
         }
@@ -70,11 +76,20 @@ impl Origin {
     /// Creates the origin of an unsharded sweep of the user's node, by hashing the node and its script.
     pub fn of_node(node: &Path, script: Option<&Path>) -> anyhow::Result<Origin> {
         let script = script.map(|script| digest(&[script])).transpose()?;
-        Ok(Origin { script, ..Origin::of_digest(digest(&[node])?) })
+        Ok(Origin {
+            script,
+            ..Origin::of_digest(digest(&[node])?)
+        })
     }
 
     pub(super) fn of_digest(build: String) -> Origin {
-        Origin { node: Some(build.clone()), script: None, build, shard: None, is_whole: true }
+        Origin {
+            node: Some(build.clone()),
+            script: None,
+            build,
+            shard: None,
+            is_whole: true,
+        }
     }
 
     /// Creates the origin of a shard or a merged sweep, by hashing `bench_cli` and `node`. `node` is `None`
@@ -88,7 +103,13 @@ impl Origin {
         let programs = std::iter::once(bench_cli).chain(node).map(checksum);
         let build = programs.collect::<anyhow::Result<String>>()?;
         let (node, script) = users.map_or((None, None), |users| (users.node, users.script));
-        Ok(Origin { build, node, script, shard, is_whole: false })
+        Ok(Origin {
+            build,
+            node,
+            script,
+            shard,
+            is_whole: false,
+        })
     }
 
     /// Reads the `origin.toml` in `folder`. Returns `None` if the file does not exist.
@@ -105,9 +126,16 @@ impl Origin {
     pub(crate) fn is_of(&self, source: &Source, folder: &Path) -> bool {
         let is_same = match stored_provenance(folder) {
             Some(stored) => stored.differences(&source.provenance()).is_empty(),
-            None => self.node.as_ref().is_some_and(|digest| source.has_digest(digest)),
+            None => self
+                .node
+                .as_ref()
+                .is_some_and(|digest| source.has_digest(digest)),
         };
-        let unchecked = if is_same { self.unchecked_files(source, folder) } else { Vec::new() };
+        let unchecked = if is_same {
+            self.unchecked_files(source, folder)
+        } else {
+            Vec::new()
+        };
         if !unchecked.is_empty() {
             source.warn_of_newer_files(&format!(
                 "the runs in {} are older than {}, and an earlier bench-cli stored no digest to compare with. If the \
@@ -134,7 +162,12 @@ impl Origin {
     /// Returns whether both origins have the same build of the user's node, or `None` if that is unknown.
     pub(crate) fn has_same_node(&self, other: &Origin) -> Option<bool> {
         // Earlier versions did not hash scripts, so compare them only if both origins have one.
-        if self.script.as_ref().zip(other.script.as_ref()).is_some_and(|(own, other)| own != other) {
+        if self
+            .script
+            .as_ref()
+            .zip(other.script.as_ref())
+            .is_some_and(|(own, other)| own != other)
+        {
             return Some(false);
         }
         if self.build == other.build {
@@ -151,7 +184,11 @@ impl Origin {
             None => "a whole sweep".to_owned(),
         };
         if self.shard != now.shard {
-            bail!("the folder holds {}, not {}; give another --out", shown(self.shard), shown(now.shard));
+            bail!(
+                "the folder holds {}, not {}; give another --out",
+                shown(self.shard),
+                shown(now.shard)
+            );
         }
         if self.has_same_node(now) == Some(false) {
             bail!(
@@ -169,16 +206,27 @@ pub(super) fn stored_provenance(folder: &Path) -> Option<Provenance> {
     read(folder).or_else(|| {
         let node = Origin::read(folder).ok()??.node;
         let mut shards = files_in(&folder.join(SHARDS_FOLDER));
-        shards.retain(|shard| Origin::read(shard).ok().flatten().is_some_and(|origin| origin.node == node));
+        shards.retain(|shard| {
+            Origin::read(shard)
+                .ok()
+                .flatten()
+                .is_some_and(|origin| origin.node == node)
+        });
         shards.iter().find_map(|shard| read(shard))
     })
 }
 
 /// Writes the `source.toml` of `folder`. Files that its runs may never have seen are not recorded as measured.
-pub(super) fn store_provenance(source: &Source, folder: &Path, has_runs: bool) -> anyhow::Result<()> {
+pub(super) fn store_provenance(
+    source: &Source,
+    folder: &Path,
+    has_runs: bool,
+) -> anyhow::Result<()> {
     let mut now = source.provenance();
     if has_runs {
-        if Origin::read(folder)?.is_some_and(|origin| !origin.unchecked_files(source, folder).is_empty()) {
+        if Origin::read(folder)?
+            .is_some_and(|origin| !origin.unchecked_files(source, folder).is_empty())
+        {
             return Ok(());
         }
         now.keep_ignoring(&stored_provenance(folder).unwrap_or_default());
@@ -197,14 +245,20 @@ pub(super) fn have_same_code(a: &Path, b: &Path) -> bool {
 /// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
 /// if the node is not on this machine.
 pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
-    let Node::Program(program) = &spec.node else { return Vec::new() };
+    let Node::Program(program) = &spec.node else {
+        return Vec::new();
+    };
     let Some(source) = super::folder::build_in(folder).source else {
         return Vec::from_iter(is_rebuilt(folder, spec, program).then(|| spec.node.shown()));
     };
-    let Some(stored) = stored_provenance(folder) else { return Vec::new() };
+    let Some(stored) = stored_provenance(folder) else {
+        return Vec::new();
+    };
     let absolute = std::path::absolute(folder).unwrap_or_default();
     let of_release = [program.as_path(), program.parent().unwrap_or(program)];
-    let paths = stored.folder().map_or(of_release.to_vec(), |path| vec![path]);
+    let paths = stored
+        .folder()
+        .map_or(of_release.to_vec(), |path| vec![path]);
     let starts = std::iter::once(Path::new(".")).chain(absolute.ancestors());
     let mut places = starts.flat_map(|start| paths.iter().map(|path| start.join(path)));
     match places.find(|place| stored.has_code_in(place)) {
@@ -218,19 +272,32 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
 }
 
 fn is_rebuilt(folder: &Path, spec: &SweepSpec, program: &Path) -> bool {
-    let stored = Origin::read(folder).ok().flatten().filter(|origin| origin.script.is_none());
+    let stored = Origin::read(folder)
+        .ok()
+        .flatten()
+        .filter(|origin| origin.script.is_none());
     let now = digest(&[&spec.start(folder).unwrap_or_default().join(program)]);
     matches!((stored.and_then(|origin| origin.node), now), (Some(stored), Ok(now)) if stored != now)
 }
 
 /// Returns a time by which the first run in `folder` had begun.
 fn began_by(folder: &Path) -> Option<SystemTime> {
-    let records = csv_file::read(&folder.join(CSV_FILE)).map(|rows| rows.records).unwrap_or_default();
+    let records = csv_file::read(&folder.join(CSV_FILE))
+        .map(|rows| rows.records)
+        .unwrap_or_default();
     // Start times are rounded down to seconds. The time of a file is exact, but a copy may not keep it.
-    let started = records.iter().filter_map(|record| record.measured.started_at).min();
-    let started =
-        started.and_then(|time| SystemTime::try_from(time).ok()).map(|time| time + Duration::from_secs(1));
-    let written = folder.join(ORIGIN_FILE).metadata().and_then(|file| file.modified()).ok();
+    let started = records
+        .iter()
+        .filter_map(|record| record.measured.started_at)
+        .min();
+    let started = started
+        .and_then(|time| SystemTime::try_from(time).ok())
+        .map(|time| time + Duration::from_secs(1));
+    let written = folder
+        .join(ORIGIN_FILE)
+        .metadata()
+        .and_then(|file| file.modified())
+        .ok();
     started.into_iter().chain(written).min()
 }
 
@@ -239,15 +306,24 @@ fn began_by(folder: &Path) -> Option<SystemTime> {
 #[doc(hidden)]
 pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
     let node = |sweep: &StoredSweep| {
-        let spec = sweep.spec.as_ref().filter(|spec| spec.node != Node::Bundled)?;
+        let spec = sweep
+            .spec
+            .as_ref()
+            .filter(|spec| spec.node != Node::Bundled)?;
         let folder = sweep.csv.with_file_name("");
         Some((
             Origin::read(&folder).ok()??,
-            (spec.args.clone(), spec.env.clone(), super::folder::build_in(&folder).source),
+            (
+                spec.args.clone(),
+                spec.env.clone(),
+                super::folder::build_in(&folder).source,
+            ),
         ))
     };
     a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
-        && node(a).zip(node(b)).is_some_and(|(a, b)| a.0.has_same_node(&b.0) == Some(true) && a.1 == b.1)
+        && node(a)
+            .zip(node(b))
+            .is_some_and(|(a, b)| a.0.has_same_node(&b.0) == Some(true) && a.1 == b.1)
 }
 
 #[cfg(test)]
@@ -258,6 +334,9 @@ mod tests {
     fn digests_are_those_of_the_first_release() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, "a program").unwrap();
-        assert_eq!(digest(&[file.path(), file.path()]).unwrap(), "9982fdc17bf57b9c");
+        assert_eq!(
+            digest(&[file.path(), file.path()]).unwrap(),
+            "9982fdc17bf57b9c"
+        );
     }
 }

@@ -15,8 +15,8 @@ use super::recorder::Recorder;
 use super::scheduler::{self, Completed, Events, Job, Schedule};
 use super::stopping::StoppingRule;
 use super::{
-    End, Ended, Event, Existing, Observer, Options, Plan, Runs, SweepResult, checks, disk_warning, folder,
-    list_jobs, measured_duration, resume, validate, validate_chosen,
+    End, Ended, Event, Existing, Observer, Options, Plan, Runs, SweepResult, checks, disk_warning,
+    folder, list_jobs, measured_duration, resume, validate, validate_chosen,
 };
 use crate::analysis::plan::has_lost;
 use crate::campaign::answer::manifest;
@@ -58,7 +58,12 @@ impl Part {
 
     /// Returns the planned runs, but of a source only those that are not done, since each of the others costs a build.
     fn pending(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let Options { kept_node, existing, directory, .. } = &self.options;
+        let Options {
+            kept_node,
+            existing,
+            directory,
+            ..
+        } = &self.options;
         let planned = self.planned()?;
         if kept_node.source().is_none() || *existing == Existing::Replace || planned.is_empty() {
             return Ok(planned);
@@ -69,19 +74,33 @@ impl Part {
 
     fn build(&self, pending: &[RunSpec]) -> anyhow::Result<()> {
         self.options.kept_node.build(pending)?;
-        if self.options.kept_node.source().is_some() && self.spec.backend().clock() == ClockKind::Real {
-            let nodes: Vec<_> =
-                pending.iter().filter_map(|run| self.options.node_command(run).ok()).collect();
-            probe::warm_up(&nodes, &node_names(self.spec.first_run()?.settings.node_count));
+        if self.options.kept_node.source().is_some()
+            && self.spec.backend().clock() == ClockKind::Real
+        {
+            let nodes: Vec<_> = pending
+                .iter()
+                .filter_map(|run| self.options.node_command(run).ok())
+                .collect();
+            probe::warm_up(
+                &nodes,
+                &node_names(self.spec.first_run()?.settings.node_count),
+            );
         }
         Ok(())
     }
 
     fn open(&self) -> anyhow::Result<Prepared> {
-        let chosen = if let Runs::Chosen(runs) = &self.runs { Some(runs.clone()) } else { None };
+        let chosen = if let Runs::Chosen(runs) = &self.runs {
+            Some(runs.clone())
+        } else {
+            None
+        };
         let mut prepared = Prepared::open(&self.spec, chosen, &self.options)?;
         if let Runs::Among(wanted) = &self.runs {
-            prepared.work.remaining.retain(&wanted.iter().map(RunSpec::slot).collect());
+            prepared
+                .work
+                .remaining
+                .retain(&wanted.iter().map(RunSpec::slot).collect());
         }
         Ok(prepared)
     }
@@ -93,7 +112,10 @@ impl Part {
             planned: self.spec.run_count(),
             stopped: true,
         };
-        Ended { sweep, end: End::Interrupted }
+        Ended {
+            sweep,
+            end: End::Interrupted,
+        }
     }
 }
 
@@ -105,9 +127,15 @@ pub(crate) fn execute(
     checks: bool,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Vec<Ended>> {
-    let pending: Vec<Vec<RunSpec>> = parts.iter().map(Part::pending).collect::<anyhow::Result<_>>()?;
+    let pending: Vec<Vec<RunSpec>> = parts
+        .iter()
+        .map(Part::pending)
+        .collect::<anyhow::Result<_>>()?;
     let first = &parts[0];
-    let engine = Arc::new(Engine::new(parts[parts.len() - 1].spec.engine, &first.options.programs)?);
+    let engine = Arc::new(Engine::new(
+        parts[parts.len() - 1].spec.engine,
+        &first.options.programs,
+    )?);
     // Use a single long-lived thread, since the OS ties child processes to the thread that spawned them.
     // Limit the blocking threads to one per parallel run, so that simulated runs find warm CPU caches.
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -115,14 +143,21 @@ pub(crate) fn execute(
         .max_blocking_threads(first.options.jobs_of(&engine, &first.spec.node).most.get())
         .build()?;
     // All builds come before the first run, so that none disturbs a measurement.
-    let built = parts.iter().zip(&pending).try_for_each(|(part, pending)| part.build(pending));
+    let built = parts
+        .iter()
+        .zip(&pending)
+        .try_for_each(|(part, pending)| part.build(pending));
     let cpu_before = children_cpu();
     // Run the checks first, so that a sweep that cannot start does not remove an existing one.
     if checks || built.is_err() {
-        let index = pending.iter().position(|runs| !runs.is_empty()).unwrap_or(0);
+        let index = pending
+            .iter()
+            .position(|runs| !runs.is_empty())
+            .unwrap_or(0);
         let Part { spec, options, .. } = &parts[index];
-        let checked =
-            built.and_then(|()| runtime.block_on(checks::check(spec, &pending[index], &engine, options)));
+        let checked = built.and_then(|()| {
+            runtime.block_on(checks::check(spec, &pending[index], &engine, options))
+        });
         // Ctrl-C also ends the programs that the checks start, which says nothing about those.
         if checked.is_err() && runtime.block_on(is_stopping(options)) {
             return Ok(parts.iter().map(Part::interrupted).collect());
@@ -131,7 +166,10 @@ pub(crate) fn execute(
             observer.on(Event::Noted(&note.to_string()))?;
         }
         // On the embedded engine, the checks start exactly one node. Their CPU time is therefore the cost of a start.
-        first.options.measured_jobs.set_start_cost(children_cpu() - cpu_before);
+        first
+            .options
+            .measured_jobs
+            .set_start_cost(children_cpu() - cpu_before);
     }
     let mut prepared = Vec::new();
     for part in &parts {
@@ -161,9 +199,18 @@ async fn run(
     // The first part is the sweep's own, whose runs are the least urgent.
     for index in (1..parts.len()).chain([0]) {
         let work = &mut prepared[index].work;
-        let listed = list_jobs(&work.spec, std::mem::take(&mut work.remaining.runs), &parts[index].options)?;
+        let listed = list_jobs(
+            &work.spec,
+            std::mem::take(&mut work.remaining.runs),
+            &parts[index].options,
+        )?;
         owners.extend(std::iter::repeat_n(index, listed.len()));
-        let Part { max_messages, has_long_cut, remark, .. } = &parts[index];
+        let Part {
+            max_messages,
+            has_long_cut,
+            remark,
+            ..
+        } = &parts[index];
         jobs.extend(listed.into_iter().map(|job| Job {
             max_messages: *max_messages,
             has_long_cut: *has_long_cut,
@@ -174,9 +221,20 @@ async fn run(
     }
     let observer: RefCell<&mut dyn Observer> = RefCell::new(observer);
     let mut recorders = Vec::new();
-    for (part, Prepared { work, csv, latencies, records, .. }) in parts.iter().zip(&mut prepared) {
-        let may_stop =
-            recorders.is_empty() && matches!(part.runs, Runs::Among(_)) && part.ends_at_miss.is_none();
+    for (
+        part,
+        Prepared {
+            work,
+            csv,
+            latencies,
+            records,
+            ..
+        },
+    ) in parts.iter().zip(&mut prepared)
+    {
+        let may_stop = recorders.is_empty()
+            && matches!(part.runs, Runs::Among(_))
+            && part.ends_at_miss.is_none();
         recorders.push(Recorder {
             engine_version: engine.version_of(&part.spec),
             latencies: latencies.take(),
@@ -184,7 +242,11 @@ async fn run(
             options: &part.options,
             keeps_node_logs: part.keeps_node_logs,
             tried: &tried,
-            unsized_runs: if too_large || !recorders.is_empty() { 0 } else { jobs.len() },
+            unsized_runs: if too_large || !recorders.is_empty() {
+                0
+            } else {
+                jobs.len()
+            },
             records: std::mem::take(records),
             rule: may_stop.then(|| StoppingRule::new(&work.spec, &part.options)),
             futility: None,
@@ -198,11 +260,19 @@ async fn run(
         deadline: options.deadline,
         latest_start: options.latest_start,
     };
-    let mut events = Recorders { parts, recorders, owners };
-    let pacing = scheduler::execute(engine, &jobs, &schedule, options.stop.clone(), &mut events).await;
+    let mut events = Recorders {
+        parts,
+        recorders,
+        owners,
+    };
+    let pacing =
+        scheduler::execute(engine, &jobs, &schedule, options.stop.clone(), &mut events).await;
     events.on(Event::Ended)?;
-    let results: Vec<_> =
-        events.recorders.into_iter().map(|recorder| (recorder.records, recorder.futility)).collect();
+    let results: Vec<_> = events
+        .recorders
+        .into_iter()
+        .map(|recorder| (recorder.records, recorder.futility))
+        .collect();
     prepared.iter_mut().try_for_each(|part| part.csv.sync())?;
     let pacing = pacing?;
     if spec.backend().clock() == ClockKind::Real && spec.engine == Execute::kind(&**engine) {
@@ -211,9 +281,18 @@ async fn run(
     let stopped = options.stop.current() != Stop::No;
     let mut ended = Vec::new();
     for (Prepared { work, .. }, (records, futility)) in prepared.into_iter().zip(results) {
-        let end = if stopped { End::Interrupted } else { futility.map_or(End::Finished, End::Futile) };
+        let end = if stopped {
+            End::Interrupted
+        } else {
+            futility.map_or(End::Finished, End::Futile)
+        };
         ended.push(Ended {
-            sweep: SweepResult { spec: work.spec, records, planned: work.planned, stopped },
+            sweep: SweepResult {
+                spec: work.spec,
+                records,
+                planned: work.planned,
+                stopped,
+            },
             end,
         });
     }
@@ -228,9 +307,16 @@ fn announce(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<bool> {
     let options = &first.options;
-    let runs: Vec<RunSpec> = prepared.iter().flat_map(|part| part.work.remaining.runs.clone()).collect();
+    let runs: Vec<RunSpec> = prepared
+        .iter()
+        .flat_map(|part| part.work.remaining.runs.clone())
+        .collect();
     let too_large = disk_warning(&runs, options);
-    for warning in prepared.iter().flat_map(|part| &part.warnings).chain(&too_large) {
+    for warning in prepared
+        .iter()
+        .flat_map(|part| &part.warnings)
+        .chain(&too_large)
+    {
         observer.on(Event::Warned(warning))?;
     }
     observer.on(Event::Planned(&Plan {
@@ -238,7 +324,11 @@ fn announce(
         runs: runs.len(),
         done: prepared[0].work.remaining.done,
         jobs: options.jobs_of(engine, &first.spec.node),
-        expected: options.interval(engine, &runs, measured_duration(engine, &runs, &prepared[0].records)),
+        expected: options.interval(
+            engine,
+            &runs,
+            measured_duration(engine, &runs, &prepared[0].records),
+        ),
         replaced: options.existing == Existing::Replace,
     }))?;
     Ok(too_large.is_some())
@@ -271,7 +361,10 @@ impl<O: Observer> Events for Recorders<'_, O> {
     }
 
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool {
-        self.parts[self.owners[index]].options.kept_node.was_one_build(index, is_ok)
+        self.parts[self.owners[index]]
+            .options
+            .kept_node
+            .was_one_build(index, is_ok)
     }
 
     fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
@@ -300,7 +393,8 @@ impl<O: Observer> Events for Recorders<'_, O> {
         let mut checks = self.parts.iter().zip(&self.recorders);
         !self.parts[self.owners[index]].needs_check
             || !checks.any(|(part, recorder)| {
-                part.ends_at_miss.is_some_and(|limits| has_lost(&recorder.records, &limits))
+                part.ends_at_miss
+                    .is_some_and(|limits| has_lost(&recorder.records, &limits))
             })
     }
 }

@@ -13,8 +13,8 @@ use super::ledger::Ledger;
 use super::origin::{Origin, store_provenance, stored_provenance};
 use super::resume::Remaining;
 use super::{
-    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder, kept_node,
-    resume,
+    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder,
+    kept_node, resume,
 };
 use crate::campaign::answer::{batches, manifest, removal};
 use crate::engine::Backend;
@@ -64,15 +64,27 @@ pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Optio
     {
         return Ok(None);
     }
-    let rows = if path.exists() { csv_file::read_to_extend(&path)? } else { Rows::default() };
+    let rows = if path.exists() {
+        csv_file::read_to_extend(&path)?
+    } else {
+        Rows::default()
+    };
     Work::new(spec, None, &rows.records, options).map(|work| Some(work.remaining.runs))
 }
 
 /// Fails if the output folder has files that the sweep can neither resume from nor safely replace.
 fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
-    let Options { directory, existing, .. } = options;
+    let Options {
+        directory,
+        existing,
+        ..
+    } = options;
     let whole = std::path::absolute(directory).context("--out")?;
-    if let Some(file) = whole.ancestors().find(|place| place.exists()).filter(|place| !place.is_dir()) {
+    if let Some(file) = whole
+        .ancestors()
+        .find(|place| place.exists())
+        .filter(|place| !place.is_dir())
+    {
         bail!(
             "cannot make the folder {}; choose another --out: {} is a file",
             directory.display(),
@@ -87,7 +99,10 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
         return Ok(());
     }
     if runs.exists() {
-        bail!("{} holds runs of an earlier sweep; give another --out or --name", runs.display());
+        bail!(
+            "{} holds runs of an earlier sweep; give another --out or --name",
+            runs.display()
+        );
     }
     if directory.join(SHARDS_FOLDER).exists() {
         bail!(
@@ -108,8 +123,13 @@ impl Work {
         records: &[RunRecord],
         options: &Options,
     ) -> anyhow::Result<Work> {
-        let Options { directory, existing, .. } = options;
-        let there = folder::spec_in(directory).map(|there| there.filter(|_| *existing != Existing::Replace));
+        let Options {
+            directory,
+            existing,
+            ..
+        } = options;
+        let there = folder::spec_in(directory)
+            .map(|there| there.filter(|_| *existing != Existing::Replace));
         let work = || {
             let before = there?;
             let source = options
@@ -134,7 +154,8 @@ impl Work {
                 if is_whole {
                     extension = extension::after(directory, (wanted, &spec), records)?;
                 }
-                grid.iter_mut().for_each(|run| run.label = spec.label_of(run.strategy));
+                grid.iter_mut()
+                    .for_each(|run| run.label = spec.label_of(run.strategy));
             }
             let retry = *existing == Existing::RetryFailed;
             // Extending a sweep reassigns runs to shards, so another shard may already have executed some.
@@ -156,15 +177,34 @@ impl Work {
                 _ if source.is_some() => {}
                 (Some(now), Some(there)) if there.has_same_node(now) == Some(true) => {}
                 (Some(_), _) => {
-                    resume::ensure_not_rebuilt(script.as_deref().unwrap_or(&program), records, retry)?;
+                    resume::ensure_not_rebuilt(
+                        script.as_deref().unwrap_or(&program),
+                        records,
+                        retry,
+                    )?;
                 }
                 (None, _) => upgraded = resume::upgraded(&program, records, retry)?,
             }
-            let node =
-                spec.backend().spawns_process().then_some(program.as_path()).filter(|_| source.is_none());
-            let origin = origin(options, (node, users), there, !has_measured(directory, records))?;
+            let node = spec
+                .backend()
+                .spawns_process()
+                .then_some(program.as_path())
+                .filter(|_| source.is_none());
+            let origin = origin(
+                options,
+                (node, users),
+                there,
+                !has_measured(directory, records),
+            )?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
-            anyhow::Ok(Work { spec, extension, remaining, planned, origin, upgraded })
+            anyhow::Ok(Work {
+                spec,
+                extension,
+                remaining,
+                planned,
+                origin,
+                upgraded,
+            })
         };
         work().with_context(|| CannotResume(directory.join(CSV_FILE)))
     }
@@ -177,19 +217,41 @@ impl Prepared {
         chosen: Option<Vec<RunSpec>>,
         options: &Options,
     ) -> anyhow::Result<Prepared> {
-        let Options { directory, existing, .. } = options;
+        let Options {
+            directory,
+            existing,
+            ..
+        } = options;
         let replace = *existing == Existing::Replace;
         ensure_usable_folder(options)?;
         fs::create_dir_all(directory).with_context(|| {
-            format!("cannot make the folder {}; choose another --out", directory.display())
+            format!(
+                "cannot make the folder {}; choose another --out",
+                directory.display()
+            )
         })?;
         let (path, runs) = (directory.join(CSV_FILE), directory.join(RUNS_FOLDER));
         let parameters = ParameterColumns::of(&spec.outline()?);
         let is_new = !path.exists();
-        let (csv, Rows { mut records, torn_line, .. }) =
-            CsvFile::open(&path, parameters.clone(), replace, spec.backend().spawns_process())?;
-        let torn = torn_line
-            .map(|line| format!("line {line} of {} was cut off; that run is repeated", path.display()));
+        let (
+            csv,
+            Rows {
+                mut records,
+                torn_line,
+                ..
+            },
+        ) = CsvFile::open(
+            &path,
+            parameters.clone(),
+            replace,
+            spec.backend().spawns_process(),
+        )?;
+        let torn = torn_line.map(|line| {
+            format!(
+                "line {line} of {} was cut off; that run is repeated",
+                path.display()
+            )
+        });
         // This process holds the folder's lock, so any nodes still running in it are orphans.
         let left_over = orphans::end(directory);
         let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
@@ -198,11 +260,14 @@ impl Prepared {
             super::replaced::remove(directory)?;
         }
         if replace && runs.exists() {
-            fs::remove_dir_all(&runs).with_context(|| format!("cannot remove {}", runs.display()))?;
+            fs::remove_dir_all(&runs)
+                .with_context(|| format!("cannot remove {}", runs.display()))?;
         }
         let kept = match &spec.node {
             Node::Program(_) if options.kept_node.source().is_none() => {
-                let node = spec.first_run().and_then(|run| options.programs.unchecked_node_command(&run));
+                let node = spec
+                    .first_run()
+                    .and_then(|run| options.programs.unchecked_node_command(&run));
                 node.and_then(|node| options.kept_node.keep(&node, directory))
             }
             _ => Ok(()),
@@ -216,21 +281,38 @@ impl Prepared {
             }
         })?;
         let latencies = match LatencyFile::open(directory, parameters, replace) {
-            Err(error) if matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) => {
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::StorageFull | ErrorKind::QuotaExceeded
+                ) =>
+            {
                 return Err(error.into());
             }
             // Only plots need the file, so the sweep does without one that is not ours.
             opened => opened,
         };
-        let of_files =
-            latencies.as_ref().map_or_else(|error| vec![error.to_string()], |file| file.warnings().into());
+        let of_files = latencies.as_ref().map_or_else(
+            |error| vec![error.to_string()],
+            |file| file.warnings().into(),
+        );
         warnings.extend(of_files.iter().map(|warning| format!("warning: {warning}")));
         folder::label(&mut records, &work.spec);
         folder::add_distributions(&mut records, directory);
-        let build =
-            options.kept_node.build.clone().or_else(|| (!replace).then(|| folder::build_in(directory)));
-        let build = Build { start_date: Some(options.start_date()), ..build.unwrap_or_default() };
-        let mut ledger = if replace { None } else { Ledger::read(directory)? };
+        let build = options
+            .kept_node
+            .build
+            .clone()
+            .or_else(|| (!replace).then(|| folder::build_in(directory)));
+        let build = Build {
+            start_date: Some(options.start_date()),
+            ..build.unwrap_or_default()
+        };
+        let mut ledger = if replace {
+            None
+        } else {
+            Ledger::read(directory)?
+        };
         if let Some(ms) = former_timeout_ms(directory, &build, &records) {
             ledger.get_or_insert_default().former_timeouts_ms.insert(ms);
         }
@@ -253,8 +335,18 @@ impl Prepared {
         if let Some(origin) = &work.origin {
             origin.write(directory)?;
         }
-        warnings.extend(work.upgraded.iter().map(|warning| format!("warning: {warning}")));
-        Ok(Prepared { work, csv, latencies: latencies.ok(), records, warnings })
+        warnings.extend(
+            work.upgraded
+                .iter()
+                .map(|warning| format!("warning: {warning}")),
+        );
+        Ok(Prepared {
+            work,
+            csv,
+            latencies: latencies.ok(),
+            records,
+            warnings,
+        })
     }
 }
 
@@ -262,7 +354,11 @@ impl Prepared {
 fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Option<u64> {
     let former = folder::build_in(directory).own_values();
     let row = rows.iter().find(|row| row.run.has_values(&former))?;
-    if former == build.own_values() { None } else { row.batch_timeout_ms() }
+    if former == build.own_values() {
+        None
+    } else {
+        row.batch_timeout_ms()
+    }
 }
 
 /// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
@@ -277,20 +373,31 @@ fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
 
 fn has_runs_of_answer(directory: &Path) -> bool {
     let subfolders = batches::subfolders_with_runs(directory, Path::new(manifest::FOLDER));
-    subfolders.iter().any(|subfolder| folder::has_rows(&directory.join(subfolder)))
+    subfolders
+        .iter()
+        .any(|subfolder| folder::has_rows(&directory.join(subfolder)))
 }
 
 /// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
 ///
 /// # Errors
 /// If the folder's `records` have measured another source.
-fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -> anyhow::Result<Origin> {
+fn origin_of_source(
+    source: &Source,
+    options: &Options,
+    records: &[RunRecord],
+) -> anyhow::Result<Origin> {
     let now = source.provenance();
-    let own =
-        Origin::read(&options.directory).ok().flatten().filter(|_| has_measured(&options.directory, records));
+    let own = Origin::read(&options.directory)
+        .ok()
+        .flatten()
+        .filter(|_| has_measured(&options.directory, records));
     let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
     if let Some(own) = own {
-        let names = changed.as_ref().map(|files| format!(" ({})", first_names(files, 3))).unwrap_or_default();
+        let names = changed
+            .as_ref()
+            .map(|files| format!(" ({})", first_names(files, 3)))
+            .unwrap_or_default();
         ensure!(
             own.is_of(source, &options.directory),
             "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo the \
@@ -298,9 +405,16 @@ fn origin_of_source(source: &Source, options: &Options, records: &[RunRecord]) -
         );
         return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
     }
-    let sibling = siblings(options)
-        .find_map(|other| Origin::read(&other).ok()?.filter(|origin| origin.is_of(source, &other)));
-    Ok(Origin::of_digest(sibling.and_then(|other| other.node).unwrap_or_else(|| now.digest())))
+    let sibling = siblings(options).find_map(|other| {
+        Origin::read(&other)
+            .ok()?
+            .filter(|origin| origin.is_of(source, &other))
+    });
+    Ok(Origin::of_digest(
+        sibling
+            .and_then(|other| other.node)
+            .unwrap_or_else(|| now.digest()),
+    ))
 }
 
 /// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. The file is written for
@@ -330,9 +444,18 @@ fn origin(
 }
 
 /// Returns the folders of the other shards that are visible on this machine.
-pub(super) fn siblings(Options { directory, shard, .. }: &Options) -> impl Iterator<Item = PathBuf> {
-    let all = directory.parent().filter(|_| shard.is_some()).map(folder::files_in).unwrap_or_default();
-    all.into_iter().filter(|other| other.file_name() != directory.file_name())
+pub(super) fn siblings(
+    Options {
+        directory, shard, ..
+    }: &Options,
+) -> impl Iterator<Item = PathBuf> {
+    let all = directory
+        .parent()
+        .filter(|_| shard.is_some())
+        .map(folder::files_in)
+        .unwrap_or_default();
+    all.into_iter()
+        .filter(|other| other.file_name() != directory.file_name())
 }
 
 /// Returns the records of this sweep's other shards. Skips unreadable shards, such as one that has just
@@ -353,7 +476,9 @@ fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<RunRecord> {
 /// after all shards have run.
 fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> {
     // The other shards have passed this check, so one of them is enough to compare with.
-    let other = siblings(options).filter_map(|other| Some((Origin::read(&other).ok()??, other))).next();
+    let other = siblings(options)
+        .filter_map(|other| Some((Origin::read(&other).ok()??, other)))
+        .next();
     if let Some((_, other)) = other.filter(|(there, _)| there.has_same_node(now) == Some(false)) {
         bail!(
             "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \

@@ -51,7 +51,10 @@ impl<O: Observer> Recorder<'_, O> {
                 job.node.bin.display()
             )))?;
         }
-        Ok(NodeCommand { bin: current.program, ..job.node.clone() })
+        Ok(NodeCommand {
+            bin: current.program,
+            ..job.node.clone()
+        })
     }
 
     pub fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
@@ -59,7 +62,10 @@ impl<O: Observer> Recorder<'_, O> {
             return Ok(());
         }
         let log = self.log_in(&job.directory);
-        let failed = self.records.iter().position(|record| !record.is_ok() && record.measured.log == log);
+        let failed = self
+            .records
+            .iter()
+            .position(|record| !record.is_ok() && record.measured.log == log);
         if let Some(failed) = failed
             && job.directory.exists()
         {
@@ -78,16 +84,26 @@ impl<O: Observer> Recorder<'_, O> {
     ) -> anyhow::Result<()> {
         let mut measured = self.measured(job, completed);
         measured.attempts += self.tried[index];
-        if measured.status != Status::Ok && self.options.keep.keeps(measured.status) && job.directory.exists()
+        if measured.status != Status::Ok
+            && self.options.keep.keeps(measured.status)
+            && job.directory.exists()
         {
             measured.log = self.log_in(&replaced::set_aside(&job.directory)?);
         }
-        let record = RunRecord { run: job.run.clone(), measured };
+        let record = RunRecord {
+            run: job.run.clone(),
+            measured,
+        };
         replaced::store(&self.options.directory, vec![Replaced { record, reason }])?;
         self.observer.on(Event::Abandoned(index))
     }
 
-    pub fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+    pub fn completed(
+        &mut self,
+        index: usize,
+        job: &Job,
+        completed: &Completed,
+    ) -> anyhow::Result<()> {
         let leaves_files = job.run.backend().spawns_process();
         let kept = !leaves_files || self.options.keep.keeps(completed.finished.outcome.status());
         let mut measured = self.measured(job, completed);
@@ -95,15 +111,20 @@ impl<O: Observer> Recorder<'_, O> {
         if leaves_files && kept {
             measured.log = self.log_in(&job.directory);
         }
-        let record = RunRecord { run: job.run.clone(), measured };
+        let record = RunRecord {
+            run: job.run.clone(),
+            measured,
+        };
         if kept && !record.is_ok() && record.metrics().is_some() {
-            explain(&job.directory, &job.name, &record)
-                .unwrap_or_else(|error| log::warn!("run {} has no explanation: {error:#}", job.name));
+            explain(&job.directory, &job.name, &record).unwrap_or_else(|error| {
+                log::warn!("run {} has no explanation: {error:#}", job.name)
+            });
         }
         if leaves_files && kept && record.is_ok() {
             if !self.keeps_node_logs && record.warning().is_none() {
                 // The run has its result either way.
-                let _ = fs::remove_dir_all(job.directory.join(STORE_FOLDER).join("latest/node-logs"));
+                let _ =
+                    fs::remove_dir_all(job.directory.join(STORE_FOLDER).join("latest/node-logs"));
             }
             self.check_space(&job.directory)?;
         }
@@ -112,7 +133,9 @@ impl<O: Observer> Recorder<'_, O> {
             && !self.records.iter().any(RunRecord::fell_back)
         {
             let name = &job.name;
-            self.observer.on(Event::Warned(&format!("warning: {name} ran in real time, since {reason}")))?;
+            self.observer.on(Event::Warned(&format!(
+                "warning: {name} ran in real time, since {reason}"
+            )))?;
         }
         // This comes before the row: a run that has its row is not repeated, and its latencies would be lost.
         if let Some(file) = &mut self.latencies {
@@ -136,25 +159,36 @@ impl<O: Observer> Recorder<'_, O> {
         let record = self.records.last().expect("it was just added");
         self.observer.on(Event::Completed(index, record))?;
         // The rule has counted a failure that is repeated. Only a run that passes alone undoes its verdict.
-        let is_news = if is_repeated { record.is_ok() } else { self.futility.is_none() };
+        let is_news = if is_repeated {
+            record.is_ok()
+        } else {
+            self.futility.is_none()
+        };
         if let Some(rule) = self.rule.as_mut().filter(|_| is_news) {
-            self.futility =
-                rule.check(&self.records, completed.finished.outcome.cause(), &mut self.observer)?;
+            self.futility = rule.check(
+                &self.records,
+                completed.finished.outcome.cause(),
+                &mut self.observer,
+            )?;
         }
         Ok(())
     }
 
     /// Returns the path of the log in a run's `directory`, from the sweep's folder.
     fn log_in(&self, directory: &Path) -> String {
-        let directory = directory.strip_prefix(&self.options.directory).unwrap_or(directory);
+        let directory = directory
+            .strip_prefix(&self.options.directory)
+            .unwrap_or(directory);
         directory.join(LOG_FILE).display().to_string()
     }
 
     /// Moves the row of `job` to `attempts.csv`. Without a `reason` of the scheduler, the sweep was resumed.
     fn retire_row(&mut self, job: &Job, reason: Option<RetryReason>) -> anyhow::Result<()> {
         let identity = job.run.identity();
-        let rows: Vec<RunRecord> =
-            self.records.extract_if(.., |row| row.run.identity() == identity).collect();
+        let rows: Vec<RunRecord> = self
+            .records
+            .extract_if(.., |row| row.run.identity() == identity)
+            .collect();
         let mut retired = Vec::new();
         for mut record in rows {
             if record.is_ok() {
@@ -169,7 +203,8 @@ impl<O: Observer> Recorder<'_, O> {
 
     fn reason_on_resuming(&self, earlier: &RunRecord, job: &Job) -> RetryReason {
         // The programs of a source are built anew from files that must not change.
-        let is_users_program = job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
+        let is_users_program =
+            job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
         let program = kept_node::script(&job.node).unwrap_or_else(|| job.node.bin.clone());
         if !earlier.is_result() {
             RetryReason::NoResult
@@ -191,23 +226,39 @@ impl<O: Observer> Recorder<'_, O> {
         if others == 0 {
             return Ok(());
         }
-        let warning =
-            space::warning(space::size_of(directory).saturating_mul(others as u64), others, self.options);
+        let warning = space::warning(
+            space::size_of(directory).saturating_mul(others as u64),
+            others,
+            self.options,
+        );
         warning.map_or(Ok(()), |text| self.observer.on(Event::Warned(&text)))
     }
 
     /// Builds the measured part of a run's record.
     fn measured(&self, job: &Job, completed: &Completed) -> Measured {
-        let EngineResult { outcome, timer_p99, distribution, fallback, .. } = &completed.finished;
-        let was_never_launched = completed.finished.is_slow_start && outcome.status() == Status::TimedOut;
+        let EngineResult {
+            outcome,
+            timer_p99,
+            distribution,
+            fallback,
+            ..
+        } = &completed.finished;
+        let was_never_launched =
+            completed.finished.is_slow_start && outcome.status() == Status::TimedOut;
         Measured {
             status: outcome.status(),
             reason: Outcome::reason(outcome).to_owned(),
             figures: outcome.metrics().cloned(),
             distribution: distribution.clone(),
             timer_p99: *timer_p99,
-            late: timer_p99.map(|_| completed.is_late).or(was_never_launched.then_some(true)),
-            clock: Some(if fallback.is_some() { ClockKind::Real } else { job.run.backend().clock() }),
+            late: timer_p99
+                .map(|_| completed.is_late)
+                .or(was_never_launched.then_some(true)),
+            clock: Some(if fallback.is_some() {
+                ClockKind::Real
+            } else {
+                job.run.backend().clock()
+            }),
             engine_version: self.engine_version.clone(),
             host: host(),
             bench_version: VERSION.to_owned(),
@@ -247,6 +298,13 @@ fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<(
 
 /// Returns Slurm's name for this machine, or else the host name.
 fn host() -> String {
-    let slurm = std::env::var("SLURMD_NODENAME").ok().filter(|name| !name.is_empty());
-    slurm.unwrap_or_else(|| rustix::system::uname().nodename().to_string_lossy().into_owned())
+    let slurm = std::env::var("SLURMD_NODENAME")
+        .ok()
+        .filter(|name| !name.is_empty());
+    slurm.unwrap_or_else(|| {
+        rustix::system::uname()
+            .nodename()
+            .to_string_lossy()
+            .into_owned()
+    })
 }

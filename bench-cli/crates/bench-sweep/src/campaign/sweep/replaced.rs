@@ -15,7 +15,10 @@ pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()
     }
     let mut stored = attempts::read(folder)?;
     for attempt in replaced {
-        if !stored.iter().any(|other| is_same_attempt(&other.record, &attempt.record)) {
+        if !stored
+            .iter()
+            .any(|other| is_same_attempt(&other.record, &attempt.record))
+        {
             stored.push(attempt);
         }
     }
@@ -45,7 +48,8 @@ pub(super) fn set_aside(directory: &Path) -> anyhow::Result<PathBuf> {
         }
         aside = with_suffix(directory, &format!("-failed-{number}"));
     }
-    fs::rename(directory, &aside).with_context(|| format!("cannot rename {}", directory.display()))?;
+    fs::rename(directory, &aside)
+        .with_context(|| format!("cannot rename {}", directory.display()))?;
     Ok(aside)
 }
 

@@ -36,21 +36,36 @@ pub(super) struct Remaining {
 impl Remaining {
     /// Leaves out the runs that are not `wanted`.
     pub fn retain(&mut self, wanted: &HashSet<(ConfigurationId, u32)>) {
-        let pending = std::mem::take(&mut self.runs).into_iter().zip(std::mem::take(&mut self.tried));
-        (self.runs, self.tried) = pending.filter(|(run, _)| wanted.contains(&run.slot())).unzip();
+        let pending = std::mem::take(&mut self.runs)
+            .into_iter()
+            .zip(std::mem::take(&mut self.tried));
+        (self.runs, self.tried) = pending
+            .filter(|(run, _)| wanted.contains(&run.slot()))
+            .unzip();
     }
 }
 
 /// Returns the runs among `records` that resuming repeats.
 pub(crate) fn runs_to_repeat(records: &[RunRecord], retry_failed: bool) -> Vec<RunSpec> {
-    let doubtful: Vec<RunRecord> =
-        records.iter().filter(|record| !record.is_ok() || record.is_late()).cloned().collect();
-    remaining(doubtful.iter().map(|record| record.run.clone()).collect(), &doubtful, retry_failed).runs
+    let doubtful: Vec<RunRecord> = records
+        .iter()
+        .filter(|record| !record.is_ok() || record.is_late())
+        .cloned()
+        .collect();
+    remaining(
+        doubtful.iter().map(|record| record.run.clone()).collect(),
+        &doubtful,
+        retry_failed,
+    )
+    .runs
 }
 
 /// Indexes records by the identity of their run.
 pub(crate) fn recorded(records: &[RunRecord]) -> HashMap<RunSpec, &RunRecord> {
-    records.iter().map(|record| (record.run.identity(), record)).collect()
+    records
+        .iter()
+        .map(|record| (record.run.identity(), record))
+        .collect()
 }
 
 /// Returns whether resuming skips this run. A run in which the node failed is repeated only if `retry_failed`
@@ -68,29 +83,58 @@ pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec,
 }
 
 /// Returns the runs of `plan` that still need to be executed.
-pub(super) fn remaining(plan: Vec<RunSpec>, records: &[RunRecord], retry_failed: bool) -> Remaining {
+pub(super) fn remaining(
+    plan: Vec<RunSpec>,
+    records: &[RunRecord],
+    retry_failed: bool,
+) -> Remaining {
     let there = recorded(records);
     let mut done = ended_runs(records, retry_failed);
     // The machine may be idle by now. A node that makes its own runs late must not be repeated for ever.
-    done.retain(|_, record| !(record.is_ok() && record.is_late() && record.measured.attempts < MAX_ATTEMPTS));
+    done.retain(|_, record| {
+        !(record.is_ok() && record.is_late() && record.measured.attempts < MAX_ATTEMPTS)
+    });
     let planned = plan.len();
-    let runs: Vec<RunSpec> = plan.into_iter().filter(|run| !done.contains_key(&run.identity())).collect();
-    let tried = |run: &RunSpec| there.get(&run.identity()).map_or(0, |record| record.measured.attempts);
-    Remaining { tried: runs.iter().map(tried).collect(), done: planned - runs.len(), runs }
+    let runs: Vec<RunSpec> = plan
+        .into_iter()
+        .filter(|run| !done.contains_key(&run.identity()))
+        .collect();
+    let tried = |run: &RunSpec| {
+        there
+            .get(&run.identity())
+            .map_or(0, |record| record.measured.attempts)
+    };
+    Remaining {
+        tried: runs.iter().map(tried).collect(),
+        done: planned - runs.len(),
+        runs,
+    }
 }
 
 /// Fails if `records` belong to a different sweep than `wanted`. Used for folders without a `sweep.toml`.
-pub(crate) fn ensure_records_match(records: &[RunRecord], wanted: &SweepSpec) -> anyhow::Result<()> {
+pub(crate) fn ensure_records_match(
+    records: &[RunRecord],
+    wanted: &SweepSpec,
+) -> anyhow::Result<()> {
     let runs = || records.iter().map(|record| &record.run);
-    let Some(first) = runs().next() else { return Ok(()) };
-    let mut there = SweepSpec { engine: first.engine, node: first.node.clone(), ..wanted.clone() };
+    let Some(first) = runs().next() else {
+        return Ok(());
+    };
+    let mut there = SweepSpec {
+        engine: first.engine,
+        node: first.node.clone(),
+        ..wanted.clone()
+    };
     there.grid = there.grid.among(&runs().collect::<Vec<_>>());
     ensure_extends(&there, wanted)?;
     // Timeouts, strategies and repetitions may differ, but the node's arguments must match.
     let mut all = wanted.clone();
     all.grid.include(&there.grid);
-    all.grid.repetitions =
-        runs().map(|run| run.repetition).max().unwrap_or_default().max(all.grid.repetitions);
+    all.grid.repetitions = runs()
+        .map(|run| run.repetition)
+        .max()
+        .unwrap_or_default()
+        .max(all.grid.repetitions);
     all.grid.sample = None;
     let known: HashSet<RunSpec> = all.runs()?.iter().map(RunSpec::identity).collect();
     if let Some(other) = runs().find(|run| !known.contains(&run.identity())) {
@@ -111,7 +155,12 @@ pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
         for choice in values {
             // Keep each value as it was first spelled. The node receives that text, so resuming with `1500ms`
             // instead of `1.5s` must not create a different run.
-            if let Some(same) = existing.grid.values(parameter).iter().find(|same| *same == choice) {
+            if let Some(same) = existing
+                .grid
+                .values(parameter)
+                .iter()
+                .find(|same| *same == choice)
+            {
                 choice.text.clone_from(&same.text);
             }
         }
@@ -134,9 +183,14 @@ pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
 /// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
 fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let differing = differences(existing, wanted, true);
-    let line = |(name, there, now): &(&str, String, String)| format!("  {name}: {there} there, {now} now\n");
+    let line = |(name, there, now): &(&str, String, String)| {
+        format!("  {name}: {there} there, {now} now\n")
+    };
     let lines: String = differing.iter().map(line).collect();
-    ensure!(lines.is_empty(), "it was measured with other settings:\n{lines}{INCOMPATIBLE_ADVICE}");
+    ensure!(
+        lines.is_empty(),
+        "it was measured with other settings:\n{lines}{INCOMPATIBLE_ADVICE}"
+    );
     Ok(())
 }
 
@@ -154,21 +208,48 @@ pub(crate) fn differences<'a>(
         both("engine", &|spec| spec.engine.to_string()),
         both("node_bin", &|spec| spec.node.shown()),
         both("node_args", &|spec| spec.args.to_string()),
-        both("--batcher", &|spec| if spec.has_batcher() { "given" } else { "not given" }.to_owned()),
+        both("--batcher", &|spec| {
+            if spec.has_batcher() {
+                "given"
+            } else {
+                "not given"
+            }
+            .to_owned()
+        }),
         both("node_env", &|spec| {
-            let variables = spec.env.iter().filter(|variable| variable.name() != BATCHER_VARIABLE);
-            variables.map(ToString::to_string).collect::<Vec<_>>().join(" ")
+            let variables = spec
+                .env
+                .iter()
+                .filter(|variable| variable.name() != BATCHER_VARIABLE);
+            variables
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(" ")
         }),
         both("seed", &|spec| spec.seed.to_string()),
     ];
     if !may_extend {
-        all.push(both("repetitions", &|spec| spec.grid.repetitions.to_string()));
+        all.push(both("repetitions", &|spec| {
+            spec.grid.repetitions.to_string()
+        }));
         all.push(both("sample", &|spec| {
-            spec.grid.sample.map_or_else(String::new, |sample| sample.to_string())
+            spec.grid
+                .sample
+                .map_or_else(String::new, |sample| sample.to_string())
         }));
     }
-    let shown = |values: &[Choice]| values.iter().map(|one| one.text.as_str()).collect::<Vec<_>>().join(", ");
-    let new = now.grid.axes.iter().filter(|(parameter, _)| there.grid.values(parameter).is_empty());
+    let shown = |values: &[Choice]| {
+        values
+            .iter()
+            .map(|one| one.text.as_str())
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let new = now
+        .grid
+        .axes
+        .iter()
+        .filter(|(parameter, _)| there.grid.values(parameter).is_empty());
     for (parameter, _) in there.grid.axes.iter().chain(new) {
         let (before, after) = (there.grid.values(parameter), now.grid.values(parameter));
         let gone: Vec<&Choice> = before.iter().filter(|one| !after.contains(one)).collect();
@@ -184,7 +265,10 @@ pub(crate) fn differences<'a>(
     }
     all.retain(|(_, there, now)| there != now);
     for (_, there, now) in &mut all {
-        [there, now].into_iter().filter(|text| text.is_empty()).for_each(|text| text.push_str("none"));
+        [there, now]
+            .into_iter()
+            .filter(|text| text.is_empty())
+            .for_each(|text| text.push_str("none"));
     }
     all
 }
@@ -199,7 +283,9 @@ pub(crate) fn ensure_not_rebuilt(
     records: &[RunRecord],
     retry_failed: bool,
 ) -> anyhow::Result<()> {
-    let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(()) };
+    let Some((first, modified)) = modified_since(program, records, retry_failed)? else {
+        return Ok(());
+    };
     bail!(
         "{} was modified at {}, after the stored runs began ({}); runs of two builds are not one sweep\nGive \
          another --out or --name for the program as it is now",
@@ -216,9 +302,15 @@ pub(super) fn upgraded(
     records: &[RunRecord],
     retry_failed: bool,
 ) -> anyhow::Result<Option<String>> {
-    let Some((first, modified)) = modified_since(program, records, retry_failed)? else { return Ok(None) };
+    let Some((first, modified)) = modified_since(program, records, retry_failed)? else {
+        return Ok(None);
+    };
     let (before, now) = (&first.measured.bench_version, VERSION);
-    let column = if before == now { "started_at" } else { "bench_version" };
+    let column = if before == now {
+        "started_at"
+    } else {
+        "bench_version"
+    };
     Ok(Some(format!(
         "the stored runs began at {} with bench-cli {before}, and new ones are made with bench-cli \
          {now} of {}; its node may behave differently. The column {column} tells them apart",
@@ -236,14 +328,17 @@ fn modified_since<'a>(
 ) -> anyhow::Result<Option<(&'a RunRecord, Timestamp)>> {
     let is_final = |record: &&RunRecord| is_final(record, retry_failed);
     let began = |record: &&RunRecord| record.measured.started_at;
-    let Some(first) =
-        records.iter().filter(is_final).filter(|record| began(record).is_some()).min_by_key(began)
+    let Some(first) = records
+        .iter()
+        .filter(is_final)
+        .filter(|record| began(record).is_some())
+        .min_by_key(began)
     else {
         return Ok(None);
     };
     let modified = program.metadata().and_then(|file| file.modified());
-    let modified =
-        modified.with_context(|| format!("cannot get the modification time of {}", program.display()))?;
+    let modified = modified
+        .with_context(|| format!("cannot get the modification time of {}", program.display()))?;
     let modified = Timestamp::try_from(modified)?;
     // Start times are stored rounded down to seconds.
     let is_later = Some(modified.as_second()) > began(&first).map(Timestamp::as_second);
@@ -262,7 +357,11 @@ mod tests {
     use crate::record::Status;
 
     fn spec(timeouts: &[u64], repetitions: u32) -> SweepSpec {
-        let timeouts: Vec<Duration> = timeouts.iter().copied().map(Duration::from_millis).collect();
+        let timeouts: Vec<Duration> = timeouts
+            .iter()
+            .copied()
+            .map(Duration::from_millis)
+            .collect();
         let mut spec = SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts);
         spec.grid.repetitions = repetitions;
         spec.seed = 1000;
@@ -270,13 +369,23 @@ mod tests {
     }
 
     fn records(spec: &SweepSpec) -> Vec<RunRecord> {
-        spec.runs().unwrap().into_iter().map(|run| RunRecord { run, ..example(50, 1) }).collect()
+        spec.runs()
+            .unwrap()
+            .into_iter()
+            .map(|run| RunRecord {
+                run,
+                ..example(50, 1)
+            })
+            .collect()
     }
 
     /// Returns the timeout and repetition of each run of `spec` that has no record.
     fn left(spec: &SweepSpec, records: &[RunRecord]) -> Vec<(u64, u32)> {
         let left = remaining(spec.runs().unwrap(), records, false);
-        left.runs.iter().map(|run| (run.batch_timeout_ms().unwrap(), run.repetition)).collect()
+        left.runs
+            .iter()
+            .map(|run| (run.batch_timeout_ms().unwrap(), run.repetition))
+            .collect()
     }
 
     #[test]
@@ -296,7 +405,10 @@ mod tests {
         let all = records(&first);
         let more = extended(&first, &spec(&[50, 75, 100], 2)).unwrap();
         assert_eq!(left(&more, &all), [(75, 1), (75, 2)]);
-        assert_eq!(left(&extended(&first, &spec(&[50], 3)).unwrap(), &all), [(50, 3)]);
+        assert_eq!(
+            left(&extended(&first, &spec(&[50], 3)).unwrap(), &all),
+            [(50, 3)]
+        );
         assert_eq!(extended(&first, &first).unwrap(), first);
     }
 
@@ -309,11 +421,17 @@ mod tests {
         let retry = |retry| remaining(spec.runs().unwrap(), &all, retry);
         assert_eq!((retry(false).runs.len(), retry(false).done), (0, 2));
         let again = retry(true);
-        assert_eq!((again.runs, again.tried, again.done), (vec![all[1].run.clone()], vec![2], 1));
+        assert_eq!(
+            (again.runs, again.tried, again.done),
+            (vec![all[1].run.clone()], vec![2], 1)
+        );
         // A run that the runner broke is repeated even without `retry_failed`.
         all[1].measured.status = Status::RunnerFailed;
         let resumed = remaining(spec.runs().unwrap(), &all, false);
-        assert_eq!((resumed.runs, resumed.tried), (vec![all[1].run.clone()], vec![2]));
+        assert_eq!(
+            (resumed.runs, resumed.tried),
+            (vec![all[1].run.clone()], vec![2])
+        );
     }
 
     #[test]
@@ -325,12 +443,17 @@ mod tests {
             example(50, repetition).with(|record| record.measured.started_at = Some(started_at))
         };
         let records = [at(20, 2), at(0, 1)];
-        let failed =
-            records.clone().map(|record| record.with(|record| record.measured.status = Status::Crashed));
+        let failed = records
+            .clone()
+            .map(|record| record.with(|record| record.measured.status = Status::Crashed));
         let modified = |millis: i64, records: &[RunRecord], retry_failed| {
             let time = first + jiff::SignedDuration::from_millis(millis);
-            program.as_file().set_modified(SystemTime::try_from(time).unwrap()).unwrap();
-            ensure_not_rebuilt(program.path(), records, retry_failed).map_err(|error| error.to_string())
+            program
+                .as_file()
+                .set_modified(SystemTime::try_from(time).unwrap())
+                .unwrap();
+            ensure_not_rebuilt(program.path(), records, retry_failed)
+                .map_err(|error| error.to_string())
         };
         // Built in the second in which the first run was started.
         assert_eq!(modified(900, &records, false), Ok(()));
@@ -339,19 +462,30 @@ mod tests {
             error.contains("was modified at 2026-01-02T03:04:06Z, after the stored runs began"),
             "{error}"
         );
-        assert!(!error.contains("--force") && error.contains("another --out"), "{error}");
+        assert!(
+            !error.contains("--force") && error.contains("another --out"),
+            "{error}"
+        );
         assert!(modified(1000, &records, true).is_err());
         assert!(modified(1000, &failed, false).is_err());
         assert_eq!(modified(1000, &failed, true), Ok(()));
         assert_eq!(modified(1000, &[], false), Ok(()));
         // The bundled node comes with bench-cli, which users upgrade.
         let said = upgraded(program.path(), &records, false).unwrap().unwrap();
-        assert!(said.contains(&format!("began at {first} with bench-cli {VERSION}, and new ones")), "{said}");
+        assert!(
+            said.contains(&format!(
+                "began at {first} with bench-cli {VERSION}, and new ones"
+            )),
+            "{said}"
+        );
         assert!(said.contains("The column started_at"), "{said}");
-        let older =
-            records.map(|record| record.with(|record| record.measured.bench_version = "0.0.9".into()));
+        let older = records
+            .map(|record| record.with(|record| record.measured.bench_version = "0.0.9".into()));
         let said = upgraded(program.path(), &older, false).unwrap().unwrap();
-        assert!(said.contains("bench-cli 0.0.9, ") && said.contains("column bench_version"), "{said}");
+        assert!(
+            said.contains("bench-cli 0.0.9, ") && said.contains("column bench_version"),
+            "{said}"
+        );
         assert_eq!(upgraded(program.path(), &failed, true).unwrap(), None);
     }
 
@@ -361,7 +495,9 @@ mod tests {
         let other = |change: &dyn Fn(&mut SweepSpec)| {
             let mut now = there.clone();
             change(&mut now);
-            extended(&there, &now).map(|_| ()).map_err(|error| error.to_string())
+            extended(&there, &now)
+                .map(|_| ())
+                .map_err(|error| error.to_string())
         };
         let set = |name: &'static str, values: &'static str| {
             move |spec: &mut SweepSpec| spec.grid.give(name, values).unwrap()
@@ -377,11 +513,17 @@ mod tests {
         })
         .unwrap_err();
         assert!(both.contains("  strategy: hub there, tree now\n"), "{both}");
-        assert!(both.contains("  availability: none there, total now\n"), "{both}");
+        assert!(
+            both.contains("  availability: none there, total now\n"),
+            "{both}"
+        );
         assert_eq!(other(&set("strategy", "tree,hub")), Ok(()));
         let mut two = there.clone();
         set("strategy", "tree,hub")(&mut two);
-        assert!(extended(&two, &there).is_ok(), "runs that are no longer asked for stay");
+        assert!(
+            extended(&two, &there).is_ok(),
+            "runs that are no longer asked for stay"
+        );
         let args = other(&|spec| spec.args = "-x".parse().unwrap()).unwrap_err();
         assert!(args.contains("node_args: none there, -x now"), "{args}");
         let seed = other(&|spec| spec.seed = 5).unwrap_err();

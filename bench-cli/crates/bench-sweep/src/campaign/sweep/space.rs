@@ -16,9 +16,18 @@ use crate::spec::RunSpec;
 pub(super) fn size_of(directory: &Path) -> u64 {
     let size = |entry: fs::DirEntry| {
         let metadata = entry.metadata().ok()?;
-        Some(if metadata.is_dir() { size_of(&entry.path()) } else { metadata.len() })
+        Some(if metadata.is_dir() {
+            size_of(&entry.path())
+        } else {
+            metadata.len()
+        })
     };
-    fs::read_dir(directory).into_iter().flatten().flatten().filter_map(size).sum()
+    fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(size)
+        .sum()
 }
 
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
@@ -30,19 +39,31 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
     let mut earlier = History::read(&options.directory, true, None).earlier;
     earlier.retain(|member| member.is_moved_aside);
     let of_earlier: u64 = earlier.iter().map(|member| size_of(&member.folder)).sum();
-    let bytes = if kept().next().is_some() || of_earlier > 0 { size_of(&options.directory) } else { 0 };
+    let bytes = if kept().next().is_some() || of_earlier > 0 {
+        size_of(&options.directory)
+    } else {
+        0
+    };
     if bytes + of_earlier < MIN_BYTES {
         return None;
     }
     let of_earlier = match earlier.len() {
         0 => String::new(),
-        versions => format!(", and {} {} MB", count(versions, "earlier version"), of_earlier / 1_000_000),
+        versions => format!(
+            ", and {} {} MB",
+            count(versions, "earlier version"),
+            of_earlier / 1_000_000
+        ),
     };
     let advice = match kept().any(RunRecord::is_ok) {
         true => "--keep failed keeps less",
         false => "--keep none keeps less",
     };
-    Some(format!("{} takes {} MB{of_earlier}; {advice}", options.directory.display(), bytes / 1_000_000))
+    Some(format!(
+        "{} takes {} MB{of_earlier}; {advice}",
+        options.directory.display(),
+        bytes / 1_000_000
+    ))
 }
 
 /// Estimates the disk space, in bytes, that a successful run of `bench-cli test` takes. Returns 0 for other
@@ -54,8 +75,11 @@ fn expected_bytes(run: &RunSpec) -> u64 {
     let operations = run.settings.rate * run.settings.time_limit.as_secs_f64();
     // Estimate how many values all reads return together. Half of the operations are reads, and the average
     // read returns `operations / 4` values.
-    let reads =
-        if run.settings.workload.has_stable_latencies() { operations * operations / 8.0 } else { 0.0 };
+    let reads = if run.settings.workload.has_stable_latencies() {
+        operations * operations / 8.0
+    } else {
+        0.0
+    };
     let history = 500.0 * operations + (operations.max(10.0).log10() + 1.0) * reads;
     // history.txt is about as large as history.edn, and run.html a third of that.
     (60e3 + 2.3 * history) as u64
@@ -63,7 +87,11 @@ fn expected_bytes(run: &RunSpec) -> u64 {
 
 /// Returns a warning if the files of `runs` would not fit on the disk.
 pub fn disk_warning(runs: &[RunSpec], options: &Options) -> Option<String> {
-    warning(runs.iter().map(expected_bytes).fold(0, u64::saturating_add), runs.len(), options)
+    warning(
+        runs.iter().map(expected_bytes).fold(0, u64::saturating_add),
+        runs.len(),
+        options,
+    )
 }
 
 /// Returns a warning if the disk has no room for `needed` bytes, the total size of `runs` runs.
@@ -92,10 +120,18 @@ mod tests {
     fn only_a_large_sweep_names_its_size() {
         let folder = tempfile::tempdir().unwrap();
         let options = Options::new(folder.path()).unwrap();
-        let records = [crate::examples::example(50, 1).with(|run| run.measured.log = "log.txt".to_owned())];
+        let records =
+            [crate::examples::example(50, 1).with(|run| run.measured.log = "log.txt".to_owned())];
         assert_eq!(size_note(&records, &options), None);
-        fs::File::create(folder.path().join("log.txt")).unwrap().set_len(25_000_000).unwrap();
-        assert!(size_note(&records, &options).unwrap().contains(" takes 25 MB; --keep failed "));
+        fs::File::create(folder.path().join("log.txt"))
+            .unwrap()
+            .set_len(25_000_000)
+            .unwrap();
+        assert!(
+            size_note(&records, &options)
+                .unwrap()
+                .contains(" takes 25 MB; --keep failed ")
+        );
     }
 
     #[test]
@@ -106,7 +142,20 @@ mod tests {
         let options = Options::new("not/yet").unwrap();
         assert_eq!(disk_warning(&[run.clone()], &options), None);
         run.settings.rate = 1e7;
-        assert!(disk_warning(&[run.clone()], &options).unwrap().contains("--keep failed"));
-        assert_eq!(disk_warning(&[run], &Options { keep: Keep::Failed, ..options }), None);
+        assert!(
+            disk_warning(&[run.clone()], &options)
+                .unwrap()
+                .contains("--keep failed")
+        );
+        assert_eq!(
+            disk_warning(
+                &[run],
+                &Options {
+                    keep: Keep::Failed,
+                    ..options
+                }
+            ),
+            None
+        );
     }
 }

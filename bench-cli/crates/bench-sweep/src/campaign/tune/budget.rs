@@ -23,7 +23,11 @@ impl FromStr for Budget {
 
     fn from_str(text: &str) -> Result<Budget, String> {
         if let Ok(runs) = text.parse::<usize>() {
-            return if runs == 0 { Err("give at least 1 run".to_owned()) } else { Ok(Budget::Runs(runs)) };
+            return if runs == 0 {
+                Err("give at least 1 run".to_owned())
+            } else {
+                Ok(Budget::Runs(runs))
+            };
         }
         parse_duration(text, DefaultUnit::Seconds).map(Budget::Time).map_err(|_| {
             format!("{text:?} is not a budget; give a number of runs such as 200, or a time such as 30m")
@@ -37,7 +41,9 @@ impl Budget {
     pub fn runs(self, jobs: usize, each: Duration) -> usize {
         match self {
             Budget::Runs(runs) => runs,
-            Budget::Time(time) => (time.as_secs_f64() / each.as_secs_f64().max(1e-3) * jobs as f64) as usize,
+            Budget::Time(time) => {
+                (time.as_secs_f64() / each.as_secs_f64().max(1e-3) * jobs as f64) as usize
+            }
         }
     }
 }
@@ -46,7 +52,10 @@ impl Budget {
 fn busy_time<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Duration {
     let began = |record: &RunRecord| {
         let at = record.measured.started_at?.as_millisecond();
-        Some((at, at + i64::try_from(record.measured.duration.as_millis()).ok()?))
+        Some((
+            at,
+            at + i64::try_from(record.measured.duration.as_millis()).ok()?,
+        ))
     };
     let mut times: Vec<(i64, i64)> = records.filter_map(began).collect();
     times.sort_unstable();
@@ -65,20 +74,35 @@ impl Tuner<'_> {
         // Reserve no time for checks until some configuration reliably meets the limits and so can be
         // checked.
         let is_idle = self.ends.is_some() && self.race.leader().is_none();
-        let kept = if is_idle { 0 } else { checks * self.spec.sweep.grid.repetitions as usize };
+        let kept = if is_idle {
+            0
+        } else {
+            checks * self.spec.sweep.grid.repetitions as usize
+        };
         let spent = || self.race.records().chain(self.checks.iter().flatten());
         match (self.spec.budget, self.ends) {
             (Some(Budget::Runs(runs)), _) => runs.saturating_sub(self.spent() + kept.min(runs / 2)),
             (Some(Budget::Time(time)), Some(ends)) => {
                 let measured: Duration = spent().filter_map(|record| record.duration()).sum();
-                let each = measured.checked_div(spent().count() as u32).unwrap_or(self.outlook.each);
+                let each = measured
+                    .checked_div(spent().count() as u32)
+                    .unwrap_or(self.outlook.each);
                 let jobs = self.options.measured_jobs.get();
-                let jobs =
-                    jobs.and_then(|pacing| pacing.jobs.now).map_or(self.outlook.jobs, NonZeroUsize::get);
-                let kept = each.saturating_mul(kept.div_ceil(jobs) as u32).min(time / 2);
-                let left = ends.saturating_duration_since(Instant::now()).saturating_sub(kept);
+                let jobs = jobs
+                    .and_then(|pacing| pacing.jobs.now)
+                    .map_or(self.outlook.jobs, NonZeroUsize::get);
+                let kept = each
+                    .saturating_mul(kept.div_ceil(jobs) as u32)
+                    .min(time / 2);
+                let left = ends
+                    .saturating_duration_since(Instant::now())
+                    .saturating_sub(kept);
                 self.options.latest_start = Some(Instant::now() + left.saturating_sub(each));
-                if left < each { 0 } else { Budget::Time(left).runs(jobs, each).max(1) }
+                if left < each {
+                    0
+                } else {
+                    Budget::Time(left).runs(jobs, each).max(1)
+                }
             }
             _ => usize::MAX,
         }

@@ -32,22 +32,46 @@ impl Tuner<'_> {
         }
         self.report(0, Some(leader))?;
         let candidate = &self.race.candidates[leader];
-        let description = candidate.assessed.as_ref().map(describe).unwrap_or_default();
-        self.observer.on(Event::Noted(&format!("check: {description}")))?;
+        let description = candidate
+            .assessed
+            .as_ref()
+            .map(describe)
+            .unwrap_or_default();
+        self.observer
+            .on(Event::Noted(&format!("check: {description}")))?;
         let planned = self.spec.sweep.grid.repetitions;
         // Start with a few runs, since a bad configuration usually fails early.
-        let mut sweep = self.race.space.sweep_of(std::iter::once(&candidate.point), planned.min(FRESH_RUNS));
+        let mut sweep = self
+            .race
+            .space
+            .sweep_of(std::iter::once(&candidate.point), planned.min(FRESH_RUNS));
         sweep.engine = self.spec.sweep.engine;
-        sweep.seed = sweep.seed.wrapping_sub(u64::from(planned) * (self.checks.len() as u64 + 1));
+        sweep.seed = sweep
+            .seed
+            .wrapping_sub(u64::from(planned) * (self.checks.len() as u64 + 1));
         let folder = check_folder(&self.attempts.checks, &sweep);
         // Where there is room, should the fresh runs show none here.
-        let other_room = if self.race.has_headroom(leader) { Room::Elsewhere } else { Room::Nowhere };
+        let other_room = if self.race.has_headroom(leader) {
+            Room::Elsewhere
+        } else {
+            Room::Nowhere
+        };
         loop {
             let batch = Batch::new(Design::OWN, Purpose::Check, sweep.clone(), sweep.runs()?);
-            if self.execute(Batch { folder: folder.clone(), ..batch }, self.check_duration(leader))? {
+            if self.execute(
+                Batch {
+                    folder: folder.clone(),
+                    ..batch
+                },
+                self.check_duration(leader),
+            )? {
                 return Ok(Checked::Unfinished(Ending::Interrupted));
             }
-            let stored = self.attempts.checks.iter().find(|stored| stored.folder == folder);
+            let stored = self
+                .attempts
+                .checks
+                .iter()
+                .find(|stored| stored.folder == folder);
             let fresh = stored.map(|stored| stored.runs.clone()).unwrap_or_default();
             match self.more_runs(sweep.grid.repetitions, &fresh, other_room) {
                 Some(runs) => sweep.grid.repetitions = runs,
@@ -71,7 +95,9 @@ impl Tuner<'_> {
     /// Judges those of `records` that say something about the node. Further runs take the place of the others.
     fn judgement(&self, records: &[RunRecord]) -> Judgement {
         let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
-        self.race.judge.judge(&self.spec.limits, &results, NextRun::Unknown)
+        self.race
+            .judge
+            .judge(&self.spec.limits, &results, NextRun::Unknown)
     }
 
     /// Recommends or refutes `leader` by the `fresh` runs of its check, which was to be `sweep`.
@@ -89,13 +115,27 @@ impl Tuner<'_> {
         let limits = self.spec.limits;
         let is_cut = fresh.len() < sweep.grid.repetitions as usize;
         let Some(assessed) = assess(fresh, self.race.records(), limits) else {
-            return Ok(if is_cut { Checked::Unfinished(Ending::Budget) } else { Checked::Refuted });
+            return Ok(if is_cut {
+                Checked::Unfinished(Ending::Budget)
+            } else {
+                Checked::Refuted
+            });
         };
-        let room = if self.race.has_headroom(leader) && !is_cut { Room::Here } else { other_room };
+        let room = if self.race.has_headroom(leader) && !is_cut {
+            Room::Here
+        } else {
+            other_room
+        };
         if rule(fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
-            let configuration = Assessed { verdict: Verdict::Pass, ..assessed };
-            self.confirmed = Some(Recommendation { configuration, sweep });
+            let configuration = Assessed {
+                verdict: Verdict::Pass,
+                ..assessed
+            };
+            self.confirmed = Some(Recommendation {
+                configuration,
+                sweep,
+            });
             return Ok(Checked::Confirmed);
         }
         let missed = largest_miss(&limits, fresh);
@@ -107,7 +147,10 @@ impl Tuner<'_> {
             _ if missed > 0.0 => "a run missed a limit",
             _ => "it is too close to a limit",
         };
-        let note = format!("the check does not confirm {}: {why}", assessed.configuration());
+        let note = format!(
+            "the check does not confirm {}: {why}",
+            assessed.configuration()
+        );
         self.observer.on(Event::Noted(&note))?;
         self.race.refute(leader, missed);
         Ok(Checked::Refuted)
@@ -126,7 +169,10 @@ pub(crate) fn check_folder(stored: &[Check], sweep: &SweepSpec) -> PathBuf {
         spec.grid.repetitions = sweep.grid.repetitions;
         spec == *sweep
     });
-    same.map_or_else(|| Check::folder_name(stored.len() + 1).into(), |check| check.folder.clone())
+    same.map_or_else(
+        || Check::folder_name(stored.len() + 1).into(),
+        |check| check.folder.clone(),
+    )
 }
 
 /// Returns the largest fraction by which a run exceeds a limit: 0 if none does, and infinite if a run failed or lacks
@@ -138,7 +184,11 @@ fn largest_miss(limits: &Limits, records: &[RunRecord]) -> f64 {
             return f64::INFINITY;
         }
         for (metric, limit) in limits.goal().bounds {
-            largest = largest.max(metric.of(record).map_or(f64::INFINITY, |value| value / limit - 1.0));
+            largest = largest.max(
+                metric
+                    .of(record)
+                    .map_or(f64::INFINITY, |value| value / limit - 1.0),
+            );
         }
     }
     largest
@@ -151,12 +201,22 @@ pub(super) fn assess<'a>(
     searched: impl Iterator<Item = &'a RunRecord>,
     limits: Limits,
 ) -> Option<Assessed> {
-    let assessed = Advice::on(&Series::group(fresh), limits).assessed.into_iter().next()?;
+    let assessed = Advice::on(&Series::group(fresh), limits)
+        .assessed
+        .into_iter()
+        .next()?;
     let run = &fresh[0].run;
-    let searched = searched.map(|record| &record.run).filter(|other| other.engine == run.engine);
+    let searched = searched
+        .map(|record| &record.run)
+        .filter(|other| other.engine == run.engine);
     let names = Names::among(searched.chain([run]).collect::<Vec<_>>());
     let x = names.axis.number(run).unwrap_or(assessed.x);
-    Some(Assessed { series: names.series(run), x, label: names.axis.label(run), ..assessed })
+    Some(Assessed {
+        series: names.series(run),
+        x,
+        label: names.axis.label(run),
+        ..assessed
+    })
 }
 
 /// A check that is stored in the folder of a search.
@@ -172,18 +232,28 @@ pub struct StoredCheck {
 /// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
 /// search did. A folder that holds no search has none.
 pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
-    let folders = (1..).map(Check::folder_name).take_while(|name| directory.join(name).is_dir());
+    let folders = (1..)
+        .map(Check::folder_name)
+        .take_while(|name| directory.join(name).is_dir());
     let manifest = Manifest::read(directory).ok().flatten();
     let read = |folder: String| {
         let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
         let configuration = assess(&checked, searched.iter(), limits)?;
-        let is_confirmed = match manifest.as_ref().filter(|manifest| manifest.tuned == Some(limits)) {
-            Some(manifest) => {
-                manifest.confirmed.iter().any(|confirmed| confirmed.check == Path::new(&folder))
-            }
+        let is_confirmed = match manifest
+            .as_ref()
+            .filter(|manifest| manifest.tuned == Some(limits))
+        {
+            Some(manifest) => manifest
+                .confirmed
+                .iter()
+                .any(|confirmed| confirmed.check == Path::new(&folder)),
             None => configuration.verdict == Verdict::Pass,
         };
-        Some(StoredCheck { folder, configuration, is_confirmed })
+        Some(StoredCheck {
+            folder,
+            configuration,
+            is_confirmed,
+        })
     };
     folders.filter_map(read).collect()
 }

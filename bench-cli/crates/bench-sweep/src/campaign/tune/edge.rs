@@ -19,7 +19,12 @@ pub struct Edge {
 
 impl Edge {
     /// Returns the end of `tried` at which `best` lies, unless nothing can be gained beyond it.
-    pub fn find(parameter: &Parameter, best: &Choice, tried: &[Choice], spec: &TuneSpec) -> Option<Edge> {
+    pub fn find(
+        parameter: &Parameter,
+        best: &Choice,
+        tried: &[Choice],
+        spec: &TuneSpec,
+    ) -> Option<Edge> {
         /// A timeout this close to the longest that the limits allow needs no further search.
         const NEAR_BOUND: f64 = 0.9;
         let bound = match parameter {
@@ -27,13 +32,28 @@ impl Edge {
             Parameter::User(_) => None,
             _ => return None,
         };
-        let sizes: Vec<f64> = tried.iter().map(|choice| choice.value.size()).collect::<Option<_>>()?;
-        let size = best.value.size().filter(|size| *size > 0.0 && sizes.len() > 1)?;
+        let sizes: Vec<f64> = tried
+            .iter()
+            .map(|choice| choice.value.size())
+            .collect::<Option<_>>()?;
+        let size = best
+            .value
+            .size()
+            .filter(|size| *size > 0.0 && sizes.len() > 1)?;
         let (side, next) = if sizes.iter().all(|other| *other <= size) {
             let is_open = bound.is_none_or(|bound| size < NEAR_BOUND * bound);
-            ("highest", is_open.then(|| bound.map_or(4.0 * size, |bound| bound.min(4.0 * size)))?)
+            (
+                "highest",
+                is_open.then(|| bound.map_or(4.0 * size, |bound| bound.min(4.0 * size)))?,
+            )
         } else {
-            ("lowest", sizes.iter().all(|other| *other >= size).then_some(size / 4.0)?)
+            (
+                "lowest",
+                sizes
+                    .iter()
+                    .all(|other| *other >= size)
+                    .then_some(size / 4.0)?,
+            )
         };
         let is_whole = sizes.iter().all(|size| size.fract() == 0.0);
         let next = Some(if is_whole { next.ceil() } else { next }).filter(|next| *next != size)?;
@@ -41,6 +61,9 @@ impl Edge {
             Value::Duration(_) => Value::Duration(Duration::from_millis(next as u64)),
             _ => Value::number(next),
         };
-        Some(Edge { side, beyond: format!("{},{next}", best.text) })
+        Some(Edge {
+            side,
+            beyond: format!("{},{next}", best.text),
+        })
     }
 }

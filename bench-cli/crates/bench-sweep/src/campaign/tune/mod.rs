@@ -176,7 +176,9 @@ impl TuneSpec {
         let parallel = options.jobs_of(&engine, &search.node);
         let jobs = parallel.most.get();
         let check = self.sweep.grid.repetitions as usize;
-        let runs = self.budget.map_or(usize::MAX, |budget| budget.runs(jobs, each));
+        let runs = self
+            .budget
+            .map_or(usize::MAX, |budget| budget.runs(jobs, each));
         let least = 2 * check;
         ensure!(
             runs >= least,
@@ -188,8 +190,11 @@ impl TuneSpec {
             ))
         );
         // The CPU cost of a user's node is not known yet, so assume one core per run.
-        let likely = parallel.now.map_or(jobs.min(cores().get()), NonZeroUsize::get);
-        let first_look = |budget: Budget| (FIRST_ROUND_SHARE * budget.runs(likely, each) as f64) as usize;
+        let likely = parallel
+            .now
+            .map_or(jobs.min(cores().get()), NonZeroUsize::get);
+        let first_look =
+            |budget: Budget| (FIRST_ROUND_SHARE * budget.runs(likely, each) as f64) as usize;
         let most = self.budget.map_or(FIRST_CONFIGURATIONS, first_look).max(1);
         let first = self.space(options).coarse(most).len();
         Ok(Outlook {
@@ -209,7 +214,11 @@ impl TuneSpec {
 ///
 /// # Errors
 /// If a run cannot be executed, or the folder holds a different search.
-pub fn run(spec: &TuneSpec, options: &Options, observer: &mut impl Observer) -> anyhow::Result<TuneResult> {
+pub fn run(
+    spec: &TuneSpec,
+    options: &Options,
+    observer: &mut impl Observer,
+) -> anyhow::Result<TuneResult> {
     run_from(spec, None, options, observer)
 }
 
@@ -256,16 +265,27 @@ fn search(
         ending,
         tried: search.race.candidates.len(),
         checks: search.race.checked,
-        searched: SweepResult { planned: records.len(), spec: search.tried(), records, stopped },
+        searched: SweepResult {
+            planned: records.len(),
+            spec: search.tried(),
+            records,
+            stopped,
+        },
     })
 }
 
 /// Returns whether `sweep` was written by a `tune` search. Such a sweep has a `check-1` folder, or more
 /// repetitions than its spec asks for.
 pub fn is_search(sweep: &StoredSweep) -> bool {
-    let repetitions = sweep.spec.as_ref().map_or(u32::MAX, |spec| spec.grid.repetitions);
+    let repetitions = sweep
+        .spec
+        .as_ref()
+        .map_or(u32::MAX, |spec| spec.grid.repetitions);
     sweep.csv.with_file_name(Check::folder_name(1)).is_dir()
-        || sweep.records.iter().any(|record| record.run.repetition > repetitions)
+        || sweep
+            .records
+            .iter()
+            .any(|record| record.run.repetition > repetitions)
 }
 
 /// A search in progress.
@@ -299,7 +319,11 @@ impl<'a> Tuner<'a> {
         // Validate first, so that a problem that would prevent the final check is reported before the search.
         let outlook = spec.outlook(options)?;
         let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
-        let cost = if spawns_process { Cost::Seconds } else { Cost::Milliseconds };
+        let cost = if spawns_process {
+            Cost::Seconds
+        } else {
+            Cost::Milliseconds
+        };
         Ok(Tuner {
             spec,
             whole,
@@ -320,25 +344,37 @@ impl<'a> Tuner<'a> {
     /// the user has asked for that. Returns whether the user has stopped the search.
     fn execute(&mut self, batch: Batch, each: Option<Duration>) -> anyhow::Result<bool> {
         let directory = self.options.directory.clone();
-        let earlier = if self.resumes() { Vec::new() } else { folder::check_folders(&directory) };
+        let earlier = if self.resumes() {
+            Vec::new()
+        } else {
+            folder::check_folders(&directory)
+        };
         if !self.resumes() {
             folder::ensure_owned_by_sweep(&directory, &earlier)?;
         }
         let purpose = batch.purpose;
-        let mut relay = Relay { observer: self.observer, each, has_runs: !batch.runs.is_empty() };
-        let ended = batches::execute_batches(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
+        let mut relay = Relay {
+            observer: self.observer,
+            each,
+            has_runs: !batch.runs.is_empty(),
+        };
+        let ended =
+            batches::execute_batches(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
         if ended.stopped && ended.records.is_empty() && !self.resumes() {
             return Ok(true);
         }
         self.options.existing = Existing::Resume;
         self.options.preflight = false;
         for check in earlier {
-            fs::remove_dir_all(&check).with_context(|| format!("cannot remove {}", check.display()))?;
+            fs::remove_dir_all(&check)
+                .with_context(|| format!("cannot remove {}", check.display()))?;
         }
         self.take_attempts(match purpose {
-            Purpose::Check => {
-                SweepRuns::read_folder(&directory, self.attempts.spec.as_ref(), self.attempts.grid())
-            }
+            Purpose::Check => SweepRuns::read_folder(
+                &directory,
+                self.attempts.spec.as_ref(),
+                self.attempts.grid(),
+            ),
             _ => SweepRuns::read_folder(&directory, Some(&ended.spec), &ended.records),
         });
         Ok(ended.stopped)
@@ -347,8 +383,9 @@ impl<'a> Tuner<'a> {
     /// Stores `attempts`, and gives the race their failures, except the last attempts of checks.
     fn take_attempts(&mut self, attempts: SweepRuns) {
         let mut failures = attempts.failures();
-        failures
-            .retain(|failure| failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check);
+        failures.retain(|failure| {
+            failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check
+        });
         self.race.judge = Judge::new(&failures);
         self.attempts = attempts;
     }

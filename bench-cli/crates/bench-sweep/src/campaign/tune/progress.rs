@@ -22,10 +22,12 @@ pub(super) struct Relay<'a> {
 impl Observer for Relay<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match (event, self.each) {
-            (Event::Planned(plan), Some(expected)) => {
-                self.observer.on(Event::Planned(&Plan { expected, ..*plan }))
+            (Event::Planned(plan), Some(expected)) => self
+                .observer
+                .on(Event::Planned(&Plan { expected, ..*plan })),
+            (event, _) if self.has_runs || matches!(event, Event::Warned(_)) => {
+                self.observer.on(event)
             }
-            (event, _) if self.has_runs || matches!(event, Event::Warned(_)) => self.observer.on(event),
             _ => Ok(()),
         }
     }
@@ -37,13 +39,20 @@ fn recent_duration<'a>(records: impl Iterator<Item = &'a RunRecord>) -> Option<D
     let mut records: Vec<&RunRecord> = records.collect();
     records.sort_by_key(|record| std::cmp::Reverse(record.measured.started_at));
     records.truncate(RECENT);
-    records.iter().filter_map(|record| record.duration()).sum::<Duration>().checked_div(records.len() as u32)
+    records
+        .iter()
+        .filter_map(|record| record.duration())
+        .sum::<Duration>()
+        .checked_div(records.len() as u32)
 }
 
 impl Tuner<'_> {
     /// Returns the duration to expect of a run, from those of `records` that this search executed. Reused
     /// runs may come from a busier machine.
-    pub(super) fn run_duration<'a>(&self, records: impl Iterator<Item = &'a RunRecord>) -> Option<Duration> {
+    pub(super) fn run_duration<'a>(
+        &self,
+        records: impl Iterator<Item = &'a RunRecord>,
+    ) -> Option<Duration> {
         recent_duration(records.filter(|record| !self.reused.contains(&record.run.identity())))
     }
 
@@ -56,10 +65,14 @@ impl Tuner<'_> {
         of_leader.or_else(|| self.run_duration(self.race.records()))
     }
 
-    pub(super) fn warn(&mut self, warnings: impl IntoIterator<Item = Warning>) -> anyhow::Result<()> {
-        warnings
-            .into_iter()
-            .try_for_each(|warning| self.observer.on(Event::Warned(&format!("warning: {warning}"))))
+    pub(super) fn warn(
+        &mut self,
+        warnings: impl IntoIterator<Item = Warning>,
+    ) -> anyhow::Result<()> {
+        warnings.into_iter().try_for_each(|warning| {
+            self.observer
+                .on(Event::Warned(&format!("warning: {warning}")))
+        })
     }
 
     /// Returns the number of runs that the search has executed, including checks.
@@ -84,7 +97,8 @@ impl Tuner<'_> {
             }
             None => "; nothing meets the limits so far".to_owned(),
         };
-        self.observer.on(Event::Noted(&format!("progress: {done} done{best}")))
+        self.observer
+            .on(Event::Noted(&format!("progress: {done} done{best}")))
     }
 }
 

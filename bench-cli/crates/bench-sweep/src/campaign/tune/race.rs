@@ -175,12 +175,24 @@ impl Race {
             self.candidates[index].assessed = Some(assessed);
         }
         let value = |index: usize| {
-            let metrics = self.evidence(index).into_iter().filter_map(|record| self.metric.of(record));
-            metrics.map(|metric| (index as f64, metric)).collect::<Vec<_>>()
+            let metrics = self
+                .evidence(index)
+                .into_iter()
+                .filter_map(|record| self.metric.of(record));
+            metrics
+                .map(|metric| (index as f64, metric))
+                .collect::<Vec<_>>()
         };
-        let groups = Groups::of(&(0..self.candidates.len()).flat_map(value).collect::<Vec<_>>());
+        let groups = Groups::of(
+            &(0..self.candidates.len())
+                .flat_map(value)
+                .collect::<Vec<_>>(),
+        );
         let degrees_of_freedom = groups.degrees_of_freedom() as f64;
-        self.noise = groups.relative_noise().map(|relative| RunScatter { relative, degrees_of_freedom });
+        self.noise = groups.relative_noise().map(|relative| RunScatter {
+            relative,
+            degrees_of_freedom,
+        });
         self.update_loads();
     }
 
@@ -201,12 +213,18 @@ impl Race {
     /// Assesses every candidate that has runs. Returns each assessment with its candidate's index.
     fn assess(&self) -> Vec<(usize, Assessed)> {
         // Further runs take the place of one that says nothing about the node.
-        let records: Vec<RunRecord> = self.records().filter(|record| record.is_result()).cloned().collect();
+        let records: Vec<RunRecord> = self
+            .records()
+            .filter(|record| record.is_result())
+            .cloned()
+            .collect();
         let mut all = Vec::new();
         for series in Series::group(&records) {
             for assessed in Advice::on(std::slice::from_ref(&series), self.limits).assessed {
-                let index =
-                    series.at(assessed.x).next().and_then(|one| self.indices.get(&one.run.configuration()));
+                let index = series
+                    .at(assessed.x)
+                    .next()
+                    .and_then(|one| self.indices.get(&one.run.configuration()));
                 all.extend(index.map(|&index| (index, assessed)));
             }
         }
@@ -226,7 +244,13 @@ impl Race {
 
     /// Returns a candidate's mean value of the metric that the search minimises.
     fn mean(&self, index: usize) -> Option<f64> {
-        Some(self.candidates[index].assessed.as_ref()?.predicted(self.metric)?.mean)
+        Some(
+            self.candidates[index]
+                .assessed
+                .as_ref()?
+                .predicted(self.metric)?
+                .mean,
+        )
     }
 
     /// Returns a candidate's mean value of the metric to minimise, or infinity if there is no measurement.
@@ -236,9 +260,20 @@ impl Race {
 
     /// Judges a candidate by its runs in the race and in its checks.
     fn judgement(&self, index: usize) -> Judgement {
-        let Candidate { records, fresh, assessed, .. } = &self.candidates[index];
-        let results: Vec<&RunRecord> = records.iter().chain(fresh).filter(|run| run.is_result()).collect();
-        let next_run = assessed.as_ref().map_or(NextRun::Unknown, |assessed| assessed.verdict.into());
+        let Candidate {
+            records,
+            fresh,
+            assessed,
+            ..
+        } = &self.candidates[index];
+        let results: Vec<&RunRecord> = records
+            .iter()
+            .chain(fresh)
+            .filter(|run| run.is_result())
+            .collect();
+        let next_run = assessed
+            .as_ref()
+            .map_or(NextRun::Unknown, |assessed| assessed.verdict.into());
         self.judge.judge(&self.limits, &results, next_run)
     }
 
@@ -253,21 +288,26 @@ impl Race {
 
     /// Returns whether the candidate at `index` is significantly worse than `leader`.
     fn is_worse(&self, index: usize, leader: usize) -> bool {
-        let (Some(noise), Some(own), Some(best)) = (self.noise, self.mean(index), self.mean(leader)) else {
+        let (Some(noise), Some(own), Some(best)) =
+            (self.noise, self.mean(index), self.mean(leader))
+        else {
             return false;
         };
         let runs = |index: usize| self.candidates[index].records.len() as f64;
         let [own, best] = [own, best].map(|mean| self.metric.above_zero(mean));
         // The noise is at least the rounding error, even if all repetitions are equal.
         let resolution = self.metric.resolution() / best / 12_f64.sqrt();
-        let error = noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
+        let error =
+            noise.relative.max(resolution) * (1.0 / runs(index) + 1.0 / runs(leader)).sqrt();
         let tail = (1.0 - CONFIDENCE) / self.candidates.len() as f64;
         (own - best) / best > t_quantile(1.0 - tail, noise.degrees_of_freedom) * error
     }
 
     /// Returns the indices of the candidates that match `wanted`, best mean first.
     fn ranked(&self, wanted: impl Fn(usize) -> bool) -> Vec<usize> {
-        let mut ranked: Vec<usize> = (0..self.candidates.len()).filter(|&index| wanted(index)).collect();
+        let mut ranked: Vec<usize> = (0..self.candidates.len())
+            .filter(|&index| wanted(index))
+            .collect();
         ranked.sort_by(|&a, &b| self.score(a).total_cmp(&self.score(b)));
         ranked
     }
@@ -290,7 +330,8 @@ impl Race {
             let is_repeatable = (self.candidates[index].records.len() as u32) < self.most;
             is_repeatable && !self.is_out(index) && self.mean(index).is_some()
         };
-        self.leader().or_else(|| self.ranked(is_open).first().copied())
+        self.leader()
+            .or_else(|| self.ranked(is_open).first().copied())
     }
 
     /// Eliminates a candidate that failed its check, along with nearby candidates. `missed` is the fraction

@@ -25,7 +25,9 @@ impl Tuner<'_> {
         let folder = given.csv.with_file_name("");
         let (points, mut records) = self.matching(&given.records)?;
         if records.is_empty() {
-            let why = format!("warning: no run of {name} is reused: none has the settings of this search");
+            let why = format!(
+                "warning: no run of {name} is reused: none has the settings of this search"
+            );
             return self.observer.on(Event::Warned(&why));
         }
         // Execute an empty sweep, which creates the folder and records the node's build in it.
@@ -33,8 +35,9 @@ impl Tuner<'_> {
         self.execute(self.round(Vec::new()), None)?;
         self.options.preflight = preflight;
         if !self.is_same_build(&folder, &records)? {
-            let why =
-                format!("warning: no run of {name} is reused: the node may have been built again since");
+            let why = format!(
+                "warning: no run of {name} is reused: the node may have been built again since"
+            );
             return self.observer.on(Event::Warned(&why));
         }
         self.race.enter(points)?;
@@ -46,24 +49,39 @@ impl Tuner<'_> {
         self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();
-        self.observer.on(Event::Noted(&format!("reusing {} of {name}", count(records.len(), "run"))))?;
+        self.observer.on(Event::Noted(&format!(
+            "reusing {} of {name}",
+            count(records.len(), "run")
+        )))?;
         self.race.take(records);
         Ok(())
     }
 
     /// Returns the configurations of `given` that lie in the search space, and their finished runs. If a
     /// repetition is missing, the later ones are left out, because the search numbers them consecutively.
-    fn matching(&self, given: &[RunRecord]) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
+    fn matching(
+        &self,
+        given: &[RunRecord],
+    ) -> anyhow::Result<(Vec<Configuration>, Vec<RunRecord>)> {
         let ended = sweep::ended_runs(given, false);
         let (mut points, mut records) = (Vec::new(), Vec::new());
         for first in given.iter().filter(|record| record.run.repetition == 1) {
-            let Some(point) = self.race.space.point_of(&first.run).filter(|point| !points.contains(point))
+            let Some(point) = self
+                .race
+                .space
+                .point_of(&first.run)
+                .filter(|point| !points.contains(point))
             else {
                 continue;
             };
             let run = self.race.space.run(&point, 1)?.identity();
             let before = records.len();
-            let own = (1..).map_while(|repetition| ended.get(&RunSpec { repetition, ..run.clone() }));
+            let own = (1..).map_while(|repetition| {
+                ended.get(&RunSpec {
+                    repetition,
+                    ..run.clone()
+                })
+            });
             records.extend(own.map(|&record| record.clone()));
             if records.len() > before {
                 points.push(point);
@@ -91,14 +109,22 @@ impl Tuner<'_> {
     fn copy(&self, mut records: Vec<RunRecord>) -> anyhow::Result<Vec<RunRecord>> {
         let directory = &self.options.directory;
         let parameters = ParameterColumns::of(&self.tried().outline()?);
-        let (mut csv, rows) = CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
+        let (mut csv, rows) =
+            CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
-        let there: HashSet<RunSpec> = rows.records.iter().map(|record| record.run.identity()).collect();
+        let there: HashSet<RunSpec> = rows
+            .records
+            .iter()
+            .map(|record| record.run.identity())
+            .collect();
         records.retain(|record| !there.contains(&record.run.identity()));
         records.iter().try_for_each(|record| csv.append(record))?;
         csv.sync()?;
         LatencyFile::open(directory, parameters, false)?.append(&records)?;
         let stored = StoredSweep::read(directory)?.records;
-        Ok(stored.into_iter().filter(|record| wanted.contains(&record.run.identity())).collect())
+        Ok(stored
+            .into_iter()
+            .filter(|record| wanted.contains(&record.run.identity()))
+            .collect())
     }
 }

@@ -49,7 +49,8 @@ impl Tuner<'_> {
         loop {
             let left = self.unspent(RESERVED_CHECKS);
             let is_first = first.is_some();
-            let (mut runs, purpose) = self.runs_of(first.take().unwrap_or_else(|| self.race.next(left)))?;
+            let (mut runs, purpose) =
+                self.runs_of(first.take().unwrap_or_else(|| self.race.next(left)))?;
             match (runs.is_empty(), is_first) {
                 // Runs reused from an earlier sweep already cover the first round.
                 (true, true) => continue,
@@ -64,7 +65,10 @@ impl Tuner<'_> {
                 return Ok(Ending::Interrupted);
             }
             let rows = self.attempts.grid().iter();
-            self.race.take(rows.filter(|row| wanted.contains(&row.run.identity())).cloned());
+            self.race.take(
+                rows.filter(|row| wanted.contains(&row.run.identity()))
+                    .cloned(),
+            );
             if is_first {
                 // Warn now, while the user can still avoid wasting the rest of the search.
                 let records: Vec<RunRecord> = self.race.records().cloned().collect();
@@ -81,11 +85,16 @@ impl Tuner<'_> {
             Next::Try(points) => {
                 let entered = self.race.enter(points)?;
                 let purpose = format!("search: try {} once", count(entered.len(), "configuration"));
-                (entered.into_iter().map(|index| (index, 1)).collect(), purpose)
+                (
+                    entered.into_iter().map(|index| (index, 1)).collect(),
+                    purpose,
+                )
             }
             Next::Repeat(wanted) => {
-                let purpose =
-                    format!("search: repeat {} that may be best", count(wanted.len(), "configuration"));
+                let purpose = format!(
+                    "search: repeat {} that may be best",
+                    count(wanted.len(), "configuration")
+                );
                 (wanted, purpose)
             }
         };
@@ -101,12 +110,19 @@ impl Tuner<'_> {
 
     /// Returns the batch that adds `runs` to the search's own folder.
     pub(super) fn round(&self, runs: Vec<RunSpec>) -> Batch {
-        Batch { folder: PathBuf::new(), ..Batch::new(Design::OWN, Purpose::Search, self.tried(), runs) }
+        Batch {
+            folder: PathBuf::new(),
+            ..Batch::new(Design::OWN, Purpose::Search, self.tried(), runs)
+        }
     }
 
     /// Returns a spec with every value that was given or tried, including those from before a resume.
     pub(super) fn tried(&self) -> SweepSpec {
-        let points = self.race.candidates.iter().map(|candidate| &candidate.point);
+        let points = self
+            .race
+            .candidates
+            .iter()
+            .map(|candidate| &candidate.point);
         let mut tried = self.race.space.sweep_of(points, 1);
         if self.race.candidates.is_empty() {
             // A sweep built from no candidates lacks the parameters to search, so restore them.

@@ -34,11 +34,22 @@ impl TuneSpec {
     /// Splits the search into one for each scenario, with equal shares of the budget.
     #[doc(hidden)]
     pub fn scenarios(&self) -> Vec<Scenario> {
-        let mut scenarios = vec![Scenario { flags: String::new(), spec: self.clone() }];
+        let mut scenarios = vec![Scenario {
+            flags: String::new(),
+            spec: self.clone(),
+        }];
         let axes = || {
-            self.sweep.grid.axes.iter().filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
+            self.sweep
+                .grid
+                .axes
+                .iter()
+                .filter(|(parameter, values)| is_given(parameter) && values.len() > 1)
         };
-        if axes().map(|(_, values)| values.len()).fold(1, usize::saturating_mul) > MAX_SCENARIOS {
+        if axes()
+            .map(|(_, values)| values.len())
+            .fold(1, usize::saturating_mul)
+            > MAX_SCENARIOS
+        {
             return scenarios;
         }
         for (parameter, values) in axes() {
@@ -46,8 +57,15 @@ impl TuneSpec {
                 values.iter().map(move |value| {
                     let Scenario { flags, mut spec } = scenario.clone();
                     spec.sweep.grid.set(parameter.clone(), vec![value.clone()]);
-                    let flags = format!("{flags} --{} {}", parameter.name().replace('_', "-"), value.text);
-                    Scenario { flags: flags.trim_start().to_owned(), spec }
+                    let flags = format!(
+                        "{flags} --{} {}",
+                        parameter.name().replace('_', "-"),
+                        value.text
+                    );
+                    Scenario {
+                        flags: flags.trim_start().to_owned(),
+                        spec,
+                    }
                 })
             };
             scenarios = scenarios.into_iter().flat_map(split).collect();
@@ -56,15 +74,24 @@ impl TuneSpec {
             Budget::Runs(runs) => Budget::Runs(runs / scenarios.len()),
             Budget::Time(time) => Budget::Time(time.div_f64(scenarios.len() as f64)),
         });
-        scenarios.iter_mut().for_each(|scenario| scenario.spec.budget = budget);
+        scenarios
+            .iter_mut()
+            .for_each(|scenario| scenario.spec.budget = budget);
         scenarios
     }
 
     /// Returns whether `run` has a scenario of this search.
     pub(super) fn has_scenario_of(&self, run: &RunSpec) -> bool {
-        let mut given = self.sweep.grid.axes.iter().filter(|(parameter, _)| is_given(parameter));
+        let mut given = self
+            .sweep
+            .grid
+            .axes
+            .iter()
+            .filter(|(parameter, _)| is_given(parameter));
         given.all(|(parameter, values)| {
-            parameter.of(run).is_none_or(|own| values.iter().any(|one| one.value == own))
+            parameter
+                .of(run)
+                .is_none_or(|own| values.iter().any(|one| one.value == own))
         })
     }
 }
@@ -80,13 +107,20 @@ pub fn run_each(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Searches> {
     let mut options = options.clone();
-    let mut searched =
-        SweepResult { spec: spec.sweep.clone(), records: Vec::new(), planned: 0, stopped: false };
+    let mut searched = SweepResult {
+        spec: spec.sweep.clone(),
+        records: Vec::new(),
+        planned: 0,
+        stopped: false,
+    };
     let mut found = Vec::new();
     for scenario in spec.scenarios() {
         let mut result = search(&scenario.spec, &spec.sweep.grid, given, &options, observer)?;
         searched.clone_from(&result.searched);
-        result.searched.records.retain(|record| scenario.spec.has_scenario_of(&record.run));
+        result
+            .searched
+            .records
+            .retain(|record| scenario.spec.has_scenario_of(&record.run));
         let is_interrupted = result.ending == Ending::Interrupted;
         found.push((scenario, result));
         if is_interrupted {

@@ -44,12 +44,17 @@ pub(super) struct Space {
 impl Dimension {
     fn new(parameter: Parameter, mut values: Vec<Choice>) -> Dimension {
         let kind = std::mem::discriminant(&values[0].value);
-        let is_numeric =
-            values.iter().all(|one| one.value.size().is_some() && std::mem::discriminant(&one.value) == kind);
+        let is_numeric = values
+            .iter()
+            .all(|one| one.value.size().is_some() && std::mem::discriminant(&one.value) == kind);
         if is_numeric {
             values.sort_by(|a, b| a.value.cmp(&b.value));
         }
-        Dimension { parameter, values, is_numeric }
+        Dimension {
+            parameter,
+            values,
+            is_numeric,
+        }
     }
 
     /// Returns the values for the first round: up to `most` evenly spaced ones if numeric, or else all.
@@ -57,7 +62,10 @@ impl Dimension {
         if !self.is_numeric {
             return self.values.iter().collect();
         }
-        evenly_spaced(self.values.len(), most).into_iter().map(|index| &self.values[index]).collect()
+        evenly_spaced(self.values.len(), most)
+            .into_iter()
+            .map(|index| &self.values[index])
+            .collect()
     }
 
     /// Returns a value strictly between `low` and `high`, if there is one. If the user listed values in that
@@ -89,10 +97,16 @@ impl Dimension {
         }
         let is_setting = matches!(self.parameter, Parameter::Setting(_));
         let rounded = [wanted, wanted.ceil()].into_iter().filter(|_| !is_setting);
-        let choices = self.values.iter().cloned().chain(rounded.filter_map(|size| self.interpolated(size)));
+        let choices = self
+            .values
+            .iter()
+            .cloned()
+            .chain(rounded.filter_map(|size| self.interpolated(size)));
         let sized = choices.filter_map(|choice| Some((choice.value.size()?, choice)));
         let inside = sized.filter(|(size, _)| start.min(end) < *size && *size < start.max(end));
-        inside.min_by(|a, b| (a.0 - wanted).abs().total_cmp(&(b.0 - wanted).abs())).map(|(_, choice)| choice)
+        inside
+            .min_by(|a, b| (a.0 - wanted).abs().total_cmp(&(b.0 - wanted).abs()))
+            .map(|(_, choice)| choice)
     }
 
     /// Converts the number `size` to a rounded value of this parameter's type, such as a duration.
@@ -100,13 +114,26 @@ impl Dimension {
         Some(match self.values[0].value {
             Value::Duration(_) => {
                 let ms = size.floor() as u64;
-                Choice { value: Value::Duration(Duration::from_millis(ms)), text: format!("{ms}ms") }
+                Choice {
+                    value: Value::Duration(Duration::from_millis(ms)),
+                    text: format!("{ms}ms"),
+                }
             }
             _ => {
-                let is_whole =
-                    self.values.iter().filter_map(|one| one.value.size()).all(|value| value.fract() == 0.0);
-                let value = Number::new(if is_whole { size.floor() } else { rounded(size) })?;
-                Choice { value: Value::Number(value), text: value.to_string() }
+                let is_whole = self
+                    .values
+                    .iter()
+                    .filter_map(|one| one.value.size())
+                    .all(|value| value.fract() == 0.0);
+                let value = Number::new(if is_whole {
+                    size.floor()
+                } else {
+                    rounded(size)
+                })?;
+                Choice {
+                    value: Value::Number(value),
+                    text: value.to_string(),
+                }
             }
         })
     }
@@ -115,7 +142,11 @@ impl Dimension {
 /// Rounds a duration in milliseconds to a value that a person would write, in the direction of `safe`.
 fn round_timeout(ms: f64, safe: f64) -> f64 {
     let step = timeout_step(ms);
-    if safe < ms { ((ms / step).floor() * step).max(safe) } else { ((ms / step).ceil() * step).min(safe) }
+    if safe < ms {
+        ((ms / step).floor() * step).max(safe)
+    } else {
+        ((ms / step).ceil() * step).min(safe)
+    }
 }
 
 /// Rounds to three significant digits.
@@ -129,15 +160,25 @@ impl Space {
     pub(super) fn new(sweep: &SweepSpec, own: &Values) -> Space {
         let several = sweep.grid.axes.iter().filter(|(parameter, values)| {
             values.len() > 1
-                || own.iter().any(|(name, value)| name == parameter.name() && *value != values[0].value)
+                || own
+                    .iter()
+                    .any(|(name, value)| name == parameter.name() && *value != values[0].value)
         });
-        let axes =
-            several.map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone())).collect();
-        Space { sweep: sweep.clone(), axes, own: own.to_vec() }
+        let axes = several
+            .map(|(parameter, values)| Dimension::new(parameter.clone(), values.clone()))
+            .collect();
+        Space {
+            sweep: sweep.clone(),
+            axes,
+            own: own.to_vec(),
+        }
     }
 
     fn own_choice(&self, axis: &Dimension) -> Option<Choice> {
-        let (_, value) = self.own.iter().find(|(name, _)| name == axis.parameter.name())?;
+        let (_, value) = self
+            .own
+            .iter()
+            .find(|(name, _)| name == axis.parameter.name())?;
         let listed = axis.values.iter().find(|choice| choice.value == *value);
         Some(listed.cloned().unwrap_or_else(|| value.clone().into()))
     }
@@ -159,7 +200,9 @@ impl Space {
 
     /// Returns the index of the batch timeout among the axes.
     pub(super) fn timeout_axis(&self) -> Option<usize> {
-        self.axes.iter().position(|axis| axis.parameter == Parameter::BatchTimeout)
+        self.axes
+            .iter()
+            .position(|axis| axis.parameter == Parameter::BatchTimeout)
     }
 
     /// Returns the engine of the search.
@@ -176,21 +219,27 @@ impl Space {
     pub(super) fn point_of(&self, run: &RunSpec) -> Option<Configuration> {
         let choice = |axis: &Dimension| {
             let value = axis.parameter.of(run)?;
-            if let Some(given) =
-                axis.values.iter().chain(&self.own_choice(axis)).find(|one| one.value == value)
+            if let Some(given) = axis
+                .values
+                .iter()
+                .chain(&self.own_choice(axis))
+                .find(|one| one.value == value)
             {
                 return Some(given.clone());
             }
             let is_inside = axis.values.first()?.value < value && value < axis.values.last()?.value;
             let interpolates = axis.is_numeric && !matches!(axis.parameter, Parameter::Setting(_));
-            axis.interpolated(value.size()?).filter(|_| is_inside && interpolates)
+            axis.interpolated(value.size()?)
+                .filter(|_| is_inside && interpolates)
         };
         self.axes.iter().map(choice).collect()
     }
 
     /// Returns whether the search could arrive at the configuration of `run`.
     pub(super) fn has_configuration_of(&self, run: &RunSpec) -> bool {
-        let possible = self.point_of(run).and_then(|point| self.run(&point, 1).ok());
+        let possible = self
+            .point_of(run)
+            .and_then(|point| self.run(&point, 1).ok());
         possible.is_some_and(|possible| possible.configuration() == run.configuration())
     }
 
@@ -218,10 +267,15 @@ impl Space {
     /// than [`MAX_COARSE_GRID`] configurations, in which case a sample is taken.
     pub(super) fn coarse(&self, most: usize) -> Vec<Configuration> {
         let lengths = |values: usize| -> Vec<usize> {
-            self.axes.iter().map(|axis| axis.coarse(values).len()).collect()
+            self.axes
+                .iter()
+                .map(|axis| axis.coarse(values).len())
+                .collect()
         };
         let size = |values: usize| lengths(values).into_iter().fold(1, usize::saturating_mul);
-        let fitting = (2..=MAX_COARSE_VALUES).rev().find(|&values| size(values) <= most);
+        let fitting = (2..=MAX_COARSE_VALUES)
+            .rev()
+            .find(|&values| size(values) <= most);
         let values = fitting.unwrap_or(2);
         let indices = match fitting {
             None if size(2) > MAX_COARSE_GRID => sample(&lengths(2), most.max(1), self.sweep.seed),
@@ -231,10 +285,15 @@ impl Space {
         let lengths = lengths(values);
         let point = |index: usize| -> Configuration {
             let along = coordinates(&lengths, index);
-            axes.iter().zip(along).map(|(values, index)| values[index].clone()).collect()
+            axes.iter()
+                .zip(along)
+                .map(|(values, index)| values[index].clone())
+                .collect()
         };
-        let own =
-            self.axes.iter().map(|axis| self.own_choice(axis).unwrap_or_else(|| axis.values[0].clone()));
+        let own = self.axes.iter().map(|axis| {
+            self.own_choice(axis)
+                .unwrap_or_else(|| axis.values[0].clone())
+        });
         let mut points: Vec<Configuration> = indices.into_iter().map(point).collect();
         let own: Configuration = own.collect();
         if !self.own.is_empty() && !points.contains(&own) {
@@ -266,15 +325,27 @@ impl Space {
         let tried: Vec<&Configuration> = tried.collect();
         let mut around = Vec::new();
         for (index, axis) in self.axes.iter().enumerate() {
-            let known = axis.values.iter().chain(tried.iter().map(|point| &point[index]));
+            let known = axis
+                .values
+                .iter()
+                .chain(tried.iter().map(|point| &point[index]));
             let others: Vec<&Choice> = known.filter(|one| **one != point[index]).collect();
             let own = &point[index].value;
             let steps: Vec<&Choice> = if axis.is_numeric {
-                let below = others.iter().filter(|one| one.value < *own).max_by(|a, b| a.value.cmp(&b.value));
-                let above = others.iter().filter(|one| one.value > *own).min_by(|a, b| a.value.cmp(&b.value));
+                let below = others
+                    .iter()
+                    .filter(|one| one.value < *own)
+                    .max_by(|a, b| a.value.cmp(&b.value));
+                let above = others
+                    .iter()
+                    .filter(|one| one.value > *own)
+                    .min_by(|a, b| a.value.cmp(&b.value));
                 below.into_iter().chain(above).copied().collect()
             } else {
-                others.into_iter().filter(|one| axis.values.contains(one)).collect()
+                others
+                    .into_iter()
+                    .filter(|one| axis.values.contains(one))
+                    .collect()
             };
             for step in steps {
                 let mut other = point.clone();
@@ -299,7 +370,9 @@ impl Space {
         for (index, axis) in self.axes.iter().enumerate() {
             let mut seen = BTreeSet::new();
             let values = points.iter().map(|point| point[index].clone());
-            let mut values: Vec<Choice> = values.filter(|one| seen.insert(one.value.clone())).collect();
+            let mut values: Vec<Choice> = values
+                .filter(|one| seen.insert(one.value.clone()))
+                .collect();
             if axis.is_numeric {
                 values.sort_by(|a, b| a.value.cmp(&b.value));
             }
@@ -314,7 +387,13 @@ impl Space {
     /// If the node's arguments cannot be built.
     pub(super) fn run(&self, point: &Configuration, repetition: u32) -> anyhow::Result<RunSpec> {
         let sweep = self.sweep_of(std::iter::once(point), 1);
-        let run = RunSpec { repetition, ..sweep.first_run()? };
-        Ok(RunSpec { seed: sweep.engine.takes_seed().then(|| run.seed_from(sweep.seed)), ..run })
+        let run = RunSpec {
+            repetition,
+            ..sweep.first_run()?
+        };
+        Ok(RunSpec {
+            seed: sweep.engine.takes_seed().then(|| run.seed_from(sweep.seed)),
+            ..run
+        })
     }
 }

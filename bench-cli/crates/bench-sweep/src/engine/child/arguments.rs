@@ -8,16 +8,25 @@ use bench_runner::options::start_date::StartDate;
 
 /// Returns `test` and the options for `settings`, without those that name the node.
 pub(super) fn test_arguments(settings: &Settings) -> Vec<OsString> {
-    let options =
-        SettingDef::ALL.iter().filter_map(|setting| Some((setting.flag(), setting.option(settings)?)));
+    let options = SettingDef::ALL
+        .iter()
+        .filter_map(|setting| Some((setting.flag(), setting.option(settings)?)));
     let words = options.flat_map(|(flag, value)| [format!("--{flag}"), value]);
-    std::iter::once("test".to_owned()).chain(words).map(OsString::from).collect()
+    std::iter::once("test".to_owned())
+        .chain(words)
+        .map(OsString::from)
+        .collect()
 }
 
 /// Returns `--bin PROGRAM` and its start date, followed by `--` and the node's arguments if it has any.
 pub(super) fn node_arguments(node: &NodeCommand) -> Vec<OsString> {
     let mut args: Vec<OsString> = vec!["--bin".into(), node.bin.clone().into()];
-    args.extend(StartDate::of(node).differing_flag().into_iter().map(OsString::from));
+    args.extend(
+        StartDate::of(node)
+            .differing_flag()
+            .into_iter()
+            .map(OsString::from),
+    );
     if !node.args.is_empty() {
         args.push("--".into());
         args.extend(node.args.iter().map(OsString::from));
@@ -37,7 +46,10 @@ mod tests {
     use crate::spec::file::SpecFile;
 
     fn joined(args: &[OsString]) -> String {
-        args.iter().map(|arg| arg.to_str().unwrap()).collect::<Vec<_>>().join(" ")
+        args.iter()
+            .map(|arg| arg.to_str().unwrap())
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     #[test]
@@ -48,15 +60,24 @@ mod tests {
              --topology grid --workload broadcast"
         );
         let faulty = Settings {
-            nemesis: Nemesis { faults: Faults::partition(), interval: Duration::from_secs(5) },
+            nemesis: Nemesis {
+                faults: Faults::partition(),
+                interval: Duration::from_secs(5),
+            },
             availability: Some(Availability::Fraction(0.9)),
             rate: 2.5,
             recovery: Duration::from_millis(1_500),
             ..Settings::default()
         };
         let args = joined(&test_arguments(&faulty));
-        assert!(args.contains("--rate 2.5 ") && args.ends_with("--recovery 1.5"), "{args}");
-        assert!(args.contains("--nemesis partition --nemesis-interval 5 --availability 0.9 "), "{args}");
+        assert!(
+            args.contains("--rate 2.5 ") && args.ends_with("--recovery 1.5"),
+            "{args}"
+        );
+        assert!(
+            args.contains("--nemesis partition --nemesis-interval 5 --availability 0.9 "),
+            "{args}"
+        );
         let transactions = Settings {
             workload: WorkloadKind::TxnListAppend,
             consistency_models: "read-committed,serializable".parse().unwrap(),
@@ -89,16 +110,28 @@ mod tests {
                 .flat_map(|engine| WorkloadKind::ALL.iter().map(move |one| (engine, one)))
             {
                 let arguments = |text: &str| {
-                    let mut file = SpecFile { engine: Some(*engine), ..SpecFile::default() };
+                    let mut file = SpecFile {
+                        engine: Some(*engine),
+                        ..SpecFile::default()
+                    };
                     file.node.bin = Some("x".into());
-                    file.parameters.insert("workload".into(), ValueList(workload.to_string()));
-                    file.parameters.insert(setting.name.into(), ValueList(text.to_owned()));
+                    file.parameters
+                        .insert("workload".into(), ValueList(workload.to_string()));
+                    file.parameters
+                        .insert(setting.name.into(), ValueList(text.to_owned()));
                     let spec = file.resolve(*engine, 1).ok()?;
                     Some(test_arguments(&spec.first_run().unwrap().settings))
                 };
                 let usual = setting.text_of(&Settings::default());
-                let Some(arguments) = arguments(&usual).zip(arguments(other)) else { continue };
-                assert_ne!(arguments.0, arguments.1, "{engine} {workload} --{} {other}", setting.flag());
+                let Some(arguments) = arguments(&usual).zip(arguments(other)) else {
+                    continue;
+                };
+                assert_ne!(
+                    arguments.0,
+                    arguments.1,
+                    "{engine} {workload} --{} {other}",
+                    setting.flag()
+                );
                 passed += 1;
             }
         }
@@ -107,9 +140,16 @@ mod tests {
 
     #[test]
     fn a_node_without_arguments_gets_no_separator() {
-        let node = NodeCommand { bin: "/n".into(), args: Vec::new(), env: Vec::new() };
+        let node = NodeCommand {
+            bin: "/n".into(),
+            args: Vec::new(),
+            env: Vec::new(),
+        };
         assert_eq!(joined(&node_arguments(&node)), "--bin /n");
-        let node = NodeCommand { args: vec!["--x".to_owned()], ..node };
+        let node = NodeCommand {
+            args: vec!["--x".to_owned()],
+            ..node
+        };
         assert_eq!(joined(&node_arguments(&node)), "--bin /n -- --x");
     }
 }

@@ -29,8 +29,11 @@ use crate::record::{
 };
 
 /// The messages that a JVM prints when it runs out of memory or cannot allocate any.
-const OUT_OF_MEMORY_MESSAGES: [&str; 3] =
-    ["java.lang.OutOfMemoryError", "There is insufficient memory for the Java Runtime", "Could not allocate"];
+const OUT_OF_MEMORY_MESSAGES: [&str; 3] = [
+    "java.lang.OutOfMemoryError",
+    "There is insufficient memory for the Java Runtime",
+    "Could not allocate",
+];
 
 /// The files in a run's results folder (its store). The history is large, so it is parsed lazily, and once.
 pub(super) struct RunFiles {
@@ -41,7 +44,11 @@ pub(super) struct RunFiles {
 
 impl RunFiles {
     pub(super) fn new(store: PathBuf) -> RunFiles {
-        RunFiles { store, history: OnceCell::new(), recording: OnceCell::new() }
+        RunFiles {
+            store,
+            history: OnceCell::new(),
+            recording: OnceCell::new(),
+        }
     }
 
     fn text(&self, name: &str) -> Option<String> {
@@ -50,7 +57,9 @@ impl RunFiles {
 
     /// Returns the parsed history, or `None` if `history.edn` is missing or malformed.
     pub(super) fn history(&self) -> Option<&History> {
-        self.history.get_or_init(|| history::file::read_edn(&self.text("history.edn")?).ok()).as_ref()
+        self.history
+            .get_or_init(|| history::file::read_edn(&self.text("history.edn")?).ok())
+            .as_ref()
     }
 
     pub(super) fn results(&self) -> Option<edn::Value> {
@@ -74,12 +83,16 @@ impl RunFiles {
 
     /// Returns why the run has no results: the runner's abort reason, or else the error in `log`.
     fn reason(&self, log: &str) -> String {
-        self.abort_reason().map_or_else(|| failure_reason(log, &self.store), |abort| abort.reason)
+        self.abort_reason()
+            .map_or_else(|| failure_reason(log, &self.store), |abort| abort.reason)
     }
 
     /// Returns whether a node timed out on a setup request (`init` or `topology`).
     pub(super) fn is_slow_start(&self, log: &str) -> bool {
-        self.abort_reason().map_or_else(|| maelstrom_log::is_slow_start(log), |abort| abort.is_slow_start)
+        self.abort_reason().map_or_else(
+            || maelstrom_log::is_slow_start(log),
+            |abort| abort.is_slow_start,
+        )
     }
 
     /// Returns whether a signal from outside the run has ended a node.
@@ -91,9 +104,15 @@ impl RunFiles {
     pub(super) fn findings(&self, settings: &Settings) -> Findings {
         let from_files = || {
             let is_complete = self.store.join("results.edn").exists();
-            Some(self.recording(settings).filter(|_| is_complete)?.findings(&self.store, settings))
+            Some(
+                self.recording(settings)
+                    .filter(|_| is_complete)?
+                    .findings(&self.store, settings),
+            )
         };
-        Findings::read(&self.store).or_else(from_files).unwrap_or_default()
+        Findings::read(&self.store)
+            .or_else(from_files)
+            .unwrap_or_default()
     }
 
     /// Returns the routes, the lateness and the traffic that the runner stored.
@@ -108,29 +127,49 @@ impl RunFiles {
 
     /// Computes the routes, the lateness and the traffic from Maelstrom's journal.
     pub(super) fn journal_figures(&self, settings: &Settings, is_ok: bool) -> MessageFigures {
-        self.recording(settings).map(|it| it.figures(settings, is_ok)).unwrap_or_default()
+        self.recording(settings)
+            .map(|it| it.figures(settings, is_ok))
+            .unwrap_or_default()
     }
 
     fn recording(&self, settings: &Settings) -> Option<&Recording> {
-        let read = || Some(Recording::read(&self.store, self.history()?.clone(), settings));
+        let read = || {
+            Some(Recording::read(
+                &self.store,
+                self.history()?.clone(),
+                settings,
+            ))
+        };
         self.recording.get_or_init(read).as_ref()
     }
 
     fn traffic(&self) -> Option<Traffic> {
         let metrics = self.metrics()?;
         let count = |key| u64::try_from(metrics.at(&[":traffic", key])?.as_int()?).ok();
-        Some(Traffic { messages: count(":messages")?, bytes: count(":bytes")?, busiest: count(":busiest")? })
+        Some(Traffic {
+            messages: count(":messages")?,
+            bytes: count(":bytes")?,
+            busiest: count(":busiest")?,
+        })
     }
 
     /// Returns the 99th percentile of how late the runner's timers fired.
     fn timer_p99(&self) -> Option<Duration> {
-        let p99 = self.metrics()?.at(&[":timer-lateness-us", ":p99"])?.as_int()?;
+        let p99 = self
+            .metrics()?
+            .at(&[":timer-lateness-us", ":p99"])?
+            .as_int()?;
         u64::try_from(p99).ok().map(Duration::from_micros)
     }
 }
 
 /// Classifies a run whose process exited before its deadline. `log` is the tail of its output.
-pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings: &Settings) -> Outcome {
+pub(super) fn classify(
+    status: ExitStatus,
+    files: &RunFiles,
+    log: &str,
+    settings: &Settings,
+) -> Outcome {
     let lacks_memory = OUT_OF_MEMORY_MESSAGES.iter().any(|text| log.contains(text));
     let expected = status.code().and_then(Validity::of_exit_status);
     let expected = match (expected, status.code()) {
@@ -145,36 +184,51 @@ pub(super) fn classify(status: ExitStatus, files: &RunFiles, log: &str, settings
             let crash = Outcome::failed(Status::Crashed, reason);
             // Maelstrom's wrapper script exits with 128 + N if signal N killed the JVM.
             let signalled = (128 + 1..=128 + 31).contains(&code);
-            return if signalled || lacks_memory { crash.transient() } else { crash };
+            return if signalled || lacks_memory {
+                crash.transient()
+            } else {
+                crash
+            };
         }
         // Killed by a signal that we did not send: the JVM crashed, or the machine ran out of memory.
         (None, None) => {
             let signal = status.signal().unwrap_or_default();
-            return Outcome::failed(Status::Crashed, format!("killed by signal {signal}")).transient();
+            return Outcome::failed(Status::Crashed, format!("killed by signal {signal}"))
+                .transient();
         }
     };
     // If no results folder was created, exit status 1 or 2 means that Java failed to start Maelstrom. It is
     // not a verdict on the node.
     if expected != Validity::Valid && !files.store.exists() {
-        let crash =
-            Outcome::failed(Status::Crashed, format!("Maelstrom did not start: {}", java_complaint(log)));
-        return if lacks_memory { crash.transient() } else { crash };
+        let crash = Outcome::failed(
+            Status::Crashed,
+            format!("Maelstrom did not start: {}", java_complaint(log)),
+        );
+        return if lacks_memory {
+            crash.transient()
+        } else {
+            crash
+        };
     }
     let results = files.store.join("results.edn");
     match results::read(&results, settings.workload) {
         // If a checker throws an exception, Maelstrom may write a results file that is not valid EDN.
-        Err(error) if expected == Validity::Unknown && results.exists() => {
-            with_details(Outcome::failed(Status::Unknown, error.to_string()), files, settings)
-        }
+        Err(error) if expected == Validity::Unknown && results.exists() => with_details(
+            Outcome::failed(Status::Unknown, error.to_string()),
+            files,
+            settings,
+        ),
         Err(error) => Outcome::failed(Status::Unreadable, error.to_string()),
         // Our own runner's status also reflects its findings, and more of them in a replay. The sweep judges these itself.
-        Ok(metrics) if metrics.validity != expected && files.metrics().is_none() => Outcome::failed(
-            Status::Unreadable,
-            format!(
-                "exit status and results.edn contradict each other: {expected:?}, {:?}",
-                metrics.validity
-            ),
-        ),
+        Ok(metrics) if metrics.validity != expected && files.metrics().is_none() => {
+            Outcome::failed(
+                Status::Unreadable,
+                format!(
+                    "exit status and results.edn contradict each other: {expected:?}, {:?}",
+                    metrics.validity
+                ),
+            )
+        }
         Ok(metrics) => from_metrics(metrics, files, settings),
     }
 }
@@ -186,23 +240,43 @@ pub(super) fn from_metrics(mut metrics: Metrics, files: &RunFiles, settings: &Se
         // Maelstrom's checker aborted before counting the operations, so count them here.
         let stats = Stats::of(history);
         let Outcomes { ok, fail, info } = stats.all();
-        (metrics.operations, metrics.fail_count, metrics.info_count) = (stats.invocations, fail, info);
+        (metrics.operations, metrics.fail_count, metrics.info_count) =
+            (stats.invocations, fail, info);
         metrics.ok_fraction = (stats.invocations > 0).then(|| ok as f64 / stats.invocations as f64);
     }
     // With a history, missing values are a finding.
     let missed = || files.history().map(|_| 0);
-    with_details(Outcome::of(metrics, settings.recovery, missed), files, settings)
+    with_details(
+        Outcome::of(metrics, settings.recovery, missed),
+        files,
+        settings,
+    )
 }
 
 /// Adds to a failed outcome which values are missing, why the checker cannot decide, or else how the nodes answered what never succeeded.
 fn with_details(outcome: Outcome, files: &RunFiles, settings: &Settings) -> Outcome {
-    let Some(history) = files.history().filter(|_| outcome.status() != Status::Ok) else { return outcome };
+    let Some(history) = files.history().filter(|_| outcome.status() != Status::Ok) else {
+        return outcome;
+    };
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
     let is_undecided = outcome.status() == Status::Unknown;
-    let note =
-        || is_undecided.then(|| verdict::check(history, settings).workload.notes.into_iter().next())?;
-    let detail = missing.or_else(note).unwrap_or_else(|| unanswered(history).join("; "));
-    if detail.is_empty() { outcome } else { outcome.with_detail(&detail) }
+    let note = || {
+        is_undecided.then(|| {
+            verdict::check(history, settings)
+                .workload
+                .notes
+                .into_iter()
+                .next()
+        })?
+    };
+    let detail = missing
+        .or_else(note)
+        .unwrap_or_else(|| unanswered(history).join("; "));
+    if detail.is_empty() {
+        outcome
+    } else {
+        outcome.with_detail(&detail)
+    }
 }
 
 /// Computes the distribution of stable latencies, for an ok run of a set workload that has a history.
@@ -210,7 +284,9 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
     if outcome.status() != Status::Ok {
         return None;
     }
-    let history = files.history().filter(|history| history.workload().is_set())?;
+    let history = files
+        .history()
+        .filter(|history| history.workload().is_set())?;
     Distribution::of(&set_full::check(history).sorted_stable_latencies)
 }
 
@@ -218,14 +294,24 @@ pub(super) fn distribution(outcome: &Outcome, files: &RunFiles) -> Option<Distri
 pub(super) fn prepend_reason(log: &Path, outcome: &Outcome) -> io::Result<()> {
     let temporary = log.with_extension("txt.new");
     let mut file = File::create(&temporary)?;
-    writeln!(file, "This run is not ok ({}): {}\n", outcome.status(), outcome.reason())?;
+    writeln!(
+        file,
+        "This run is not ok ({}): {}\n",
+        outcome.status(),
+        outcome.reason()
+    )?;
     io::copy(&mut File::open(log)?, &mut file)?;
     std::fs::rename(temporary, log)
 }
 
 /// Extracts the reason for a failure from a log: the last crash report, or else the last non-empty line.
 fn failure_reason(log: &str, store: &Path) -> String {
-    let last = || log.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("it printed nothing");
+    let last = || {
+        log.lines()
+            .rev()
+            .find(|line| !line.trim().is_empty())
+            .unwrap_or("it printed nothing")
+    };
     crash_in(log, store).unwrap_or_else(|| on_one_line(last()))
 }
 
@@ -268,10 +354,22 @@ mod tests {
         let history = "{:index 0, :time 0, :type :invoke, :process 0, :f :txn, :value [[:w 1 1]]}\n\
                        {:index 1, :time 1, :type :ok, :process 0, :f :txn, :value [[:w \"1\" 1]]}\n";
         std::fs::write(store.join("history.edn"), history).unwrap();
-        let settings = Settings { workload: WorkloadKind::TxnRwRegister, ..Settings::default() };
-        let outcome = classify(ExitStatus::from_raw(2 << 8), &RunFiles::new(store), "", &settings);
+        let settings = Settings {
+            workload: WorkloadKind::TxnRwRegister,
+            ..Settings::default()
+        };
+        let outcome = classify(
+            ExitStatus::from_raw(2 << 8),
+            &RunFiles::new(store),
+            "",
+            &settings,
+        );
         assert_eq!(outcome.status(), Status::Unknown);
-        assert!(outcome.reason().contains("the key \"1\" has another type"), "{}", outcome.reason());
+        assert!(
+            outcome.reason().contains("the key \"1\" has another type"),
+            "{}",
+            outcome.reason()
+        );
         assert_eq!(outcome.metrics().map(|metrics| metrics.operations), Some(1));
     }
 
@@ -285,10 +383,18 @@ mod tests {
         };
         let exit = |code: i32| ended(code << 8, "bad flag\n");
         assert_eq!(exit(0).status(), Status::Unreadable);
-        let no_java =
-            ended(1 << 8, "Unrecognized option: -Xfoo\nError: Could not create the Java Virtual Machine.");
-        assert_eq!(no_java.reason(), "Maelstrom did not start: Unrecognized option: -Xfoo");
-        assert_eq!((no_java.status(), no_java.is_transient()), (Status::Crashed, false));
+        let no_java = ended(
+            1 << 8,
+            "Unrecognized option: -Xfoo\nError: Could not create the Java Virtual Machine.",
+        );
+        assert_eq!(
+            no_java.reason(),
+            "Maelstrom did not start: Unrecognized option: -Xfoo"
+        );
+        assert_eq!(
+            (no_java.status(), no_java.is_transient()),
+            (Status::Crashed, false)
+        );
         assert!(ended(1 << 8, "Could not allocate compressed class space: 1 bytes").is_transient());
         let store = directory.path().join("store/latest");
         std::fs::create_dir_all(&store).unwrap();
@@ -297,24 +403,44 @@ mod tests {
         std::fs::copy(recorded, store.join("results.edn")).unwrap();
         assert_eq!(exit(0).status(), Status::Ok);
         std::fs::copy(store.join("results.edn"), directory.path().join("kept")).unwrap();
-        std::fs::write(store.join("results.edn"), "{:valid? :unknown, :error #object[x 0x1 }").unwrap();
-        assert_eq!([exit(2).status(), exit(1).status()], [Status::Unknown, Status::Unreadable]);
+        std::fs::write(
+            store.join("results.edn"),
+            "{:valid? :unknown, :error #object[x 0x1 }",
+        )
+        .unwrap();
+        assert_eq!(
+            [exit(2).status(), exit(1).status()],
+            [Status::Unknown, Status::Unreadable]
+        );
         std::fs::rename(directory.path().join("kept"), store.join("results.edn")).unwrap();
         assert_eq!(
             (exit(254).status(), exit(254).reason().to_owned()),
             (Status::BadArguments, "bad flag".to_owned())
         );
         assert_eq!(exit(255).status(), Status::Crashed);
-        assert_eq!((exit(253).status(), exit(253).is_transient()), (Status::RunnerFailed, false));
+        assert_eq!(
+            (exit(253).status(), exit(253).is_transient()),
+            (Status::RunnerFailed, false)
+        );
         assert!(exit(1).reason().contains("contradict"));
         let killed = ended(9, "");
-        assert_eq!((killed.status(), killed.reason()), (Status::RunnerFailed, "killed by signal 9"));
+        assert_eq!(
+            (killed.status(), killed.reason()),
+            (Status::RunnerFailed, "killed by signal 9")
+        );
         assert!(killed.is_transient() && exit(134).is_transient());
         assert!(!exit(255).is_transient() && !exit(1).is_transient() && !exit(254).is_transient());
         let full = ended(255 << 8, "java.lang.OutOfMemoryError: x");
         assert!(full.is_transient());
         assert_eq!(RunFiles::new(store.clone()).timer_p99(), None);
-        std::fs::write(store.join("embedded.edn"), "{:timer-lateness-us {:p50 8, :p99 120}}").unwrap();
-        assert_eq!(RunFiles::new(store).timer_p99(), Some(Duration::from_micros(120)));
+        std::fs::write(
+            store.join("embedded.edn"),
+            "{:timer-lateness-us {:p50 8, :p99 120}}",
+        )
+        .unwrap();
+        assert_eq!(
+            RunFiles::new(store).timer_p99(),
+            Some(Duration::from_micros(120))
+        );
     }
 }

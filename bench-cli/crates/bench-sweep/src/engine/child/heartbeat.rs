@@ -13,7 +13,11 @@ pub(super) struct Heartbeat {
 
 impl Heartbeat {
     pub(super) fn new(log: PathBuf, now: Instant) -> Heartbeat {
-        Heartbeat { log, modified: None, seen: now }
+        Heartbeat {
+            log,
+            modified: None,
+            seen: now,
+        }
     }
 
     /// Returns for how long the log has not changed.
@@ -35,7 +39,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (path, start) = (folder.path().join("log"), Instant::now());
         let mut heartbeat = Heartbeat::new(path.clone(), start);
-        let mut silence = |seconds| heartbeat.silence(start + Duration::from_secs(seconds)).as_secs();
+        let mut silence = |seconds| {
+            heartbeat
+                .silence(start + Duration::from_secs(seconds))
+                .as_secs()
+        };
         assert_eq!(silence(5), 5);
         let log = std::fs::File::create(path).unwrap();
         assert_eq!((silence(6), silence(100)), (0, 94));

@@ -14,7 +14,11 @@ use super::exit_outcome::RunFiles;
 
 /// Returns the number of setup messages per node: `init`, `topology` for broadcast, and their replies.
 fn setup_messages(workload: WorkloadKind) -> i64 {
-    if workload == WorkloadKind::default() { 4 } else { 2 }
+    if workload == WorkloadKind::default() {
+        4
+    } else {
+        2
+    }
 }
 
 /// Returns the number of replies that nodes sent, if there were any and yet every operation timed out.
@@ -31,7 +35,10 @@ pub(super) fn count(files: &RunFiles, settings: &Settings) -> Option<i64> {
 }
 
 fn all_timed_out(history: &History) -> bool {
-    let of_clients = history.events().iter().filter(|event| event.process != Process::Nemesis);
+    let of_clients = history
+        .events()
+        .iter()
+        .filter(|event| event.process != Process::Nemesis);
     let mut ended = of_clients.filter(|event| event.kind != OpType::Invoke);
     ended.all(|event| event.is_time_out())
 }
@@ -59,7 +66,13 @@ mod tests {
              {{:index 2, :time 9, :type :info, :process 0, :f :broadcast, :value 0, :error :net-timeout}}\n{second}\n"
         );
         fs::write(store.path().join("history.edn"), history).unwrap();
-        count(&RunFiles::new(store.path().to_owned()), &Settings { node_count: 3, ..Settings::default() })
+        count(
+            &RunFiles::new(store.path().to_owned()),
+            &Settings {
+                node_count: 3,
+                ..Settings::default()
+            },
+        )
     }
 
     const TIMED_OUT: &str =
@@ -70,22 +83,43 @@ mod tests {
     fn only_replies_that_were_sent_and_lost_count() {
         assert_eq!(lost_replies(0, 12 + 2 + 2, TIMED_OUT), Some(2));
         assert_eq!(lost_replies(0, 12 + 2, TIMED_OUT), None, "silent nodes");
-        assert_eq!(lost_replies(1, 12 + 2 + 2, TIMED_OUT), None, "an operation succeeded");
-        assert_eq!(lost_replies(0, 12 + 2 + 2, REFUSED), None, "a node's own error arrived");
+        assert_eq!(
+            lost_replies(1, 12 + 2 + 2, TIMED_OUT),
+            None,
+            "an operation succeeded"
+        );
+        assert_eq!(
+            lost_replies(0, 12 + 2 + 2, REFUSED),
+            None,
+            "a node's own error arrived"
+        );
     }
 
     #[test]
     fn recorded_runs_lost_no_replies_and_their_counts_add_up() {
         let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom");
-        for (run, nodes) in [("pass", 3), ("fail-noread", 3), ("noack", 3), ("article-T200", 25)] {
-            let settings = Settings { node_count: nodes, ..Settings::default() };
-            assert_eq!(count(&RunFiles::new(recorded.join(run)), &settings), None, "{run}");
+        for (run, nodes) in [
+            ("pass", 3),
+            ("fail-noread", 3),
+            ("noack", 3),
+            ("article-T200", 25),
+        ] {
+            let settings = Settings {
+                node_count: nodes,
+                ..Settings::default()
+            };
+            assert_eq!(
+                count(&RunFiles::new(recorded.join(run)), &settings),
+                None,
+                "{run}"
+            );
             let text = fs::read_to_string(recorded.join(run).join("results.edn")).unwrap();
             let results = edn::parse(&text).unwrap();
             let int = |path: &[&str]| results.at(path).and_then(Value::as_int).unwrap();
             let sent = int(&[":net", ":clients", ":send-count"]);
-            let replies =
-                sent - setup_messages(settings.workload) * nodes as i64 - int(&[":stats", ":count"]);
+            let replies = sent
+                - setup_messages(settings.workload) * nodes as i64
+                - int(&[":stats", ":count"]);
             assert_eq!(replies, int(&[":stats", ":ok-count"]), "{run}");
         }
     }

@@ -32,14 +32,22 @@ impl Recording {
     /// Reads the journal in `store`.
     pub(super) fn read(store: &Path, mut history: History, settings: &Settings) -> Recording {
         history.set_nodes(&node_names(settings.node_count), settings.client_count());
-        Recording { journal: net_journal::read(store, &mut history), history }
+        Recording {
+            journal: net_journal::read(store, &mut history),
+            history,
+        }
     }
 
     pub(super) fn findings(&self, store: &Path, settings: &Settings) -> Findings {
         let (history, journal) = (&self.history, self.journal.as_ref().ok());
         let report = verdict::check(history, settings);
-        let mut findings =
-            Findings::from_history(history, settings, &report, &report.workload.stories, journal);
+        let mut findings = Findings::from_history(
+            history,
+            settings,
+            &report,
+            &report.workload.stories,
+            journal,
+        );
         findings.add_stored(store, history, journal);
         findings
     }
@@ -50,14 +58,29 @@ impl Recording {
         let routes = (is_ok && routes::exist_in(&self.history))
             .then(|| routes::follow(&self.history, journal.map_err(ToString::to_string)?));
         // The messages for a node that is down wait, however idle the machine is.
-        let halts = [Fault::Kill, Fault::Pause].into_iter().any(|it| settings.nemesis.faults.contains(it));
-        let lateness =
-            journal.ok().filter(|_| !halts).and_then(|it| Lateness::from_journal(it, settings.latency));
-        let traffic = journal.ok().map(|journal| journal.traffic(self.history.nodes()));
-        let anomalies =
-            if is_ok { Vec::new() } else { verdict::check(&self.history, settings).workload.stories };
-        let causes = journal
-            .map(|journal| Causes::find(&self.history, journal, routes.iter().flatten().next(), &anomalies));
+        let halts = [Fault::Kill, Fault::Pause]
+            .into_iter()
+            .any(|it| settings.nemesis.faults.contains(it));
+        let lateness = journal
+            .ok()
+            .filter(|_| !halts)
+            .and_then(|it| Lateness::from_journal(it, settings.latency));
+        let traffic = journal
+            .ok()
+            .map(|journal| journal.traffic(self.history.nodes()));
+        let anomalies = if is_ok {
+            Vec::new()
+        } else {
+            verdict::check(&self.history, settings).workload.stories
+        };
+        let causes = journal.map(|journal| {
+            Causes::find(
+                &self.history,
+                journal,
+                routes.iter().flatten().next(),
+                &anomalies,
+            )
+        });
         MessageFigures {
             causes: causes.unwrap_or_default(),
             routes,
@@ -69,5 +92,9 @@ impl Recording {
 
 /// Reads the traffic of a run whose settings are unknown. The journal in `store` names the nodes.
 pub(super) fn traffic(store: &Path, mut history: History) -> Option<Traffic> {
-    Some(net_journal::read(store, &mut history).ok()?.traffic(history.nodes()))
+    Some(
+        net_journal::read(store, &mut history)
+            .ok()?
+            .traffic(history.nodes()),
+    )
 }

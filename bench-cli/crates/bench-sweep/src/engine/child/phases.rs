@@ -21,14 +21,24 @@ impl PhaseReader {
     const MAX_LINE_BYTES: usize = 64 << 10;
 
     pub(super) fn open(log: &Path) -> io::Result<PhaseReader> {
-        Ok(PhaseReader { log: File::open(log)?, partial: Vec::new() })
+        Ok(PhaseReader {
+            log: File::open(log)?,
+            partial: Vec::new(),
+        })
     }
 
     /// Returns the latest phase announced since the previous call. Ignores read errors.
     pub(super) fn poll(&mut self) -> Option<Phase> {
         self.log.read_to_end(&mut self.partial).ok()?;
-        let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
-        let phase = String::from_utf8_lossy(&self.partial[..end]).lines().filter_map(parse_phase).next_back();
+        let end = self
+            .partial
+            .iter()
+            .rposition(|&byte| byte == b'\n')
+            .map_or(0, |end| end + 1);
+        let phase = String::from_utf8_lossy(&self.partial[..end])
+            .lines()
+            .filter_map(parse_phase)
+            .next_back();
         self.partial.drain(..end);
         if self.partial.len() > Self::MAX_LINE_BYTES {
             self.partial.clear();
@@ -64,11 +74,13 @@ mod tests {
         let mut log = File::create(&path).unwrap();
         let mut reader = PhaseReader::open(&path).unwrap();
         assert_eq!(reader.poll(), None);
-        log.write_all(b"INFO - jepsen.core Relative time beg").unwrap();
+        log.write_all(b"INFO - jepsen.core Relative time beg")
+            .unwrap();
         assert_eq!(reader.poll(), None);
         log.write_all(b"ins now\nINFO :invoke\n").unwrap();
         assert_eq!(reader.poll(), Some(Phase::Operations));
-        log.write_all(b"x Waiting for recovery...\nx Analyzing...\n").unwrap();
+        log.write_all(b"x Waiting for recovery...\nx Analyzing...\n")
+            .unwrap();
         assert_eq!(reader.poll(), Some(Phase::Checking));
         assert_eq!(reader.poll(), None);
     }

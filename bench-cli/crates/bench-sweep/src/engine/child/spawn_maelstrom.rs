@@ -27,7 +27,9 @@ use super::heartbeat::Heartbeat;
 use super::messages::MessageFigures;
 use super::phases::PhaseReader;
 use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
-use crate::engine::{Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal};
+use crate::engine::{
+    Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal,
+};
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::{Exit, TICK, children_cpu, deprioritise, supervise_until};
@@ -44,7 +46,11 @@ impl Engine {
         command
             // Ask pyenv once, and not in each run.
             .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
-            .args(self.arguments(&request.run, &request.node, request.directory.join(PLAN_FILE).exists()))
+            .args(self.arguments(
+                &request.run,
+                &request.node,
+                request.directory.join(PLAN_FILE).exists(),
+            ))
             .envs(variables(&request.run, &request.node, &request.directory))
             .envs(orphans::mark(&request.directory))
             .current_dir(&request.directory)
@@ -57,7 +63,11 @@ impl Engine {
     fn arguments(&self, run: &RunSpec, node: &NodeCommand, has_plan: bool) -> Vec<OsString> {
         let mut arguments = self.leading_args.clone();
         arguments.extend(test_arguments(&run.settings));
-        arguments.extend(run.seed.iter().flat_map(|seed| ["--seed".into(), seed.to_string().into()]));
+        arguments.extend(
+            run.seed
+                .iter()
+                .flat_map(|seed| ["--seed".into(), seed.to_string().into()]),
+        );
         if let Backend::Runner(clock) = self.backend(run) {
             // Skip the plots, since drawing them would take CPU time from concurrent runs.
             arguments.push("--no-plots".into());
@@ -83,12 +93,21 @@ impl Engine {
         }
         let program = self.program.display().to_string();
         let arguments = self.arguments(run, node, false);
-        let words = arguments.iter().map(|word| word.to_string_lossy().into_owned());
+        let words = arguments
+            .iter()
+            .map(|word| word.to_string_lossy().into_owned());
         let words: Vec<String> = std::iter::once(program).chain(words).collect();
         // The run's directory does not exist yet, so use a temporary one.
         let data = needs_data_folder(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
-        let variables = variables_of(node).map(|(name, value)| format!("{name}={}", shell::quote(&value)));
-        Some(data.into_iter().chain(variables).chain([shell::join(&words)]).collect::<Vec<_>>().join(" "))
+        let variables =
+            variables_of(node).map(|(name, value)| format!("{name}={}", shell::quote(&value)));
+        Some(
+            data.into_iter()
+                .chain(variables)
+                .chain([shell::join(&words)])
+                .collect::<Vec<_>>()
+                .join(" "),
+        )
     }
 
     /// Executes one run in a child process and reads its `results.edn`.
@@ -98,10 +117,12 @@ impl Engine {
         progress: Progress,
         stop: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
-        self.outcome(&request, progress, stop).await.unwrap_or_else(|error| {
-            let reason = format!("cannot run {}: {error}", self.program.display());
-            Ok(Outcome::failed(Status::RunnerFailed, reason).into())
-        })
+        self.outcome(&request, progress, stop)
+            .await
+            .unwrap_or_else(|error| {
+                let reason = format!("cannot run {}: {error}", self.program.display());
+                Ok(Outcome::failed(Status::RunnerFailed, reason).into())
+            })
     }
 
     async fn outcome(
@@ -114,8 +135,13 @@ impl Engine {
         let log = request.directory.join(LOG_FILE);
         let mut phases = PhaseReader::open(&log)?;
         progress.enter(Phase::Starting);
-        let mut heartbeat =
-            Heartbeat::new(request.directory.join(STORE_FOLDER).join("current/jepsen.log"), Instant::now());
+        let mut heartbeat = Heartbeat::new(
+            request
+                .directory
+                .join(STORE_FOLDER)
+                .join("current/jepsen.log"),
+            Instant::now(),
+        );
         // Without a deadline, only a run that has stopped advancing is killed.
         let max_silence =
             (request.deadline == Duration::MAX).then(|| default_deadline(&request.run.settings));
@@ -160,14 +186,21 @@ impl Engine {
                     "killed after {} s without {what}; --run-timeout sets another limit",
                     limit.as_secs()
                 );
-                return Ok(Ok(EngineResult { fallback, ..Outcome::failed(Status::TimedOut, reason).into() }));
+                return Ok(Ok(EngineResult {
+                    fallback,
+                    ..Outcome::failed(Status::TimedOut, reason).into()
+                }));
             }
         };
         let output = maelstrom_log::tail(&log)?;
         let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
         if outcome.status() == Status::Crashed
-            && is_job_being_cancelled(stop, request.run.settings.node_count, files.was_terminated(&output))
-                .await
+            && is_job_being_cancelled(
+                stop,
+                request.run.settings.node_count,
+                files.was_terminated(&output),
+            )
+            .await
         {
             return Ok(Err(Interrupted));
         }
@@ -176,29 +209,44 @@ impl Engine {
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
-        let MessageFigures { routes, causes, timer_p99, traffic } = match self.backend(&request.run) {
+        let MessageFigures {
+            routes,
+            causes,
+            timer_p99,
+            traffic,
+        } = match self.backend(&request.run) {
             Backend::Maelstrom => {
                 files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
             }
             _ => files.stored_figures(),
         };
         let result = EngineResult {
-            distribution: exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes)),
+            distribution: exit_outcome::distribution(&outcome, &files)
+                .map(|it| it.with_routes(routes)),
             timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             outcome,
             fallback,
         };
-        Ok(Ok(result.with_traffic(traffic).with_causes(causes).with_tally(Tally::read(&request.directory))))
+        Ok(Ok(result
+            .with_traffic(traffic)
+            .with_causes(causes)
+            .with_tally(Tally::read(&request.directory))))
     }
 
     /// Returns whether Maelstrom has yet to launch a node, whose log it opens first. Of a program that is not known to be
     /// Maelstrom's JVM, only its own output shows that it is loading.
     fn is_still_loading(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
-        let has_output = directory.join(LOG_FILE).metadata().is_ok_and(|log| log.len() > 0);
+        let has_output = directory
+            .join(LOG_FILE)
+            .metadata()
+            .is_ok_and(|log| log.len() > 0);
         self.backend(run) == Backend::Maelstrom
             && (has_output || !self.leading_args.is_empty())
-            && !directory.join(STORE_FOLDER).join("current/node-logs").exists()
+            && !directory
+                .join(STORE_FOLDER)
+                .join("current/node-logs")
+                .exists()
     }
 
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
@@ -227,9 +275,10 @@ fn needs_data_folder(run: &RunSpec) -> bool {
 
 /// Returns the variables to add to the nodes' environment, including the data directory if they need one.
 fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String, String)> {
+    let data = std::path::absolute(directory.join(DATA_FOLDER))
+        .unwrap_or_else(|_| directory.join(DATA_FOLDER));
     let data =
-        std::path::absolute(directory.join(DATA_FOLDER)).unwrap_or_else(|_| directory.join(DATA_FOLDER));
-    let data = needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
+        needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
     // The user's variables come last, so they can override the data directory.
     data.into_iter().chain(variables_of(node)).collect()
 }

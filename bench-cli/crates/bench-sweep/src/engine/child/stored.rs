@@ -13,11 +13,19 @@ use crate::record::{Outcome, StableLatencies, Status, results};
 use crate::spec::RunSpec;
 
 /// Judges and measures a run as a sweep would have. `folder` has its files; `None` if there is only `results`.
-pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> anyhow::Result<EngineResult> {
+pub(crate) fn measure(
+    run: &RunSpec,
+    folder: Option<&Path>,
+    results: &Path,
+) -> anyhow::Result<EngineResult> {
     let settings = &run.settings;
     if let Some(folder) = folder.filter(|_| !results.exists()) {
-        let interrupted =
-            || Outcome::failed(Status::Unreadable, "it has no results.edn; was it interrupted?");
+        let interrupted = || {
+            Outcome::failed(
+                Status::Unreadable,
+                "it has no results.edn; was it interrupted?",
+            )
+        };
         let crash = recorded::crash(folder).map(|reason| Outcome::failed(Status::Crashed, reason));
         return Ok(crash.unwrap_or_else(interrupted).into());
     }
@@ -30,9 +38,13 @@ pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> a
     };
     // Under faults, a value may take longer than the recovery. Only a history shows that one was lost.
     let as_stored = |metrics| Outcome::of(metrics, settings.recovery, || Some(0));
-    let Some(folder) = folder else { return Ok(as_stored(metrics).into()) };
+    let Some(folder) = folder else {
+        return Ok(as_stored(metrics).into());
+    };
     let files = RunFiles::new(folder.to_owned());
-    let Some(history) = files.history() else { return Ok(as_stored(metrics).into()) };
+    let Some(history) = files.history() else {
+        return Ok(as_stored(metrics).into());
+    };
     if !run.has_settings() {
         // Findings and routes depend on the numbers of nodes and clients.
         metrics.operation_latencies = StableLatencies::of_operations(history);
@@ -42,13 +54,30 @@ pub(crate) fn measure(run: &RunSpec, folder: Option<&Path>, results: &Path) -> a
         let outcome = Outcome::of(metrics, settings.recovery, || (!has_loss()).then_some(0));
         let distribution = exit_outcome::distribution(&outcome, &files);
         let traffic = messages::traffic(folder, history.clone());
-        return Ok(EngineResult { distribution, ..outcome.into() }.with_traffic(traffic));
+        return Ok(EngineResult {
+            distribution,
+            ..outcome.into()
+        }
+        .with_traffic(traffic));
     }
-    let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));
-    let MessageFigures { routes, causes, timer_p99, traffic } = match run.backend() {
+    let outcome =
+        exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));
+    let MessageFigures {
+        routes,
+        causes,
+        timer_p99,
+        traffic,
+    } = match run.backend() {
         Backend::Maelstrom => files.journal_figures(settings, outcome.status() == Status::Ok),
         _ => files.stored_figures(),
     };
-    let distribution = exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes));
-    Ok(EngineResult { distribution, timer_p99, ..outcome.into() }.with_traffic(traffic).with_causes(causes))
+    let distribution =
+        exit_outcome::distribution(&outcome, &files).map(|it| it.with_routes(routes));
+    Ok(EngineResult {
+        distribution,
+        timer_p99,
+        ..outcome.into()
+    }
+    .with_traffic(traffic)
+    .with_causes(causes))
 }

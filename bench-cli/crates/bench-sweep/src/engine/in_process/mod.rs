@@ -46,14 +46,22 @@ fn record(spec: &RunSpec, config: node::Config) -> EngineResult {
     let routes = cluster.take_routes();
     let traffic = cluster.traffic();
     let finished = Simulation { cluster }.finish(settings);
-    let SimulatedRun { history, report, .. } = &finished;
-    let findings = Findings::from_history(history, settings, report, &report.workload.stories, None);
+    let SimulatedRun {
+        history, report, ..
+    } = &finished;
+    let findings =
+        Findings::from_history(history, settings, report, &report.workload.stories, None);
     let outcome = Outcome::of(finished.metrics(), settings.recovery, || Some(0)).judged(findings);
     if outcome.status() == Status::Ok {
         let set = report.workload.set.as_ref();
         let distribution = set.and_then(|set| Distribution::of(&set.sorted_stable_latencies));
-        let distribution = distribution.map(|distribution| distribution.with_routes(routes.map(Ok)));
-        return EngineResult { distribution, ..outcome.into() }.with_traffic(Some(traffic));
+        let distribution =
+            distribution.map(|distribution| distribution.with_routes(routes.map(Ok)));
+        return EngineResult {
+            distribution,
+            ..outcome.into()
+        }
+        .with_traffic(Some(traffic));
     }
     let missing = checker::missing_values(history, settings.client_count(), settings.node_count);
     match missing.filter(|_| outcome.status() != Status::LostValues) {
@@ -70,28 +78,45 @@ mod tests {
     use bench_harness::history::OpType;
     use bench_harness::results;
     use bench_harness::results::Plots;
-    use bench_harness::settings::{Availability, Faults, Latency, LatencyDistribution, Nemesis, Settings};
+    use bench_harness::settings::{
+        Availability, Faults, Latency, LatencyDistribution, Nemesis, Settings,
+    };
     use node::StrategyKind;
 
     use super::*;
     use crate::record::Metrics;
 
     fn config(strategy: StrategyKind, batch_timeout_ms: u64) -> node::Config {
-        node::Config { strategy, batch_timeout: Duration::from_millis(batch_timeout_ms) }
+        node::Config {
+            strategy,
+            batch_timeout: Duration::from_millis(batch_timeout_ms),
+        }
     }
 
     #[test]
     fn traffic_is_that_of_the_journal_even_if_messages_are_lost() {
-        let mut settings =
-            Settings { node_count: 12, time_limit: Duration::from_secs(2), ..Settings::default() };
+        let mut settings = Settings {
+            node_count: 12,
+            time_limit: Duration::from_secs(2),
+            ..Settings::default()
+        };
         settings.message_faults.loss = 0.1;
         for strategy in StrategyKind::ALL {
             let config = config(strategy, 100);
             let mut simulation = Simulation::new(&settings, config, 1).with_journal();
             simulation.run_to_end().unwrap();
             let traffic = simulation.cluster.traffic();
-            let SimulatedRun { journal, history, counts, .. } = simulation.finish(&settings);
-            assert_eq!(journal.unwrap().traffic(history.nodes()), traffic, "{strategy:?}");
+            let SimulatedRun {
+                journal,
+                history,
+                counts,
+                ..
+            } = simulation.finish(&settings);
+            assert_eq!(
+                journal.unwrap().traffic(history.nodes()),
+                traffic,
+                "{strategy:?}"
+            );
             assert_eq!(traffic.messages, counts.servers.sent);
         }
     }
@@ -102,7 +127,10 @@ mod tests {
             let settings = Settings::default();
             let mut simulation = Simulation::new(&settings, config(strategy, 200), 1);
             simulation.run_to_end().unwrap();
-            assert!(simulation.settle(Duration::from_secs(20)), "{strategy:?} never becomes idle");
+            assert!(
+                simulation.settle(Duration::from_secs(20)),
+                "{strategy:?} never becomes idle"
+            );
             let finished = simulation.finish(&settings);
             assert_eq!(finished.report.validity(), Validity::Valid, "{strategy:?}");
         }
@@ -112,22 +140,36 @@ mod tests {
     /// client, the network stops reading from the node.
     #[test]
     fn nothing_more_is_read_from_a_node_that_answers_too_late() {
-        let latency = Latency { mean: Duration::from_secs(8), distribution: LatencyDistribution::Constant };
+        let latency = Latency {
+            mean: Duration::from_secs(8),
+            distribution: LatencyDistribution::Constant,
+        };
         let time_limit = Duration::from_secs(60);
-        let settings = Settings { node_count: 3, rate: 5.0, latency, time_limit, ..Settings::default() };
+        let settings = Settings {
+            node_count: 3,
+            rate: 5.0,
+            latency,
+            time_limit,
+            ..Settings::default()
+        };
         let finished = run(&settings, config(StrategyKind::Direct, 100), 1).unwrap();
         let events = finished.history.events();
         let gave_up = events
             .iter()
             .filter(|event| matches!(event.kind, OpType::Info | OpType::Fail) && !event.is_final);
         assert!(gave_up.count() > 0);
-        let final_answers = events.iter().filter(|event| event.kind == OpType::Ok && event.is_final);
+        let final_answers = events
+            .iter()
+            .filter(|event| event.kind == OpType::Ok && event.is_final);
         assert!(final_answers.count() < 3);
     }
 
     #[test]
     fn a_seed_gives_the_same_run() {
-        let settings = Settings { time_limit: Duration::from_secs(3), ..Settings::default() };
+        let settings = Settings {
+            time_limit: Duration::from_secs(3),
+            ..Settings::default()
+        };
         let events = |seed| {
             let finished = run(&settings, config(StrategyKind::Hub, 100), seed).unwrap();
             (finished.history.events().to_vec(), finished.counts)
@@ -138,24 +180,48 @@ mod tests {
 
     #[test]
     fn the_metrics_are_those_that_results_edn_would_give() {
-        let short = Settings { node_count: 5, time_limit: Duration::from_secs(4), ..Settings::default() };
+        let short = Settings {
+            node_count: 5,
+            time_limit: Duration::from_secs(4),
+            ..Settings::default()
+        };
         let cases = [
             short.clone(),
-            Settings { rate: 0.0, ..short.clone() },
-            Settings { availability: Some(Availability::Total), ..short.clone() },
             Settings {
-                nemesis: Nemesis { faults: Faults::partition(), interval: Duration::from_secs(1) },
+                rate: 0.0,
+                ..short.clone()
+            },
+            Settings {
+                availability: Some(Availability::Total),
+                ..short.clone()
+            },
+            Settings {
+                nemesis: Nemesis {
+                    faults: Faults::partition(),
+                    interval: Duration::from_secs(1),
+                },
                 ..short
             },
         ];
         for settings in cases {
             let finished = run(&settings, node::Config::default(), 5).unwrap();
-            let SimulatedRun { history, counts, report, .. } = &finished;
+            let SimulatedRun {
+                history,
+                counts,
+                report,
+                ..
+            } = &finished;
             let printed = results::results(history, *counts, report, Plots::Skipped).pretty();
             let file = tempfile::NamedTempFile::new().unwrap();
             std::fs::write(file.path(), printed).unwrap();
             let read = crate::record::results::read(file.path(), settings.workload).unwrap();
-            assert_eq!(Metrics { operation_latencies: None, ..finished.metrics() }, read);
+            assert_eq!(
+                Metrics {
+                    operation_latencies: None,
+                    ..finished.metrics()
+                },
+                read
+            );
         }
     }
 }

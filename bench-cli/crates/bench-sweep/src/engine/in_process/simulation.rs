@@ -31,11 +31,19 @@ pub struct SimulatedRun {
 impl SimulatedRun {
     /// Computes the metrics from the run's EDN results, exactly as for a run in a child process.
     pub fn metrics(&self) -> Metrics {
-        let SimulatedRun { history, counts, report, .. } = self;
+        let SimulatedRun {
+            history,
+            counts,
+            report,
+            ..
+        } = self;
         let results = results::results(history, *counts, report, Plots::Skipped);
         let metrics = record::results::metrics(&results, history.workload());
         let metrics = metrics.expect("results have the figures that are read from them");
-        Metrics { operation_latencies: StableLatencies::of_operations(history), ..metrics }
+        Metrics {
+            operation_latencies: StableLatencies::of_operations(history),
+            ..metrics
+        }
     }
 }
 
@@ -43,7 +51,11 @@ impl SimulatedRun {
 ///
 /// # Errors
 /// If a node does not answer during set-up.
-pub fn run(settings: &Settings, config: node::Config, seed: u64) -> Result<SimulatedRun, SetupError> {
+pub fn run(
+    settings: &Settings,
+    config: node::Config,
+    seed: u64,
+) -> Result<SimulatedRun, SetupError> {
     let mut simulation = Simulation::new(settings, config, seed);
     simulation.run_to_end()?;
     Ok(simulation.finish(settings))
@@ -68,13 +80,17 @@ pub struct Simulation {
 impl Simulation {
     /// Creates a simulation at time zero, with no node launched yet.
     pub fn new(settings: &Settings, config: node::Config, seed: u64) -> Simulation {
-        Simulation { cluster: bench_in_process::Simulation::new(settings, config, seed) }
+        Simulation {
+            cluster: bench_in_process::Simulation::new(settings, config, seed),
+        }
     }
 
     /// Records every message in a journal.
     #[must_use]
     pub fn with_journal(self) -> Simulation {
-        Simulation { cluster: self.cluster.with_journal() }
+        Simulation {
+            cluster: self.cluster.with_journal(),
+        }
     }
 
     /// Selects whether the nodes' values survive a kill.
@@ -82,7 +98,9 @@ impl Simulation {
     pub fn with_storage(self, storage: Storage) -> Simulation {
         match storage {
             Storage::Log => self,
-            Storage::Memory => Simulation { cluster: self.cluster.without_logs() },
+            Storage::Memory => Simulation {
+                cluster: self.cluster.without_logs(),
+            },
         }
     }
 
@@ -123,6 +141,11 @@ impl Simulation {
         let counts = self.message_counts();
         let (history, journal) = self.cluster.finish();
         let report = verdict::check(&history, settings);
-        SimulatedRun { history, counts, report, journal }
+        SimulatedRun {
+            history,
+            counts,
+            report,
+            journal,
+        }
     }
 }

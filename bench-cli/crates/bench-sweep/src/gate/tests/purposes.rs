@@ -13,8 +13,14 @@ const WRITTEN_MS: u64 = 250;
 /// Returns the runs of a source that is correct in the grid and as it is written.
 fn correct(sweep: &StoredSweep) -> SweepRuns {
     let mut runs = SweepRuns::from_rows(&sweep.records);
-    runs.written = vec![("batch_timeout".to_owned(), Value::Duration(Duration::from_millis(WRITTEN_MS)))];
-    runs.patch_base = Some(PatchBase { source: ".".into(), sweep: "new".into() });
+    runs.written = vec![(
+        "batch_timeout".to_owned(),
+        Value::Duration(Duration::from_millis(WRITTEN_MS)),
+    )];
+    runs.patch_base = Some(PatchBase {
+        source: ".".into(),
+        sweep: "new".into(),
+    });
     runs.add(Purpose::AsWritten, [example(WRITTEN_MS, 1)]);
     runs
 }
@@ -29,8 +35,19 @@ fn gates(sweep: &StoredSweep, runs: &SweepRuns) -> [Gate; 4] {
     let [threshold, unmet] = ["msgs_per_op > 100", "unmet"]
         .map(|condition| conditions(&after, &[condition.parse().unwrap()], &conclusions));
     let question = (&CompareOptions::default(), &[][..]);
-    let regression = regression(&before, std::slice::from_ref(&after), question, Required::All).remove(0);
-    [threshold, unmet, regression, parity(&before, &after, Required::All)]
+    let regression = regression(
+        &before,
+        std::slice::from_ref(&after),
+        question,
+        Required::All,
+    )
+    .remove(0);
+    [
+        threshold,
+        unmet,
+        regression,
+        parity(&before, &after, Required::All),
+    ]
 }
 
 #[track_caller]
@@ -56,8 +73,12 @@ fn with_last(purpose: Purpose, record: RunRecord) -> SweepRuns {
     let mut runs = correct(&steady("new"));
     match purpose {
         Purpose::Check => {
-            let spec = record.run.as_fixed_sweep().unwrap_or_else(|| steady("new").spec.unwrap());
-            runs.checks.push(Check::new("check-1".into(), spec, vec![record]));
+            let spec = record
+                .run
+                .as_fixed_sweep()
+                .unwrap_or_else(|| steady("new").spec.unwrap());
+            runs.checks
+                .push(Check::new("check-1".into(), spec, vec![record]));
         }
         _ => runs.add(purpose, [record]),
     }
@@ -73,7 +94,12 @@ fn a_sweep_without_failures_passes_every_gate() {
 fn a_failure_in_the_grid_fails_every_gate() {
     let sweep = ended(steady("new"), 200, &[2], Status::LostValues);
     let runs = correct(&sweep);
-    assert!(gates(&sweep, &runs).iter().all(|gate| matches!(gate, Gate::Fail(_))) && has_failed(&runs));
+    assert!(
+        gates(&sweep, &runs)
+            .iter()
+            .all(|gate| matches!(gate, Gate::Fail(_)))
+            && has_failed(&runs)
+    );
 }
 
 #[test]
@@ -90,36 +116,61 @@ fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
 #[test]
 fn a_failure_that_did_not_repeat_leaves_every_gate_undecided() {
     for (purpose, timeout) in [(Purpose::Grid, 200), (Purpose::AsWritten, WRITTEN_MS)] {
-        for reason in [RetryReason::FailedBesideOthers, RetryReason::Requested, RetryReason::Duplicate] {
-            assert_all_say(&with_replaced(purpose, lost(timeout), reason), "Undecided", "-2 --jobs 1");
+        for reason in [
+            RetryReason::FailedBesideOthers,
+            RetryReason::Requested,
+            RetryReason::Duplicate,
+        ] {
+            assert_all_say(
+                &with_replaced(purpose, lost(timeout), reason),
+                "Undecided",
+                "-2 --jobs 1",
+            );
         }
     }
 }
 
 #[test]
-fn a_failure_of_the_search_or_with_partitions_stands_beside_a_pass_unless_the_partitions_are_a_regression() {
+fn a_failure_of_the_search_or_with_partitions_stands_beside_a_pass_unless_the_partitions_are_a_regression()
+ {
     let searched = "does not cover 1 failed run of the search";
     for purpose in [Purpose::Search, Purpose::Check] {
         assert_all_say(&with_last(purpose, lost(900)), "Pass", searched);
-        assert_all_say(&with_replaced(purpose, lost(900), RetryReason::FailedBesideOthers), "Pass", searched);
+        assert_all_say(
+            &with_replaced(purpose, lost(900), RetryReason::FailedBesideOthers),
+            "Pass",
+            searched,
+        );
     }
     let partitioned = with_last(Purpose::Partitions, lost(WRITTEN_MS));
     let [threshold, unmet, regression, parity] =
         gates(&steady("new"), &partitioned).map(|gate| format!("{gate:?}"));
     for said in [threshold, unmet, parity] {
         assert!(
-            said.starts_with("Pass") && said.contains("does not cover 1 failed run with partitions"),
+            said.starts_with("Pass")
+                && said.contains("does not cover 1 failed run with partitions"),
             "{said}"
         );
     }
-    assert!(regression.starts_with("Fail") && regression.contains("which old did not"), "{regression}");
+    assert!(
+        regression.starts_with("Fail") && regression.contains("which old did not"),
+        "{regression}"
+    );
     assert!(!has_failed(&partitioned));
 }
 
 #[test]
 fn an_attempt_that_says_nothing_about_the_node_changes_no_gate() {
-    for reason in [RetryReason::SlowStart, RetryReason::NoResult, RetryReason::Rebuilt] {
-        assert_all_say(&with_replaced(Purpose::Grid, failed(200, 2, Status::Crashed), reason), "Pass", "");
+    for reason in [
+        RetryReason::SlowStart,
+        RetryReason::NoResult,
+        RetryReason::Rebuilt,
+    ] {
+        assert_all_say(
+            &with_replaced(Purpose::Grid, failed(200, 2, Status::Crashed), reason),
+            "Pass",
+            "",
+        );
     }
 }
 
@@ -129,8 +180,15 @@ fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
     let mut unmeasured = SweepRuns::from_rows(damaged.grid());
     unmeasured.written.clone_from(&damaged.written);
     unmeasured.patch_base.clone_from(&damaged.patch_base);
-    assert_all_say(&unmeasured, "Undecided", "has not measured the source as it is written");
-    damaged.gaps.unreadable.push("cannot read attempts.csv".to_owned());
+    assert_all_say(
+        &unmeasured,
+        "Undecided",
+        "has not measured the source as it is written",
+    );
+    damaged
+        .gaps
+        .unreadable
+        .push("cannot read attempts.csv".to_owned());
     assert_all_say(&damaged, "Undecided", "cannot read attempts.csv");
 }
 
@@ -145,5 +203,9 @@ fn a_fresh_run_that_fails_at_a_listed_value_fails_every_gate() {
 fn an_older_folder_says_what_it_cannot_tell() {
     let mut runs = correct(&steady("new"));
     runs.gaps.unknown_attempts = 1;
-    assert_all_say(&runs, "Pass", "1 earlier attempt without a record, which may have failed");
+    assert_all_say(
+        &runs,
+        "Pass",
+        "1 earlier attempt without a record, which may have failed",
+    );
 }

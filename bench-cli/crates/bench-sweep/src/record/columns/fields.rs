@@ -9,7 +9,9 @@ use node::StrategyKind;
 use super::{Access, Column, TIME};
 use crate::record::cell::{Cell, Field, parse, seconds};
 use crate::record::localized::flag;
-use crate::record::{Distribution, MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity};
+use crate::record::{
+    Distribution, MaybeMissing as _, Metrics, RunRecord, StableLatencies, Validity,
+};
 use crate::spec::Node;
 use crate::spec::parameter::strategy;
 
@@ -20,7 +22,12 @@ fn column(
     write: fn(&RunRecord) -> Cell,
     read: fn(&mut RunRecord, &str) -> Result<(), String>,
 ) -> Column {
-    Column { name, unit, access: Access::Field { write, read }, follows_parameters: false }
+    Column {
+        name,
+        unit,
+        access: Access::Field { write, read },
+        follows_parameters: false,
+    }
 }
 
 /// Defines a column that maps directly to a field of the record.
@@ -88,11 +95,15 @@ macro_rules! quantile {
             |record| {
                 let latencies = record.metrics().and_then(|metrics| metrics.$latencies);
                 let latency = latencies.and_then(|latencies| latencies.$quantile.known());
-                latency.map(|latency| milliseconds(latency) as $number).cell()
+                latency
+                    .map(|latency| milliseconds(latency) as $number)
+                    .cell()
             },
             |record, text| {
                 optional(text, |ms: $number| {
-                    let latencies = metrics_mut(record).$latencies.get_or_insert(StableLatencies::MISSING);
+                    let latencies = metrics_mut(record)
+                        .$latencies
+                        .get_or_insert(StableLatencies::MISSING);
                     latencies.$quantile = Duration::from_micros((ms as f64 * 1e3).round() as u64);
                 })
             },
@@ -101,8 +112,11 @@ macro_rules! quantile {
 }
 
 /// The spellings of Maelstrom's `:valid?` verdicts.
-const VALIDITIES: [(&str, Validity); 3] =
-    [("true", Validity::Valid), ("false", Validity::Invalid), ("unknown", Validity::Unknown)];
+const VALIDITIES: [(&str, Validity); 3] = [
+    ("true", Validity::Valid),
+    ("false", Validity::Invalid),
+    ("unknown", Validity::Unknown),
+];
 
 /// Returns the leading columns: the run's identity and metrics.
 pub(super) fn outcome() -> Vec<Column> {
@@ -118,7 +132,11 @@ pub(super) fn outcome() -> Vec<Column> {
             "text",
             |record| record.strategy().map_or("", StrategyKind::name).into(),
             |record, text| {
-                record.run.strategy = if text.is_empty() { None } else { Some(strategy(text)?) };
+                record.run.strategy = if text.is_empty() {
+                    None
+                } else {
+                    Some(strategy(text)?)
+                };
                 Ok(())
             },
         ),
@@ -126,7 +144,11 @@ pub(super) fn outcome() -> Vec<Column> {
             "batch_timeout_ms",
             "ms",
             |record| record.batch_timeout_ms().cell(),
-            |record, text| optional(text, |ms| record.run.batch_timeout = Some(Duration::from_millis(ms))),
+            |record, text| {
+                optional(text, |ms| {
+                    record.run.batch_timeout = Some(Duration::from_millis(ms))
+                })
+            },
         ),
         plain!("repetition", "number", run.repetition),
         plain!("status", "text", measured.status),
@@ -135,7 +157,9 @@ pub(super) fn outcome() -> Vec<Column> {
             "text",
             |record| {
                 let own = record.metrics().map(|metrics| metrics.validity);
-                let named = VALIDITIES.iter().find(|(_, validity)| Some(*validity) == own);
+                let named = VALIDITIES
+                    .iter()
+                    .find(|(_, validity)| Some(*validity) == own);
                 named.map_or("", |(name, _)| name).into()
             },
             |record, text| {
@@ -167,7 +191,11 @@ pub(super) fn outcome() -> Vec<Column> {
             "timer_p99_us",
             "µs",
             |record| Cell::count(record.measured.timer_p99.map(|late| late.as_micros())),
-            |record, text| optional(text, |us| record.measured.timer_p99 = Some(Duration::from_micros(us))),
+            |record, text| {
+                optional(text, |us| {
+                    record.measured.timer_p99 = Some(Duration::from_micros(us))
+                })
+            },
         ),
         plain!("seed", "number", run.seed),
     ]
@@ -219,13 +247,19 @@ pub(super) fn provenance() -> Vec<Column> {
             "node_env",
             "text",
             |record| {
-                let words = record.run.env.iter().map(|(name, value)| format!("{name}={value}"));
+                let words = record
+                    .run
+                    .env
+                    .iter()
+                    .map(|(name, value)| format!("{name}={value}"));
                 Cell::Text(shell::join(&words.collect::<Vec<_>>()))
             },
             |record, text| {
                 let words = shlex::split(text).unwrap_or_default();
-                let variable =
-                    |word: &String| word.split_once('=').map(|(a, b)| (a.to_owned(), b.to_owned()));
+                let variable = |word: &String| {
+                    word.split_once('=')
+                        .map(|(a, b)| (a.to_owned(), b.to_owned()))
+                };
                 record.run.env = words.iter().filter_map(variable).collect();
                 Ok(())
             },
@@ -290,7 +324,11 @@ fn counts_values(record: &RunRecord) -> bool {
 
 /// Parses `text` and passes the value to `set`, unless `text` is empty.
 fn optional<T: Field>(text: &str, set: impl FnOnce(T)) -> Result<(), String> {
-    if text.is_empty() { Ok(()) } else { T::read(text).map(set) }
+    if text.is_empty() {
+        Ok(())
+    } else {
+        T::read(text).map(set)
+    }
 }
 
 fn metrics_mut(record: &mut RunRecord) -> &mut Metrics {

@@ -41,7 +41,10 @@ pub struct Column {
 #[derive(Debug)]
 enum Access {
     /// A metric or other record field, with its own conversion functions.
-    Field { write: fn(&RunRecord) -> Cell, read: fn(&mut RunRecord, &str) -> Result<(), String> },
+    Field {
+        write: fn(&RunRecord) -> Cell,
+        read: fn(&mut RunRecord, &str) -> Result<(), String>,
+    },
     /// A setting, converted as the settings table defines.
     Setting(&'static SettingDef),
 }
@@ -51,7 +54,9 @@ impl Column {
     pub fn cell(&self, record: &RunRecord) -> Cell {
         match self.access {
             Access::Field { write, .. } => write(record),
-            Access::Setting(setting) if setting.name != "workload" && !record.run.has_settings() => {
+            Access::Setting(setting)
+                if setting.name != "workload" && !record.run.has_settings() =>
+            {
                 Cell::Empty
             }
             Access::Setting(setting) => setting_cell(setting, record.settings()),
@@ -71,15 +76,20 @@ impl Column {
     pub(crate) fn spelling(&self, text: &str) -> Result<Option<String>, String> {
         let mut record = blank();
         self.read(&mut record, text)?;
-        Ok(Some(self.cell(&record)).filter(|cell| *cell != Cell::Empty).map(|cell| cell.text()))
+        Ok(Some(self.cell(&record))
+            .filter(|cell| *cell != Cell::Empty)
+            .map(|cell| cell.text()))
     }
 
     pub(super) fn read(&self, record: &mut RunRecord, text: &str) -> Result<(), String> {
-        let text = &if self.is_number() { number(text)? } else { text.into() };
+        let text = &if self.is_number() {
+            number(text)?
+        } else {
+            text.into()
+        };
         match self.access {
-            Access::Field { read, .. } if self.is_number() => {
-                read(record, text).map_err(|_| format!("{text:?} is too large or not a whole number"))
-            }
+            Access::Field { read, .. } if self.is_number() => read(record, text)
+                .map_err(|_| format!("{text:?} is too large or not a whole number")),
             Access::Field { read, .. } => read(record, text),
             // Earlier releases left the default workload empty.
             Access::Setting(setting) if setting.name == "workload" && text.is_empty() => Ok(()),
@@ -89,8 +99,13 @@ impl Column {
             }
             Access::Setting(_) if text.is_empty() && !record.run.has_settings() => Ok(()),
             Access::Setting(setting) => {
-                let text = setting.left_empty.filter(|_| text.is_empty()).unwrap_or(text);
-                setting.apply_cell(&mut record.run.settings, text).map_err(|error| error.to_string())
+                let text = setting
+                    .left_empty
+                    .filter(|_| text.is_empty())
+                    .unwrap_or(text);
+                setting
+                    .apply_cell(&mut record.run.settings, text)
+                    .map_err(|error| error.to_string())
             }
         }
     }
@@ -142,7 +157,10 @@ fn in_order(settings: &'static [SettingDef]) -> Vec<Column> {
     columns.extend([fields::clock(), fields::warning()]);
     columns.extend(fields::load());
     columns.extend(settings);
-    columns.iter_mut().skip(BEFORE_PARAMETERS).for_each(|column| column.follows_parameters = true);
+    columns
+        .iter_mut()
+        .skip(BEFORE_PARAMETERS)
+        .for_each(|column| column.follows_parameters = true);
     columns
 }
 
@@ -155,26 +173,53 @@ pub fn arranged<'a, T>(
     inner: impl Iterator<Item = T>,
 ) -> Vec<T> {
     let (after, before): (Vec<&Column>, _) = columns.partition(|column| column.follows_parameters);
-    before.into_iter().map(&field).chain(inner).chain(after.into_iter().map(&field)).collect()
+    before
+        .into_iter()
+        .map(&field)
+        .chain(inner)
+        .chain(after.into_iter().map(&field))
+        .collect()
 }
 
 /// Returns the fixed columns that identify a run.
 pub(super) fn identity() -> impl Iterator<Item = &'static Column> {
-    const FIELDS: [&str; 8] =
-        ["engine", "strategy", "batch_timeout_ms", "repetition", "seed", "node_bin", "node_args", "node_env"];
-    let is_one =
-        |column: &&Column| matches!(column.access, Access::Setting(_)) || FIELDS.contains(&column.name);
+    const FIELDS: [&str; 8] = [
+        "engine",
+        "strategy",
+        "batch_timeout_ms",
+        "repetition",
+        "seed",
+        "node_bin",
+        "node_args",
+        "node_env",
+    ];
+    let is_one = |column: &&Column| {
+        matches!(column.access, Access::Setting(_)) || FIELDS.contains(&column.name)
+    };
     all().iter().filter(is_one)
 }
 
 /// Returns the names of the fixed columns and the parameter columns, in file order.
 pub fn names(parameters: &ParameterColumns) -> impl Iterator<Item = String> {
-    arranged(all().iter(), |column| column.name.to_owned(), parameters.names()).into_iter()
+    arranged(
+        all().iter(),
+        |column| column.name.to_owned(),
+        parameters.names(),
+    )
+    .into_iter()
 }
 
 /// Returns the cells of `record` in the order of [`names`].
-pub fn cells<'a>(record: &'a RunRecord, parameters: &'a ParameterColumns) -> impl Iterator<Item = Cell> + 'a {
-    arranged(all().iter(), |column| column.cell(record), parameters.cells(&record.run)).into_iter()
+pub fn cells<'a>(
+    record: &'a RunRecord,
+    parameters: &'a ParameterColumns,
+) -> impl Iterator<Item = Cell> + 'a {
+    arranged(
+        all().iter(),
+        |column| column.cell(record),
+        parameters.cells(&record.run),
+    )
+    .into_iter()
 }
 
 /// Returns the header line, without a newline.
@@ -185,8 +230,12 @@ pub fn header(parameters: &ParameterColumns) -> String {
 /// Encodes `fields` as a CSV line, including the newline.
 pub(super) fn encoded(fields: impl IntoIterator<Item = String>) -> Vec<u8> {
     // The buffer is small because it is zeroed for every line.
-    let mut writer = csv::WriterBuilder::new().buffer_capacity(1 << 10).from_writer(Vec::new());
-    writer.write_record(fields).expect("writing to a Vec cannot fail");
+    let mut writer = csv::WriterBuilder::new()
+        .buffer_capacity(1 << 10)
+        .from_writer(Vec::new());
+    writer
+        .write_record(fields)
+        .expect("writing to a Vec cannot fail");
     writer.into_inner().expect("writing to a Vec cannot fail")
 }
 
@@ -199,13 +248,22 @@ pub fn line(record: &RunRecord, parameters: &ParameterColumns) -> Vec<u8> {
 /// defaults.
 pub(super) fn blank() -> RunRecord {
     // A file without an `attempts` column was written before runs were retried, so each run had one attempt.
-    let measured = Measured { attempts: 1, duration: Duration::MISSING, ..Measured::default() };
-    RunRecord { run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled), measured }
+    let measured = Measured {
+        attempts: 1,
+        duration: Duration::MISSING,
+        ..Measured::default()
+    };
+    RunRecord {
+        run: RunSpec::of(EngineKind::Maelstrom, Node::Bundled),
+        measured,
+    }
 }
 
 /// Returns whether `name`, in any case, is a numeric fixed column.
 pub(super) fn is_number(name: &str) -> bool {
-    all().iter().any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
+    all()
+        .iter()
+        .any(|column| column.is_number() && name.eq_ignore_ascii_case(column.name))
 }
 
 #[cfg(test)]
@@ -217,12 +275,20 @@ mod tests {
 
     #[test]
     fn every_column_is_documented_in_the_files_order() {
-        let expected: Vec<String> =
-            all().iter().map(|Column { name, unit, .. }| format!("| `{name}` | {unit} | ")).collect();
+        let expected: Vec<String> = all()
+            .iter()
+            .map(|Column { name, unit, .. }| format!("| `{name}` | {unit} | "))
+            .collect();
         let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/files.md");
         let readme = std::fs::read_to_string(readme).unwrap();
-        let table = readme.split_once("| column | unit | meaning |\n|---|---|---|\n").unwrap().1;
-        let table: Vec<&str> = table.lines().take_while(|line| line.starts_with('|')).collect();
+        let table = readme
+            .split_once("| column | unit | meaning |\n|---|---|---|\n")
+            .unwrap()
+            .1;
+        let table: Vec<&str> = table
+            .lines()
+            .take_while(|line| line.starts_with('|'))
+            .collect();
         let is_documented =
             |(row, start): (&&str, &String)| row.starts_with(start) && row.len() > start.len() + 10;
         assert!(
@@ -250,13 +316,20 @@ mod tests {
         let settings = [SettingDef::ALL, &[new]].concat();
         let parameters = ParameterColumns::among(["param_a"]);
         let later = in_order(settings.leak());
-        let later = arranged(later.iter(), |column| column.name.to_owned(), parameters.names());
+        let later = arranged(
+            later.iter(),
+            |column| column.name.to_owned(),
+            parameters.names(),
+        );
         assert_eq!(later.join(","), header(&parameters) + ",new");
     }
 
     #[test]
     fn the_default_workload_is_written_but_may_be_empty() {
-        let column = all().iter().find(|column| column.name == "workload").unwrap();
+        let column = all()
+            .iter()
+            .find(|column| column.name == "workload")
+            .unwrap();
         let mut record = blank();
         column.read(&mut record, "").unwrap();
         assert_eq!(column.cell(&record).text(), "broadcast");
@@ -265,11 +338,25 @@ mod tests {
     #[test]
     fn fields_are_written_in_their_units() {
         let record = example(50, 1);
-        let field =
-            |name: &str| all().iter().find(|column| column.name == name).unwrap().cell(&record).text();
+        let field = |name: &str| {
+            all()
+                .iter()
+                .find(|column| column.name == name)
+                .unwrap()
+                .cell(&record)
+                .text()
+        };
         assert_eq!(
-            ["node_count", "rate", "time_limit_s", "latency_ms", "availability", "nemesis", "timer_p99_us"]
-                .map(field),
+            [
+                "node_count",
+                "rate",
+                "time_limit_s",
+                "latency_ms",
+                "availability",
+                "nemesis",
+                "timer_p99_us"
+            ]
+            .map(field),
             ["25", "100.0", "20.0", "100", "", "none", "90"]
         );
     }

@@ -10,7 +10,9 @@ use crate::record::Status;
 fn written(rows: &[RunRecord]) -> String {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("sweep.csv");
-    let mut file = CsvFile::open(&path, ParameterColumns::default(), false, true).unwrap().0;
+    let mut file = CsvFile::open(&path, ParameterColumns::default(), false, true)
+        .unwrap()
+        .0;
     rows.iter().for_each(|row| file.append(row).unwrap());
     std::fs::read_to_string(path).unwrap()
 }
@@ -45,7 +47,10 @@ fn a_reason_of_several_lines_stays_on_one() {
     let row = example(50, 1).with(|record| record.measured.reason = reason);
     let text = written(&[row]);
     assert_eq!(text.lines().count(), 2);
-    assert_eq!(parse(&text).unwrap().records[0].measured.reason, "first second third");
+    assert_eq!(
+        parse(&text).unwrap().records[0].measured.reason,
+        "first second third"
+    );
 }
 
 #[test]
@@ -55,28 +60,56 @@ fn other_files_are_refused_with_the_reason() {
     assert!(message("a,b\n1,2\n").contains("no column \"batch_timeout_ms\""));
     let broken = written(&[example(50, 1)]).replace(",50,1,ok,", ",fifty,1,ok,");
     let said = message(&broken);
-    assert!(said.contains("line 2, column batch_timeout_ms: \"fifty\" is not a number"), "{said}");
+    assert!(
+        said.contains("line 2, column batch_timeout_ms: \"fifty\" is not a number"),
+        "{said}"
+    );
     for (column, number, problem) in [
-        ("repetition", "1.5", "\"1.5\" is too large or not a whole number"),
+        (
+            "repetition",
+            "1.5",
+            "\"1.5\" is too large or not a whole number",
+        ),
         ("msgs_per_op", "inf", "\"inf\" is not a finite number"),
         ("msgs_per_op", "NaN", "\"NaN\" is not a finite number"),
         ("stable_max_ms", "1e999", "\"1e999\" is not a finite number"),
-        ("msgs_per_op", "\"1,500\"", "\"1,500\" may have a decimal comma; write a point, or no comma"),
-        ("started_at", "1/2/26", "\"1/2/26\" is not a time such as 2026-11-28T09:30:00Z"),
+        (
+            "msgs_per_op",
+            "\"1,500\"",
+            "\"1,500\" may have a decimal comma; write a point, or no comma",
+        ),
+        (
+            "started_at",
+            "1/2/26",
+            "\"1/2/26\" is not a time such as 2026-11-28T09:30:00Z",
+        ),
         (
             "started_at",
             "1/2/26 3:04",
             "\"1/2/26 3:04\" may be 1 February or 2 January; save the column in the format",
         ),
     ] {
-        let said = message(&with_field(&written(&[example(50, 1), example(100, 1)]), column, number));
-        assert!(said.contains(&format!("line 3, column {column}: {problem}")), "{said}");
+        let said = message(&with_field(
+            &written(&[example(50, 1), example(100, 1)]),
+            column,
+            number,
+        ));
+        assert!(
+            said.contains(&format!("line 3, column {column}: {problem}")),
+            "{said}"
+        );
     }
 }
 
 /// Replaces the value of `column` in the last line of `text`.
 fn with_field(text: &str, column: &str, field: &str) -> String {
-    let place = text.lines().next().unwrap().split(',').position(|name| name == column).unwrap();
+    let place = text
+        .lines()
+        .next()
+        .unwrap()
+        .split(',')
+        .position(|name| name == column)
+        .unwrap();
     let (above, last) = text.trim_end().rsplit_once('\n').unwrap();
     let mut fields: Vec<&str> = last.split(',').collect();
     fields[place] = field;
@@ -89,9 +122,15 @@ fn a_file_means_the_same_whoever_saved_it() {
         record.measured.status = Status::Crashed;
         record.measured.figures = None;
     });
-    let parameters = vec![("push".to_owned(), Value::word("true")), ("share".to_owned(), Value::number(0.5))];
+    let parameters = vec![
+        ("push".to_owned(), Value::word("true")),
+        ("share".to_owned(), Value::number(0.5)),
+    ];
     // Only the second date reveals the order of day and month.
-    let rows = [(example(50, 1), "2026-12-05T09:30:00Z"), (failed, "2026-11-28T13:30:00Z")];
+    let rows = [
+        (example(50, 1), "2026-12-05T09:30:00Z"),
+        (failed, "2026-11-28T13:30:00Z"),
+    ];
     let rows = rows.map(|(row, time)| {
         row.with(|record| {
             record.run.parameters = parameters.clone();
@@ -99,24 +138,53 @@ fn a_file_means_the_same_whoever_saved_it() {
         })
     });
     let columns = ParameterColumns::of(rows.iter().map(|row| &row.run));
-    let lines: Vec<u8> = rows.iter().flat_map(|row| columns::line(row, &columns)).collect();
+    let lines: Vec<u8> = rows
+        .iter()
+        .flat_map(|row| columns::line(row, &columns))
+        .collect();
     let clean = columns::header(&columns) + "\n" + std::str::from_utf8(&lines).unwrap();
     let last = clean.lines().next().unwrap().matches(',').count();
     // Rewrites the file with another delimiter, passing each field through `change`.
     let saved = |delimiter: &str, change: &dyn Fn(&str) -> String| -> String {
-        let line = |line: &str| line.split(',').map(change).collect::<Vec<_>>().join(delimiter) + "\n";
+        let line = |line: &str| {
+            line.split(',')
+                .map(change)
+                .collect::<Vec<_>>()
+                .join(delimiter)
+                + "\n"
+        };
         clean.lines().map(line).collect()
     };
     let is_number = |field: &str| field.parse::<f64>().is_ok();
-    let with_comma = |field: &str| if is_number(field) { field.replace('.', ",") } else { field.to_owned() };
-    let quoted = |field: &str| if field.contains(',') { format!("\"{field}\"") } else { field.to_owned() };
-    let shouted = |field: &str| if field == "true" { "TRUE".to_owned() } else { field.to_owned() };
-    let with_time = |field: &str, form| Some(field.parse::<Timestamp>().ok()?.strftime(form).to_string());
+    let with_comma = |field: &str| {
+        if is_number(field) {
+            field.replace('.', ",")
+        } else {
+            field.to_owned()
+        }
+    };
+    let quoted = |field: &str| {
+        if field.contains(',') {
+            format!("\"{field}\"")
+        } else {
+            field.to_owned()
+        }
+    };
+    let shouted = |field: &str| {
+        if field == "true" {
+            "TRUE".to_owned()
+        } else {
+            field.to_owned()
+        }
+    };
+    let with_time =
+        |field: &str, form| Some(field.parse::<Timestamp>().ok()?.strftime(form).to_string());
     let in_german = |field: &str| match field {
         "true" => "WAHR".to_owned(),
         _ => with_time(field, "%d.%m.%Y %H:%M").unwrap_or_else(|| with_comma(field)),
     };
-    let in_british = |field: &str| with_time(field, "%d/%m/%Y %H:%M").unwrap_or_else(|| shouted(field));
+    let in_british =
+        |field: &str| with_time(field, "%d/%m/%Y %H:%M").unwrap_or_else(|| shouted(field));
     let in_american =
         |field: &str| with_time(field, "%-m/%-d/%y %-I:%M %p").unwrap_or_else(|| shouted(field));
     let in_r = |field: &str| match field {
@@ -130,8 +198,13 @@ fn a_file_means_the_same_whoever_saved_it() {
         Err(_) => field.replace("true", "True"),
     };
     let numbered = |text: String| -> String {
-        let number =
-            |(row, line)| if row == 0 { format!("\"\",{line}\n") } else { format!("\"{row}\",{line}\n") };
+        let number = |(row, line)| {
+            if row == 0 {
+                format!("\"\",{line}\n")
+            } else {
+                format!("\"{row}\",{line}\n")
+            }
+        };
         text.lines().enumerate().map(number).collect()
     };
     for (how, text) in [
@@ -139,24 +212,42 @@ fn a_file_means_the_same_whoever_saved_it() {
         (
             "Excel",
             saved(",", &|field| {
-                shouted(field.strip_suffix(".0").filter(|_| is_number(field)).unwrap_or(field))
+                shouted(
+                    field
+                        .strip_suffix(".0")
+                        .filter(|_| is_number(field))
+                        .unwrap_or(field),
+                )
             }),
         ),
-        ("Excel, German", saved(";", &in_german).replace('\n', "\r\n")),
+        (
+            "Excel, German",
+            saved(";", &in_german).replace('\n', "\r\n"),
+        ),
         ("Excel, British", saved(",", &in_british)),
         ("Excel, American", saved(",", &in_american)),
-        ("LibreOffice, German", saved(",", &|field| quoted(&with_comma(field)))),
+        (
+            "LibreOffice, German",
+            saved(",", &|field| quoted(&with_comma(field))),
+        ),
         ("Google Sheets", clean.trim_end().replace('\n', "\r\n")),
         ("tabs", clean.replace(',', "\t")),
         ("spaces", clean.replace(',', " , ")),
         (
             "capitals",
-            clean.replacen(&columns::header(&columns), &columns::header(&columns).to_uppercase(), 1),
+            clean.replacen(
+                &columns::header(&columns),
+                &columns::header(&columns).to_uppercase(),
+                1,
+            ),
         ),
         ("pandas", saved(",", &in_pandas)),
         ("R", numbered(saved(",", &in_r))),
         ("title", format!("My sweep{}\n\n{clean}", ",".repeat(last))),
-        ("empty rows", clean.replace('\n', &format!("\n{}\n\n", ",".repeat(last)))),
+        (
+            "empty rows",
+            clean.replace('\n', &format!("\n{}\n\n", ",".repeat(last))),
+        ),
         ("empty columns", clean.replace('\n', ",,\n")),
     ] {
         let read = parse(&text).unwrap_or_else(|error| panic!("{how}: {error:#}\n{text}"));
@@ -177,7 +268,10 @@ fn messages_name_the_right_line() {
         (clean.replace('\n', "\n\n"), 5),
     ] {
         let said = parse(&text).unwrap_err().to_string();
-        assert!(said.starts_with(&format!("line {line}, column status: ")), "{said}");
+        assert!(
+            said.starts_with(&format!("line {line}, column status: ")),
+            "{said}"
+        );
     }
 }
 
@@ -192,8 +286,18 @@ fn a_file_is_continued_after_its_last_whole_row() {
     let text = written(&[example(50, 1), example(100, 1)]);
     for cut in [0, 1, 10] {
         fs::write(&path, &text[..text.len() - cut]).unwrap();
-        let (mut file, Rows { records: rows, torn_line, .. }) = open(&path).unwrap();
-        assert_eq!((rows.len(), torn_line), if cut < 2 { (2, None) } else { (1, Some(3)) });
+        let (
+            mut file,
+            Rows {
+                records: rows,
+                torn_line,
+                ..
+            },
+        ) = open(&path).unwrap();
+        assert_eq!(
+            (rows.len(), torn_line),
+            if cut < 2 { (2, None) } else { (1, Some(3)) }
+        );
         file.append(&example(200, 1)).unwrap();
         let read = read(&path).unwrap();
         assert_eq!((read.records.len(), read.torn_line), (rows.len() + 1, None));
@@ -202,7 +306,10 @@ fn a_file_is_continued_after_its_last_whole_row() {
     // A torn header.
     fs::write(&path, &text[..30]).unwrap();
     open(&path).unwrap().0.append(&example(50, 1)).unwrap();
-    assert_eq!(fs::read_to_string(&path).unwrap(), written(&[example(50, 1)]));
+    assert_eq!(
+        fs::read_to_string(&path).unwrap(),
+        written(&[example(50, 1)])
+    );
 }
 
 #[test]
@@ -211,16 +318,25 @@ fn sweeps_of_other_versions_are_left_alone() {
     let path = directory.path().join("sweep.csv");
     let other = written(&[example(50, 1)]).replacen("\n", ",more\n", 1);
     let other = other.trim_end().to_owned() + ",1\n";
-    for (text, problem) in
-        [("kept\n", "no column"), ("kept", "it is empty"), (other.as_str(), "column \"more\"")]
-    {
+    for (text, problem) in [
+        ("kept\n", "no column"),
+        ("kept", "it is empty"),
+        (other.as_str(), "column \"more\""),
+    ] {
         fs::write(&path, text).unwrap();
         let refused = format!("{:#}", open(&path).unwrap_err());
         assert!(refused.contains(problem), "{refused}");
         assert_eq!(fs::read_to_string(&path).unwrap(), text);
     }
-    CsvFile::open(&path, ParameterColumns::default(), true, true).unwrap().0.append(&example(50, 1)).unwrap();
-    assert_eq!(fs::read_to_string(&path).unwrap(), written(&[example(50, 1)]));
+    CsvFile::open(&path, ParameterColumns::default(), true, true)
+        .unwrap()
+        .0
+        .append(&example(50, 1))
+        .unwrap();
+    assert_eq!(
+        fs::read_to_string(&path).unwrap(),
+        written(&[example(50, 1)])
+    );
 }
 
 #[test]
@@ -230,8 +346,10 @@ fn a_file_in_another_form_is_left_alone_until_a_row_is_added() {
     let rows = [example(50, 1), example(100, 1)];
     let text = written(&rows);
     // An earlier version has neither series nor host.
-    let earlier: String =
-        text.lines().map(|line| line.rsplitn(3, ',').last().unwrap().to_owned() + "\n").collect();
+    let earlier: String = text
+        .lines()
+        .map(|line| line.rsplitn(3, ',').last().unwrap().to_owned() + "\n")
+        .collect();
     for there in [text.replace(',', ";"), text.replace('\n', "\r\n"), earlier] {
         fs::write(&path, &there).unwrap();
         drop(open(&path).unwrap());
@@ -249,10 +367,20 @@ fn a_file_in_another_form_is_left_alone_until_a_row_is_added() {
 #[test]
 fn a_row_is_not_appended_in_another_encoding_than_the_files() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    let utf16: Vec<u8> = written(&[example(50, 1)]).encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = written(&[example(50, 1)])
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     fs::write(&file, utf16).unwrap();
-    open(file.path()).unwrap().0.append(&example(100, 1)).unwrap();
-    assert_eq!(read(file.path()).unwrap().records, [example(50, 1), example(100, 1)]);
+    open(file.path())
+        .unwrap()
+        .0
+        .append(&example(100, 1))
+        .unwrap();
+    assert_eq!(
+        read(file.path()).unwrap().records,
+        [example(50, 1), example(100, 1)]
+    );
 }
 
 #[test]
@@ -260,12 +388,20 @@ fn two_sweeps_do_not_write_to_one_file() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("sweep.csv");
     let (mut file, _) = open(&path).unwrap();
-    assert!(open(&path).unwrap_err().to_string().starts_with("another sweep is writing to"));
+    assert!(
+        open(&path)
+            .unwrap_err()
+            .to_string()
+            .starts_with("another sweep is writing to")
+    );
     file.rewrite(&[example(50, 1)]).unwrap();
     file.append(&example(100, 1)).unwrap();
     assert!(open(&path).is_err());
     drop(file);
-    assert_eq!(open(&path).unwrap().1.records, [example(50, 1), example(100, 1)]);
+    assert_eq!(
+        open(&path).unwrap().1.records,
+        [example(50, 1), example(100, 1)]
+    );
     assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
 }
 

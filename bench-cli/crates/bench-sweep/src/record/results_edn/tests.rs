@@ -23,14 +23,24 @@ fn problem(text: &str) -> String {
 }
 
 fn results_files(directory: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
-    let paths = paths.flat_map(|path| if path.is_dir() { results_files(&path) } else { vec![path] });
+    let paths = fs::read_dir(directory)
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
+    let paths = paths.flat_map(|path| {
+        if path.is_dir() {
+            results_files(&path)
+        } else {
+            vec![path]
+        }
+    });
     paths.filter(|path| path.ends_with("results.edn")).collect()
 }
 
 #[test]
 fn recorded_runs_give_the_values_of_the_history_reader() {
-    let files = results_files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom"));
+    let files = results_files(
+        &Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/maelstrom"),
+    );
     assert!(files.len() > 100, "{} files", files.len());
     for file in files {
         assert_readers_agree(&fs::read_to_string(file).unwrap());
@@ -44,14 +54,23 @@ fn a_tag_without_a_space_swallows_nothing() {
         "{:workload {:op {:index 1, :f :x}, :n 2}, :valid? false}"
     );
     // The input cannot forge the guard's own tags.
-    assert_eq!(reprinted("[#map [1 2] #float \"NaN\" #set[]]"), "[[1 2] \"NaN\" []]");
+    assert_eq!(
+        reprinted("[#map [1 2] #float \"NaN\" #set[]]"),
+        "[[1 2] \"NaN\" []]"
+    );
     assert_eq!(reprinted(&("#a ".repeat(100_000) + "1")), "1");
 }
 
 #[test]
 fn symbolic_floats_swallow_nothing() {
-    assert_eq!(reprinted("[##NaN 1 ##Inf 2 ##-Inf]"), "[##NaN 1 ##Inf 2 ##-Inf]");
-    assert_eq!(problem("[##Nan 1]"), "line 1, column 2: \"##Nan\" is not an EDN value");
+    assert_eq!(
+        reprinted("[##NaN 1 ##Inf 2 ##-Inf]"),
+        "[##NaN 1 ##Inf 2 ##-Inf]"
+    );
+    assert_eq!(
+        problem("[##Nan 1]"),
+        "line 1, column 2: \"##Nan\" is not an EDN value"
+    );
 }
 
 #[test]
@@ -71,21 +90,45 @@ fn maps_and_sets_keep_their_order_and_the_types_of_their_keys() {
 #[test]
 fn strings_may_have_all_escapes_of_clojure() {
     let text = r#""\b\f\u00e9\u0022\u005c\t\r\n\\\" }] #x{ ; ##""#;
-    assert_eq!(parse(text).unwrap(), Value::Str("\u{8}\u{c}é\"\\\t\r\n\\\" }] #x{ ; ##".to_owned()));
+    assert_eq!(
+        parse(text).unwrap(),
+        Value::Str("\u{8}\u{c}é\"\\\t\r\n\\\" }] #x{ ; ##".to_owned())
+    );
 }
 
 #[test]
 fn malformed_text_is_refused_with_line_and_column() {
     for (text, expected) in [
-        ("{:a 1\n :b [2", "line 2, column 5: opened here and never closed by ']'; the text is cut off"),
+        (
+            "{:a 1\n :b [2",
+            "line 2, column 5: opened here and never closed by ']'; the text is cut off",
+        ),
         ("{:é 1)", "line 1, column 6: ')' where '}' should close"),
         ("\n]", "line 2, column 1: ']' closes nothing"),
-        ("{:a}", "line 1, column 4: a map with a key that has no value"),
-        ("{:a 1, :a 2}", "line 1, column 8: the key :a for the second time in one map"),
-        ("{} {}", "line 1, column 4: a second value where the text should end"),
-        ("[#_x 1]", "line 1, column 2: a '#' form that Maelstrom does not write"),
-        ("[1\u{212a}r5]", "line 1, column 2: \"1\u{212a}r5\" is not an EDN value"),
-        ("[-\u{663}]", "line 1, column 2: \"-\u{663}\" is not an EDN value"),
+        (
+            "{:a}",
+            "line 1, column 4: a map with a key that has no value",
+        ),
+        (
+            "{:a 1, :a 2}",
+            "line 1, column 8: the key :a for the second time in one map",
+        ),
+        (
+            "{} {}",
+            "line 1, column 4: a second value where the text should end",
+        ),
+        (
+            "[#_x 1]",
+            "line 1, column 2: a '#' form that Maelstrom does not write",
+        ),
+        (
+            "[1\u{212a}r5]",
+            "line 1, column 2: \"1\u{212a}r5\" is not an EDN value",
+        ),
+        (
+            "[-\u{663}]",
+            "line 1, column 2: \"-\u{663}\" is not an EDN value",
+        ),
     ] {
         assert_eq!(problem(text), expected);
     }
@@ -94,13 +137,20 @@ fn malformed_text_is_refused_with_line_and_column() {
 #[test]
 fn characters_are_refused_before_they_take_quadratic_time() {
     let text = format!("[{}]", "\\a".repeat(100_000));
-    assert_eq!(problem(&text), "line 1, column 2: a character, which Maelstrom does not write");
+    assert_eq!(
+        problem(&text),
+        "line 1, column 2: a character, which Maelstrom does not write"
+    );
 }
 
 #[test]
 fn neither_blanks_nor_nesting_overflow_the_stack() {
-    let blanks =
-        format!("{}{}{{:a{}1}}", " ,".repeat(100_000), "; x\n".repeat(100_000), "\n".repeat(100_000));
+    let blanks = format!(
+        "{}{}{{:a{}1}}",
+        " ,".repeat(100_000),
+        "; x\n".repeat(100_000),
+        "\n".repeat(100_000)
+    );
     assert_eq!(reprinted(&blanks), "{:a 1}");
     let nested = |depth| "{:a ".repeat(depth) + "1" + &"}".repeat(depth);
     assert!(parse(&nested(MAX_DEPTH)).is_ok());
@@ -122,14 +172,19 @@ fn documents() -> impl Strategy<Value = String> {
         (prop::collection::vec(inner, 0..6), blank, 0..6).prop_map(|(items, blank, form)| {
             // The index makes keys and set elements distinct.
             let indexed = items.iter().enumerate();
-            let entries: Vec<String> = indexed.map(|(index, item)| format!("{index} {item}")).collect();
+            let entries: Vec<String> = indexed
+                .map(|(index, item)| format!("{index} {item}"))
+                .collect();
             match form {
                 0 => format!("({})", items.join(blank)),
                 1 => format!("[{}]", items.join(blank)),
                 2 => format!("#{{[{}]}}", entries.join("] [")),
                 3 => format!("{{{}}}", entries.join(blank)),
                 4 => format!("#jepsen.history.Op{{{}}}", entries.join(blank)),
-                _ => format!("{{{} :value}}", items.first().map_or(":key", String::as_str)),
+                _ => format!(
+                    "{{{} :value}}",
+                    items.first().map_or(":key", String::as_str)
+                ),
             }
         })
     })
@@ -153,7 +208,10 @@ fn matches_oracle(value: &Value, oracle: &Oracle) -> bool {
             a.len() == b.len() && b.iter().all(|b| a.iter().any(|a| matches_oracle(a, b)))
         }
         (Value::Map(a), Oracle::Map(b)) => {
-            let has_entry = |(k, v)| a.iter().any(|a| matches_oracle(&a.0, k) && matches_oracle(&a.1, v));
+            let has_entry = |(k, v)| {
+                a.iter()
+                    .any(|a| matches_oracle(&a.0, k) && matches_oracle(&a.1, v))
+            };
             a.len() == b.len() && b.iter().all(has_entry)
         }
         _ => false,

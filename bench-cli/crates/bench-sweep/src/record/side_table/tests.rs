@@ -11,21 +11,37 @@ use crate::record::{Distribution, ROUTES_FILE, RunRecord};
 const FILES: [&str; 2] = [LATENCIES_FILE, ROUTES_FILE];
 
 fn record(repetition: u32) -> RunRecord {
-    let cost = Cost { hops: 2, waited_ms: 30, network_ms: 200 };
+    let cost = Cost {
+        hops: 2,
+        waited_ms: 30,
+        network_ms: 200,
+    };
     let routes = Routes {
         median: cost,
         last_wait_ms: 0,
-        slowest: Slowest { value: 17, nodes: vec!["n1".to_owned()], cost },
-        messages: MessageUses { new: 3, known: 4, empty: 5, empty_type: "ack".to_owned() },
+        slowest: Slowest {
+            value: 17,
+            nodes: vec!["n1".to_owned()],
+            cost,
+        },
+        messages: MessageUses {
+            new: 3,
+            known: 4,
+            empty: 5,
+            empty_type: "ack".to_owned(),
+        },
     };
-    let distribution = Distribution::of(&[200, 300]).unwrap().with_routes(Some(Ok(routes)));
+    let distribution = Distribution::of(&[200, 300])
+        .unwrap()
+        .with_routes(Some(Ok(routes)));
     example(50, repetition).with(|record| record.measured.distribution = Some(distribution))
 }
 
 /// Appends the runs with these repetitions, and returns the warnings.
 fn resume(folder: &Path, repetitions: &[u32]) -> String {
     let mut file = LatencyFile::open(folder, ParameterColumns::default(), false).unwrap();
-    file.append(&repetitions.iter().copied().map(record).collect::<Vec<_>>()).unwrap();
+    file.append(&repetitions.iter().copied().map(record).collect::<Vec<_>>())
+        .unwrap();
     file.warnings().join("\n")
 }
 
@@ -52,28 +68,74 @@ fn without_column(text: &str, index: usize) -> String {
 fn a_damaged_file_is_reported_backed_up_and_repaired() {
     type Change = fn(&str) -> String;
     let cases: [(Change, &str, usize); 7] = [
-        (|text| without_column(text, 3), "(line 1: there is no column \"repetition\")", 0),
         (
-            |text| text.replace(",p0,", ",q0,").replace(",waited_ms,", ",wait,"),
+            |text| without_column(text, 3),
+            "(line 1: there is no column \"repetition\")",
+            0,
+        ),
+        (
+            |text| {
+                text.replace(",p0,", ",q0,")
+                    .replace(",waited_ms,", ",wait,")
+            },
             "(line 1: there is no column",
             0,
         ),
-        (|text| text.replace(",p1,", ",p2,").replace(",hops,", ",network_ms,"), "there are two columns", 0),
-        (|text| text.replacen(",200,", ",200 ms,", 1), "(line 2, column ", 1),
+        (
+            |text| {
+                text.replace(",p1,", ",p2,")
+                    .replace(",hops,", ",network_ms,")
+            },
+            "there are two columns",
+            0,
+        ),
+        (
+            |text| text.replacen(",200,", ",200 ms,", 1),
+            "(line 2, column ",
+            1,
+        ),
         (|text| text[..text.len() - 20].to_owned(), "is cut off", 1),
         // Earlier releases ended a torn line with a newline, and appended to it.
-        (|text| text[..text.len() - 20].to_owned() + "\n", "(line 3 has ", 1),
-        (|text| text.replace('\n', ",note\n"), "has an unknown column \"note\"", 2),
+        (
+            |text| text[..text.len() - 20].to_owned() + "\n",
+            "(line 3 has ",
+            1,
+        ),
+        (
+            |text| text.replace('\n', ",note\n"),
+            "has an unknown column \"note\"",
+            2,
+        ),
     ];
-    for (name, (change, problem, kept)) in FILES.into_iter().flat_map(|name| cases.map(|case| (name, case))) {
+    for (name, (change, problem, kept)) in FILES
+        .into_iter()
+        .flat_map(|name| cases.map(|case| (name, case)))
+    {
         let (folder, bytes) = changed(name, &|text| change(text).into());
         let folder = folder.path();
         let said = distribution::warnings(folder, &[]).concat();
-        assert_eq!(said.contains(problem) && said.contains(name), kept < 2, "{name}: {said}");
+        assert_eq!(
+            said.contains(problem) && said.contains(name),
+            kept < 2,
+            "{name}: {said}"
+        );
         let said = resume(folder, &[3]);
-        assert!(said.contains(problem) && said.contains(&format!("{name}.1.bak")), "{name}: {said}");
-        assert_eq!(fs::read(folder.join(format!("{name}.1.bak"))).unwrap(), bytes);
-        assert_eq!(fs::read_to_string(folder.join(name)).unwrap().lines().count(), 2 + kept, "{said}");
+        assert!(
+            said.contains(problem) && said.contains(&format!("{name}.1.bak")),
+            "{name}: {said}"
+        );
+        assert_eq!(
+            fs::read(folder.join(format!("{name}.1.bak"))).unwrap(),
+            bytes
+        );
+        assert_eq!(
+            fs::read_to_string(folder.join(name))
+                .unwrap()
+                .lines()
+                .count(),
+            2 + kept,
+            "{said}"
+        );
         let (found, unread) = distribution::read(folder);
         assert_eq!(
             (found.get(&record(3).run.identity()), unread),
@@ -81,14 +143,21 @@ fn a_damaged_file_is_reported_backed_up_and_repaired() {
         );
 
         fs::write(folder.join(name), &bytes).unwrap();
-        assert!(resume(folder, &[]).contains(&format!("{name}.2.bak")), "a backup is never overwritten");
+        assert!(
+            resume(folder, &[]).contains(&format!("{name}.2.bak")),
+            "a backup is never overwritten"
+        );
     }
 }
 
 #[test]
 fn percentiles_that_are_cut_within_the_last_field_are_no_row() {
     let (folder, _) = changed(LATENCIES_FILE, &|text| text[..text.len() - 2].into());
-    assert!(distribution::warnings(folder.path(), &[]).concat().contains("is cut off"));
+    assert!(
+        distribution::warnings(folder.path(), &[])
+            .concat()
+            .contains("is cut off")
+    );
 }
 
 #[test]
@@ -103,7 +172,10 @@ fn a_file_in_another_form_is_converted_when_a_row_is_added() {
     ];
     let clean = tempfile::tempdir().unwrap();
     resume(clean.path(), &[1, 2, 3]);
-    for (name, change) in FILES.into_iter().flat_map(|name| changes.map(|change| (name, change))) {
+    for (name, change) in FILES
+        .into_iter()
+        .flat_map(|name| changes.map(|change| (name, change)))
+    {
         let (folder, bytes) = changed(name, &change);
         let now = || fs::read(folder.path().join(name)).unwrap();
         assert_eq!((resume(folder.path(), &[]), now()), (String::new(), bytes));
@@ -120,11 +192,20 @@ fn a_row_that_no_longer_matches_its_run_is_reported_and_kept() {
         let (folder, _) = changed(name, &|text| text.replacen(",grid,", ",line,", 1).into());
         let folder = folder.path();
         let said = distribution::warnings(folder, &[record(1), record(2)]).concat();
-        assert!(said.starts_with("no run has the settings of 1 row of ") && said.contains(name), "{said}");
+        assert!(
+            said.starts_with("no run has the settings of 1 row of ") && said.contains(name),
+            "{said}"
+        );
         assert_eq!(distribution::warnings(folder, &[record(2)]), [""; 0]);
-        LatencyFile::open(folder, ParameterColumns::default(), false).unwrap().rewrite(&[record(2)]).unwrap();
+        LatencyFile::open(folder, ParameterColumns::default(), false)
+            .unwrap()
+            .rewrite(&[record(2)])
+            .unwrap();
         let text = fs::read_to_string(folder.join(name)).unwrap();
-        assert!(text.lines().count() == 3 && text.contains(",line,"), "{text}");
+        assert!(
+            text.lines().count() == 3 && text.contains(",line,"),
+            "{text}"
+        );
     }
 }
 
@@ -132,7 +213,9 @@ fn a_row_that_no_longer_matches_its_run_is_reported_and_kept() {
 fn a_foreign_file_stays_and_is_reported() {
     for text in ["from,to\nA,B\n", "mine"] {
         let (folder, bytes) = changed(ROUTES_FILE, &|_| text.into());
-        assert!(resume(folder.path(), &[3]).contains("routes.csv cannot be read: there is no column"));
+        assert!(
+            resume(folder.path(), &[3]).contains("routes.csv cannot be read: there is no column")
+        );
         drop(LatencyFile::open(folder.path(), ParameterColumns::default(), true).unwrap());
         assert_eq!(fs::read(folder.path().join(ROUTES_FILE)).unwrap(), bytes);
     }

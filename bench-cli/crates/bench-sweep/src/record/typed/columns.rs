@@ -39,24 +39,31 @@ impl Column {
     }
 
     pub(super) fn is_numeric(&self, rows: &[Row]) -> bool {
-        let mut cells = rows.iter().map(|row| row.cell(self.index)).filter(|cell| !is_missing(cell));
+        let mut cells = rows
+            .iter()
+            .map(|row| row.cell(self.index))
+            .filter(|cell| !is_missing(cell));
         cells.clone().next().is_some() && cells.all(|cell| Quantity::parse(cell).is_some())
     }
 
     /// Counts how often each value occurs.
     fn counts<'a>(&self, rows: &'a [Row]) -> HashMap<&'a str, usize> {
         let mut counts = HashMap::new();
-        rows.iter().for_each(|row| *counts.entry(row.cell(self.index)).or_default() += 1);
+        rows.iter()
+            .for_each(|row| *counts.entry(row.cell(self.index)).or_default() += 1);
         counts
     }
 
     fn varies(&self, rows: &[Row]) -> bool {
-        rows.iter().any(|row| row.cell(self.index) != rows[0].cell(self.index))
+        rows.iter()
+            .any(|row| row.cell(self.index) != rows[0].cell(self.index))
     }
 
     /// Returns whether each value occurs in several rows, as those of a parameter do, unlike measurements.
     fn is_grid(&self, rows: &[Row]) -> bool {
-        self.counts(rows).iter().all(|(cell, count)| *count > 1 && !cell.is_empty())
+        self.counts(rows)
+            .iter()
+            .all(|(cell, count)| *count > 1 && !cell.is_empty())
     }
 
     fn can_be_axis(&self, rows: &[Row]) -> bool {
@@ -66,18 +73,24 @@ impl Column {
     /// Returns whether this column tells apart the rows of a table whose `main` parameter is another.
     fn is_parameter(&self, main: &Column, is_leading: bool, rows: &[Row]) -> bool {
         let counts = self.counts(rows);
-        let (is_needed, is_full) = (main.counts(rows).len() < rows.len(), !counts.contains_key(""));
+        let (is_needed, is_full) = (
+            main.counts(rows).len() < rows.len(),
+            !counts.contains_key(""),
+        );
         let is_outcome = |cell: &&str| {
-            Heading::new(cell).has("yes no true false pass passed fail failed ok") || is_missing(cell)
+            Heading::new(cell).has("yes no true false pass passed fail failed ok")
+                || is_missing(cell)
         };
         let names_designs = is_full && !self.is_numeric(rows) && !counts.keys().all(is_outcome);
         self.varies(rows)
             && match is_leading {
                 true => {
-                    is_needed || is_full && (counts.len() < rows.len() || self.heading.name() == "design")
+                    is_needed
+                        || is_full && (counts.len() < rows.len() || self.heading.name() == "design")
                 }
                 false => {
-                    is_needed && self.is_grid(rows) || names_designs && (is_needed || self.is_grid(rows))
+                    is_needed && self.is_grid(rows)
+                        || names_designs && (is_needed || self.is_grid(rows))
                 }
             }
     }
@@ -94,12 +107,19 @@ pub(super) struct Chosen {
 
 /// Keeps the metrics and the parameters among `all`. Adds to `problems` what is missing or ambiguous.
 pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<String>) -> Chosen {
-    if all.iter().any(|column| column.is_timer() && column.heading.has("batch")) {
-        let others = all.iter_mut().filter(|column| column.is_timer() && !column.heading.has("batch"));
+    if all
+        .iter()
+        .any(|column| column.is_timer() && column.heading.has("batch"))
+    {
+        let others = all
+            .iter_mut()
+            .filter(|column| column.is_timer() && !column.heading.has("batch"));
         others.for_each(|column| column.role = Role::Other);
     }
     if all.iter().any(|column| column.can_be_axis(rows)) {
-        let constant = all.iter_mut().filter(|column| column.is_timer() && !column.varies(rows));
+        let constant = all
+            .iter_mut()
+            .filter(|column| column.is_timer() && !column.varies(rows));
         constant.for_each(|column| column.role = Role::Aside);
     }
     // Our own tables have a limit as the heading of their verdicts.
@@ -114,15 +134,22 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         }
     }
     // Whatever its heading, a column that calls a run invalid is a verdict.
-    for column in all.iter_mut().filter(|column| matches!(column.role, Role::Aside | Role::Other)) {
-        if rows.iter().any(|row| is_verdict_of_failure(row.cell(column.index)))
+    for column in all
+        .iter_mut()
+        .filter(|column| matches!(column.role, Role::Aside | Role::Other))
+    {
+        if rows
+            .iter()
+            .any(|row| is_verdict_of_failure(row.cell(column.index)))
             && !column.heading.has("3d 3e")
         {
             column.role = Role::Remark;
         }
     }
     let first_metric = all.iter().position(|column| column.role.is_metric());
-    let has_axis = all.iter().any(|column| column.is_timer() || column.can_be_axis(rows));
+    let has_axis = all
+        .iter()
+        .any(|column| column.is_timer() || column.can_be_axis(rows));
     for column in &mut all[..first_metric.unwrap_or(0)] {
         // Among the parameters, a plain `latency` is that of the network.
         if column.heading.name() == "latency" && (!has_axis || column.is_grid(rows)) {
@@ -130,21 +157,31 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         }
     }
     // Remarks that repeat, such as `tree` and `star`, name designs.
-    let remarks =
-        all.iter_mut().filter(|column| column.heading.has("note notes comment comments remark remarks"));
-    remarks.filter(|column| column.is_grid(rows)).for_each(|column| column.role = Role::Other);
+    let remarks = all.iter_mut().filter(|column| {
+        column
+            .heading
+            .has("note notes comment comments remark remarks")
+    });
+    remarks
+        .filter(|column| column.is_grid(rows))
+        .for_each(|column| column.role = Role::Other);
     let is_leading = |column: &Column| first_metric.is_none_or(|first| column.index < first);
     let timer = all.iter().find(|column| column.is_timer());
-    let main = timer.or_else(|| all.iter().find(|column| is_leading(column) && column.can_be_axis(rows)));
-    let is_used = |column: &Column| match (column.role, main.filter(|main| main.index != column.index)) {
-        (Role::Aside, _) => false,
-        (Role::Other, Some(main)) => column.is_parameter(main, is_leading(column), rows),
-        (Role::Other, None) => column.can_be_axis(rows),
-        _ => true,
-    };
+    let main = timer.or_else(|| {
+        all.iter()
+            .find(|column| is_leading(column) && column.can_be_axis(rows))
+    });
+    let is_used =
+        |column: &Column| match (column.role, main.filter(|main| main.index != column.index)) {
+            (Role::Aside, _) => false,
+            (Role::Other, Some(main)) => column.is_parameter(main, is_leading(column), rows),
+            (Role::Other, None) => column.can_be_axis(rows),
+            _ => true,
+        };
     let (used, unused): (Vec<Column>, Vec<Column>) = all.iter().cloned().partition(is_used);
-    let axis =
-        main.or_else(|| used.iter().find(|column| column.can_be_axis(rows))).map(|column| column.index);
+    let axis = main
+        .or_else(|| used.iter().find(|column| column.can_be_axis(rows)))
+        .map(|column| column.index);
     let among = first_names(&quoted(&all), MAX_LISTED);
     if axis.is_none() {
         problems.push(format!(
@@ -152,7 +189,9 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         ));
     }
     if first_metric.is_none() {
-        problems.push(format!("no metric is among {among}; name a column msgs/op, median, p95, p99 or max"));
+        problems.push(format!(
+            "no metric is among {among}; name a column msgs/op, median, p95, p99 or max"
+        ));
     }
     for column in &used {
         let is_rival = |other: &&Column| {
@@ -162,15 +201,27 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         };
         let rivals: Vec<&Column> = used.iter().filter(is_rival).collect();
         if rivals.len() > 1 && rivals[0].index == column.index {
-            let (rivals, meaning) =
-                (quoted(rivals).join(" and "), column.meaning().replace("a param", "same param"));
-            problems.push(format!("{rivals} may each be the {meaning}; remove or rename all but one"));
+            let (rivals, meaning) = (
+                quoted(rivals).join(" and "),
+                column.meaning().replace("a param", "same param"),
+            );
+            problems.push(format!(
+                "{rivals} may each be the {meaning}; remove or rename all but one"
+            ));
         }
     }
-    Chosen { unused: quoted(&unused), used, axis }
+    Chosen {
+        unused: quoted(&unused),
+        used,
+        axis,
+    }
 }
 
 fn quoted<'a>(columns: impl IntoIterator<Item = &'a Column>) -> Vec<String> {
-    let named = columns.into_iter().filter(|column| !column.heading.text.is_empty());
-    named.map(|column| format!("{:?}", column.heading.text)).collect()
+    let named = columns
+        .into_iter()
+        .filter(|column| !column.heading.text.is_empty());
+    named
+        .map(|column| format!("{:?}", column.heading.text))
+        .collect()
 }

@@ -27,6 +27,9 @@ mod tests {
     #[test]
     fn escaped_names_are_read_as_they_were_given() {
         let rows = Delimiter::Bar.rows(r"| \_old | **tree\<4** | a\|b\* | R&amp;D\\| C:\new |");
-        assert_eq!(rows[0].texts().collect::<Vec<_>>(), ["_old", "tree<4", "a|b*", r"R&D\", r"C:\new"]);
+        assert_eq!(
+            rows[0].texts().collect::<Vec<_>>(),
+            ["_old", "tree<4", "a|b*", r"R&D\", r"C:\new"]
+        );
     }
 }

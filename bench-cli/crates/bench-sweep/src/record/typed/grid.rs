@@ -20,7 +20,15 @@ pub(super) struct Row {
 
 impl Row {
     fn new<'a>(line: usize, cells: impl Iterator<Item = &'a str>) -> Row {
-        Row { line, cells: cells.map(|text| Cell { line, text: plain(text) }).collect() }
+        Row {
+            line,
+            cells: cells
+                .map(|text| Cell {
+                    line,
+                    text: plain(text),
+                })
+                .collect(),
+        }
     }
 
     pub(super) fn cell(&self, index: usize) -> &str {
@@ -41,22 +49,28 @@ impl Row {
     }
 
     pub(super) fn numbers(&self) -> usize {
-        self.filled().filter(|cell| Quantity::parse(cell).is_some()).count()
+        self.filled()
+            .filter(|cell| Quantity::parse(cell).is_some())
+            .count()
     }
 
     /// Counts the cells that name a metric or the batch timeout.
     pub(super) fn known_headings(&self) -> usize {
-        self.filled().filter(|cell| Heading::new(cell).is_known()).count()
+        self.filled()
+            .filter(|cell| Heading::new(cell).is_known())
+            .count()
     }
 
     /// Returns whether the row has several words, and no number but Maelstrom's quantiles.
     pub(super) fn may_be_header(&self) -> bool {
-        let (numbers, words): (Vec<&str>, Vec<&str>) =
-            self.filled().partition(|cell| Quantity::parse(cell).is_some());
+        let (numbers, words): (Vec<&str>, Vec<&str>) = self
+            .filled()
+            .partition(|cell| Quantity::parse(cell).is_some());
         let has_known = words.iter().any(|word| Heading::new(word).is_known());
         numbers.len() + words.len() > 1
             && !words.is_empty()
-            && (numbers.is_empty() || heading::are_quantiles(&numbers) && (has_known || numbers.len() > 2))
+            && (numbers.is_empty()
+                || heading::are_quantiles(&numbers) && (has_known || numbers.len() > 2))
     }
 }
 
@@ -86,28 +100,39 @@ impl Delimiter {
                 let inside = |(line, text): (usize, &str)| {
                     let text = escapes::protect(text.trim());
                     let text = text.strip_prefix(BARS).unwrap_or(&text);
-                    let mut row = Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS));
-                    row.cells.iter_mut().for_each(|cell| cell.text = escapes::restore(&cell.text));
+                    let mut row =
+                        Row::new(line, text.strip_suffix(BARS).unwrap_or(text).split(BARS));
+                    row.cells
+                        .iter_mut()
+                        .for_each(|cell| cell.text = escapes::restore(&cell.text));
                     row
                 };
                 lines.map(inside).collect()
             }
             Delimiter::Blanks(gap) => {
                 let is_cell = |cell: &&str| !cell.trim().is_empty();
-                lines.map(|(line, text)| Row::new(line, text.split(gap).filter(is_cell))).collect()
+                lines
+                    .map(|(line, text)| Row::new(line, text.split(gap).filter(is_cell)))
+                    .collect()
             }
             Delimiter::Csv(byte) => {
                 let mut reader = csv::ReaderBuilder::new();
                 reader.delimiter(byte).has_headers(false).flexible(true);
-                let records = reader.from_reader(text.as_bytes()).into_records().map_while(Result::ok);
+                let records = reader
+                    .from_reader(text.as_bytes())
+                    .into_records()
+                    .map_while(Result::ok);
                 let numbered = |fields: csv::StringRecord| {
                     // The position includes the blank lines before the record.
-                    let (line, start) = fields.position().map_or((1, 0), |at| (at.line(), at.byte()));
+                    let (line, start) = fields
+                        .position()
+                        .map_or((1, 0), |at| (at.line(), at.byte()));
                     let rest = text.as_bytes().get(start as usize..).unwrap_or_default();
                     let blank = rest.iter().take_while(|&&byte| byte == b'\n').count();
                     // In a table that is aligned with spaces, a comma is a part of a number.
                     let first = fields.get(0).unwrap_or_default().trim();
-                    let is_aligned = first.contains("  ") && first.ends_with(|c: char| c.is_ascii_digit());
+                    let is_aligned =
+                        first.contains("  ") && first.ends_with(|c: char| c.is_ascii_digit());
                     Row::new(
                         line as usize + blank,
                         fields.iter().take(if is_aligned { 1 } else { usize::MAX }),
@@ -130,6 +155,12 @@ impl Delimiter {
 
 /// Removes Markdown's emphasis, quotes and surplus white space.
 fn plain(cell: &str) -> String {
-    let cell = cell.replace(['*', '`', '"', '\u{200b}', '\u{feff}'], "").replace("<br>", " ");
-    cell.split_whitespace().collect::<Vec<_>>().join(" ").trim_matches(['_', '\'']).to_owned()
+    let cell = cell
+        .replace(['*', '`', '"', '\u{200b}', '\u{feff}'], "")
+        .replace("<br>", " ");
+    cell.split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+        .trim_matches(['_', '\''])
+        .to_owned()
 }

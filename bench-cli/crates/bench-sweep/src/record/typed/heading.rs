@@ -49,12 +49,24 @@ pub(super) fn all<'a>(cells: impl Iterator<Item = &'a str>) -> Vec<Heading> {
 /// Returns whether `numbers` are quantiles of `results.edn` in ascending order, as fractions or percentages.
 pub(super) fn are_quantiles(numbers: &[&str]) -> bool {
     let fraction = |text: &&str| {
-        let number: f64 = text.trim_end_matches(['%', ' ']).replace(',', ".").parse().ok()?;
-        let percent = if text.ends_with('%') { number } else { (number * 1e5).round() / 1e3 };
-        [0.0, 50.0, 95.0, 99.0, 100.0].contains(&percent).then_some(percent)
+        let number: f64 = text
+            .trim_end_matches(['%', ' '])
+            .replace(',', ".")
+            .parse()
+            .ok()?;
+        let percent = if text.ends_with('%') {
+            number
+        } else {
+            (number * 1e5).round() / 1e3
+        };
+        [0.0, 50.0, 95.0, 99.0, 100.0]
+            .contains(&percent)
+            .then_some(percent)
     };
     let all: Option<Vec<f64>> = numbers.iter().map(fraction).collect();
-    all.is_some_and(|all| all.is_sorted_by(|a, b| a < b) && all.iter().any(|one| (1.0..100.0).contains(one)))
+    all.is_some_and(|all| {
+        all.is_sorted_by(|a, b| a < b) && all.iter().any(|one| (1.0..100.0).contains(one))
+    })
 }
 
 /// Removes a limit such as `below 2 s`, whose unit need not be that of the column.
@@ -66,9 +78,16 @@ fn remove_limits(words: &mut Vec<String>) {
         (is_marker(&words[at]) || at > 0 && words[at] == "max") && is_number(&words[at + 1])
     };
     while let Some(at) = (0..words.len().saturating_sub(1)).find(|at| begins(words, *at)) {
-        let markers = words[..at].iter().rev().take_while(|word| is_marker(word)).count();
+        let markers = words[..at]
+            .iter()
+            .rev()
+            .take_while(|word| is_marker(word))
+            .count();
         let lacks_unit = !words[at + 1].ends_with('s');
-        let has_unit = lacks_unit && words.get(at + 2).is_some_and(|word| unit_in_ms(word).is_some());
+        let has_unit = lacks_unit
+            && words
+                .get(at + 2)
+                .is_some_and(|word| unit_in_ms(word).is_some());
         words.drain(at - markers..at + 2 + usize::from(has_unit));
     }
 }
@@ -86,7 +105,9 @@ impl Heading {
     pub(super) fn new(text: &str) -> Heading {
         let (mut spaced, mut previous) = (String::new(), ' ');
         for next in text.chars() {
-            if previous.is_lowercase() && next.is_uppercase() || previous.is_numeric() && next == 'M' {
+            if previous.is_lowercase() && next.is_uppercase()
+                || previous.is_numeric() && next == 'M'
+            {
                 spaced.push(' ');
             }
             match next {
@@ -96,21 +117,35 @@ impl Heading {
             }
             previous = next;
         }
-        let words =
-            spaced.split(|c: char| !c.is_alphanumeric() && c != '.').map(|word| word.trim_matches('.'));
-        let mut words: Vec<String> = words.filter(|word| !word.is_empty()).map(str::to_owned).collect();
+        let words = spaced
+            .split(|c: char| !c.is_alphanumeric() && c != '.')
+            .map(|word| word.trim_matches('.'));
+        let mut words: Vec<String> = words
+            .filter(|word| !word.is_empty())
+            .map(str::to_owned)
+            .collect();
         remove_limits(&mut words);
         // `op/s` is a rate, whereas `timeout / s` is a time.
-        let is_rate =
-            words.iter().any(|word| ["op", "ops", "msgs", "req", "rate", "per"].contains(&word.as_str()));
-        let unit = words.iter().rev().find_map(|word| unit_in_ms(word)).filter(|_| !is_rate);
+        let is_rate = words
+            .iter()
+            .any(|word| ["op", "ops", "msgs", "req", "rate", "per"].contains(&word.as_str()));
+        let unit = words
+            .iter()
+            .rev()
+            .find_map(|word| unit_in_ms(word))
+            .filter(|_| !is_rate);
         words.retain(|word| unit_in_ms(word).is_none() && word != "in");
-        Heading { text: text.to_owned(), words, unit }
+        Heading {
+            text: text.to_owned(),
+            words,
+            unit,
+        }
     }
 
     /// Returns whether the heading has any of the words in `list`.
     pub(super) fn has(&self, list: &str) -> bool {
-        list.split(' ').any(|word| self.words.iter().any(|own| own == word))
+        list.split(' ')
+            .any(|word| self.words.iter().any(|own| own == word))
     }
 
     pub(super) fn is_known(&self) -> bool {
@@ -139,21 +174,35 @@ impl Heading {
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
         if self.has("bytes byte b") && self.has("op ops operation") {
             // The words of `kB` are `k` and `b`.
-            return if is_spread || self.has("k ki m mi") { Role::Aside } else { Role::BytesPerOp };
+            return if is_spread || self.has("k ki m mi") {
+                Role::Aside
+            } else {
+                Role::BytesPerOp
+            };
         }
         if is_ratio || self.has("mpo msgsperop") {
             let is_other = is_spread || self.has("all client clients");
-            return if is_other { Role::Aside } else { Role::MsgsPerOp };
+            return if is_other {
+                Role::Aside
+            } else {
+                Role::MsgsPerOp
+            };
         }
         if let Some(quantile) = self.quantile() {
-            return if is_spread || self.has("op") { Role::Aside } else { Role::Latency(quantile) };
+            return if is_spread || self.has("op") {
+                Role::Aside
+            } else {
+                Role::Latency(quantile)
+            };
         }
         let is_timer = self.has(TIMERS)
             || self.has("batch batching flush gossip")
                 && (self.unit.is_some() || self.has("time every duration"))
             || self.words == ["t"];
         match () {
-            () if self.has("network net link retry rpc size") || self.name() == "node_count" => Role::Other,
+            () if self.has("network net link retry rpc size") || self.name() == "node_count" => {
+                Role::Other
+            }
             () if is_timer => Role::BatchTimeout,
             () if self.has("lost missing") => Role::Losses,
             () if self.has("status valid validity verdict ok correct") && self.words.len() == 1 => {
@@ -173,12 +222,21 @@ impl Heading {
             (Quantile::P50, "median med p50 q50 50th 50 0.5 0.50"),
             (Quantile::P95, "p95 q95 95th 95 0.95"),
             (Quantile::P99, "p99 q99 99th 99 0.99"),
-            (Quantile::Max, "max maximum maximal worst slowest p100 100th 100"),
+            (
+                Quantile::Max,
+                "max maximum maximal worst slowest p100 100th 100",
+            ),
         ];
-        let (quantile, spellings) = SPELLINGS.into_iter().find(|(_, spellings)| self.has(spellings))?;
+        let (quantile, spellings) = SPELLINGS
+            .into_iter()
+            .find(|(_, spellings)| self.has(spellings))?;
         // `max fanout` and `max batch delay` are parameters.
-        let is_alone = self.words.iter().all(|word| spellings.split(' ').any(|own| own == word));
-        let is_latency = self.has("latency latencies lat stable percentile pct quantile case delay time op");
+        let is_alone = self
+            .words
+            .iter()
+            .all(|word| spellings.split(' ').any(|own| own == word));
+        let is_latency =
+            self.has("latency latencies lat stable percentile pct quantile case delay time op");
         (is_alone || is_latency && !self.has("batch")).then_some(quantile)
     }
 }

@@ -32,8 +32,8 @@ use self::heading::{Heading, Role};
 use self::tables::Table;
 use self::values::{Correctness, is_failure};
 use super::{
-    Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status, Validity, layout,
-    lines, number_repetitions,
+    Distribution, MaybeMissing as _, Metrics, Quantile, RunRecord, StableLatencies, Status,
+    Validity, layout, lines, number_repetitions,
 };
 use crate::spec::names::first_names;
 use crate::spec::{Node, Parameter, RunSpec};
@@ -55,13 +55,17 @@ pub struct TypedTable {
 /// # Errors
 /// If anything is missing or ambiguous. The message lists all of it.
 pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
-    let Ok(text) = text::read(path) else { return Ok(None) };
+    let Ok(text) = text::read(path) else {
+        return Ok(None);
+    };
     let is_sweep = |columns: &[&'static str]| super::table::Table::find(&text, columns).is_ok();
     if is_sweep(&layout::REQUIRED) || is_sweep(&["bench_version"]) || lines::is_torn_header(&text) {
         return Ok(None);
     }
     let table = parse(&text, Path::new(path.file_name().unwrap_or_default()));
-    table.map(Some).with_context(|| format!("{} is not a readable table of results", path.display()))
+    table
+        .map(Some)
+        .with_context(|| format!("{} is not a readable table of results", path.display()))
 }
 
 /// Like [`read`], for the `text` of a file with this `name`.
@@ -79,7 +83,12 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         let more = reader.problems.len().saturating_sub(MAX_LISTED);
         let more = (more > 0).then(|| format!("and {more} more"));
         let shown = reader.problems.iter().take(MAX_LISTED).chain(&more);
-        bail!("{}", shown.flat_map(|problem| ["\n  ", problem]).collect::<String>());
+        bail!(
+            "{}",
+            shown
+                .flat_map(|problem| ["\n  ", problem])
+                .collect::<String>()
+        );
     }
     for ((row, values), part) in reader.rows.iter().zip(&values).zip(&reader.part_of_row) {
         match record(row, used.iter().zip(values), name) {
@@ -88,10 +97,15 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         }
     }
     let (mut records, series) = into_series(reader.parts);
-    ensure!(!records.is_empty(), "no row has both a parameter and a metric");
+    ensure!(
+        !records.is_empty(),
+        "no row has both a parameter and a metric"
+    );
     number_repetitions(&mut records);
-    let taken =
-        used.iter().map(|column| format!("{:?} as {}", column.heading.text, column.meaning())).collect();
+    let taken = used
+        .iter()
+        .map(|column| format!("{:?} as {}", column.heading.text, column.meaning()))
+        .collect();
     let lists = [
         ("read", taken),
         ("a series each:", series),
@@ -99,11 +113,18 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         ("left out:", reader.left_out),
     ];
     let lists = lists.into_iter().filter(|(_, list)| !list.is_empty());
-    let axis = used.iter().find(|column| Some(column.index) == axis && column.role == Role::Other);
-    let mut notes: Vec<String> =
-        lists.map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED))).collect();
+    let axis = used
+        .iter()
+        .find(|column| Some(column.index) == axis && column.role == Role::Other);
+    let mut notes: Vec<String> = lists
+        .map(|(title, list)| format!("{title} {}", first_names(&list, MAX_LISTED)))
+        .collect();
     notes.extend(note_on_unknown_words(&records));
-    Ok(TypedTable { records, axis: axis.map(|column| Parameter::User(column.heading.name())), notes })
+    Ok(TypedTable {
+        records,
+        axis: axis.map(|column| Parameter::User(column.heading.name())),
+        notes,
+    })
 }
 
 /// Converts the fullwidth forms of ASCII characters, which East Asian keyboards type.
@@ -116,7 +137,10 @@ fn halfwidth(letter: char) -> char {
 
 /// Says which rows cannot be recommended, and what to write instead.
 fn note_on_unknown_words(records: &[RunRecord]) -> Option<String> {
-    let doubted: Vec<&RunRecord> = records.iter().filter(|record| record.has_unknown_verdict()).collect();
+    let doubted: Vec<&RunRecord> = records
+        .iter()
+        .filter(|record| record.has_unknown_verdict())
+        .collect();
     let reason = &doubted.first()?.measured.reason;
     Some(format!(
         "drawn and fitted, but never recommended: {} with an unknown verdict ({reason}). A correct run has ok, \
@@ -147,13 +171,24 @@ struct Reader {
 
 impl Reader {
     fn new(tables: &[Table], main: &Table) -> Reader {
-        let mut reader = Reader { columns: columns_of(main), ..Reader::default() };
-        let units = |columns: &[Column]| columns.iter().map(|column| column.heading.unit).collect::<Vec<_>>();
+        let mut reader = Reader {
+            columns: columns_of(main),
+            ..Reader::default()
+        };
+        let units = |columns: &[Column]| {
+            columns
+                .iter()
+                .map(|column| column.heading.unit)
+                .collect::<Vec<_>>()
+        };
         for table in tables {
             if table.has_headings_of(main) && units(&columns_of(table)) == units(&reader.columns) {
                 reader.add(table);
             } else {
-                reader.left_out.push(format!("the table at line {} (other headings)", table.header.line));
+                reader.left_out.push(format!(
+                    "the table at line {} (other headings)",
+                    table.header.line
+                ));
             }
         }
         reader
@@ -161,19 +196,35 @@ impl Reader {
 
     /// Separates the rows of runs from those of units, limits, totals and remarks.
     fn add(&mut self, table: &Table) {
-        let has_sections = table.blocks.first().is_some_and(|block| block.title.is_some());
+        let has_sections = table
+            .blocks
+            .first()
+            .is_some_and(|block| block.title.is_some());
         let needed = self.needed_cells(table);
         for (index, block) in table.blocks.iter().enumerate() {
             let is_first = index == 0;
             // A remark between two rows takes one line. A heading or a paragraph takes more, and ends the table.
-            let above = table.blocks[..index].last().and_then(|above| above.rows.last());
-            if !has_sections && block.title.is_some() && above.is_some_and(|row| block.line > row.line + 2) {
-                self.left_out.push(format!("the rows from line {} (no header)", block.line));
+            let above = table.blocks[..index]
+                .last()
+                .and_then(|above| above.rows.last());
+            if !has_sections
+                && block.title.is_some()
+                && above.is_some_and(|row| block.line > row.line + 2)
+            {
+                self.left_out
+                    .push(format!("the rows from line {} (no header)", block.line));
                 return;
             }
             self.parts.push(Part {
-                title: block.title.clone().or_else(|| table.title.clone().filter(|_| is_first)),
-                line: if is_first { table.header.line } else { block.line },
+                title: block
+                    .title
+                    .clone()
+                    .or_else(|| table.title.clone().filter(|_| is_first)),
+                line: if is_first {
+                    table.header.line
+                } else {
+                    block.line
+                },
                 // A script may repeat the header above each row.
                 is_section: match is_first {
                     true => table.title.is_some() || table.rows().count() > 1,
@@ -184,8 +235,10 @@ impl Reader {
             for row in block.rows.iter().filter(|row| !is_row_of_units(row)) {
                 let (line, cells, headings) = (row.line, row.cells.len(), self.columns.len());
                 if row.numbers() == 0 || self.is_summary(row, table) {
-                    self.left_out
-                        .push(format!("line {line} ({:?})", row.filled().next().unwrap_or_default()));
+                    self.left_out.push(format!(
+                        "line {line} ({:?})",
+                        row.filled().next().unwrap_or_default()
+                    ));
                 } else if row.texts().skip(headings).any(|cell| !cell.is_empty()) {
                     self.problems.push(format!(
                         "line {line} has {cells} cells, but the header has {headings}; put a number with a comma in quotes"
@@ -207,16 +260,25 @@ impl Reader {
     fn needed_cells(&self, table: &Table) -> usize {
         let has_numbers = |column: &Column| {
             column.role.is_metric()
-                || table.rows().any(|row| number::Quantity::parse(row.cell(column.index)).is_some())
+                || table
+                    .rows()
+                    .any(|row| number::Quantity::parse(row.cell(column.index)).is_some())
         };
-        self.columns.iter().rposition(has_numbers).map_or(0, |last| last + 1)
+        self.columns
+            .iter()
+            .rposition(has_numbers)
+            .map_or(0, |last| last + 1)
     }
 
     /// Returns whether `row` has totals, averages or limits. Maelstrom also has a topology `total`.
     fn is_summary(&self, row: &Row, table: &Table) -> bool {
         const WORDS: &str = "total totals sum subtotal average averages avg mean median min max overall stddev summe \
                              goal target limit limits";
-        let Some((column, first)) = self.columns.iter().zip(row.texts()).find(|(_, cell)| !cell.is_empty())
+        let Some((column, first)) = self
+            .columns
+            .iter()
+            .zip(row.texts())
+            .find(|(_, cell)| !cell.is_empty())
         else {
             return false;
         };
@@ -233,18 +295,32 @@ impl Reader {
 
 /// Returns whether `row` has a unit of time, and no figure or limit.
 fn is_row_of_units(row: &Row) -> bool {
-    !row.texts().any(|cell| cell.contains(|c: char| c.is_ascii_digit()))
+    !row.texts()
+        .any(|cell| cell.contains(|c: char| c.is_ascii_digit()))
         && row.texts().any(|cell| Heading::new(cell).unit.is_some())
 }
 
 /// Reads the headings of `table`, with the units of the row below them.
 fn columns_of(table: &Table) -> Vec<Column> {
-    let units = table.rows().take_while(|row| row.numbers() == 0).find(|row| is_row_of_units(row));
+    let units = table
+        .rows()
+        .take_while(|row| row.numbers() == 0)
+        .find(|row| is_row_of_units(row));
     let column = |(index, mut heading): (usize, Heading)| {
-        heading.unit = heading.unit.or_else(|| Heading::new(units?.cell(index)).unit);
-        Column { index, role: heading.role(), heading }
+        heading.unit = heading
+            .unit
+            .or_else(|| Heading::new(units?.cell(index)).unit);
+        Column {
+            index,
+            role: heading.role(),
+            heading,
+        }
     };
-    heading::all(table.header.texts()).into_iter().enumerate().map(column).collect()
+    heading::all(table.header.texts())
+        .into_iter()
+        .enumerate()
+        .map(column)
+        .collect()
 }
 
 /// Returns the records, and the names of their series if there are several.
@@ -253,7 +329,11 @@ fn columns_of(table: &Table) -> Vec<Column> {
 fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
     let (mut series, mut seen) = (Vec::<Part>::new(), HashSet::new());
     for mut part in parts.into_iter().filter(|part| !part.records.is_empty()) {
-        let own: Vec<_> = part.records.iter().map(|record| record.run.configuration()).collect();
+        let own: Vec<_> = part
+            .records
+            .iter()
+            .map(|record| record.run.configuration())
+            .collect();
         match series.last_mut() {
             Some(last) if !part.is_section && !own.iter().any(|one| seen.contains(one)) => {
                 last.records.append(&mut part.records);
@@ -269,11 +349,20 @@ fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
         return (series.remove(0).records, Vec::new());
     }
     let (mut records, mut names) = (Vec::new(), Vec::new());
-    let titles: Vec<Option<String>> =
-        series.iter().map(|part| part.title.as_deref().and_then(short_title)).collect();
+    let titles: Vec<Option<String>> = series
+        .iter()
+        .map(|part| part.title.as_deref().and_then(short_title))
+        .collect();
     for (part, title) in series.into_iter().zip(&titles) {
-        let is_unique = titles.iter().filter(|other| *other == title).nth(1).is_none();
-        let name = title.clone().filter(|_| is_unique).unwrap_or_else(|| format!("line {}", part.line));
+        let is_unique = titles
+            .iter()
+            .filter(|other| *other == title)
+            .nth(1)
+            .is_none();
+        let name = title
+            .clone()
+            .filter(|_| is_unique)
+            .unwrap_or_else(|| format!("line {}", part.line));
         for mut record in part.records {
             record.run.label = Some(name.clone());
             records.push(record);
@@ -287,7 +376,9 @@ fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
 fn short_title(text: &str) -> Option<String> {
     const MAX_CHARS: usize = 40;
     let text = text.trim_matches(['#', ':', ' ']);
-    (1..=MAX_CHARS).contains(&text.chars().count()).then(|| text.to_owned())
+    (1..=MAX_CHARS)
+        .contains(&text.chars().count())
+        .then(|| text.to_owned())
 }
 
 /// Builds the record of a row, or says why the row is left out.
@@ -297,12 +388,26 @@ fn record<'a>(
     name: &Path,
 ) -> Result<RunRecord, String> {
     let mut run = RunSpec::without_settings(Node::Program(name.into()));
-    let mut metrics = Metrics { validity: Validity::Unknown, ..Metrics::missing() };
+    let mut metrics = Metrics {
+        validity: Validity::Unknown,
+        ..Metrics::missing()
+    };
     let mut measured = super::columns::blank().measured;
     let mut failure = None;
     let mut doubt = None;
-    for (Column { index, heading, role }, value) in cells {
-        let (cell, duration) = (row.cell(*index), value.as_ref().and_then(Value::as_duration));
+    for (
+        Column {
+            index,
+            heading,
+            role,
+        },
+        value,
+    ) in cells
+    {
+        let (cell, duration) = (
+            row.cell(*index),
+            value.as_ref().and_then(Value::as_duration),
+        );
         let quotation = || format!("the table says {cell:?} under {:?}", heading.text);
         match values::correctness(*role, cell) {
             Correctness::Failed => failure = Some(quotation()),
@@ -310,7 +415,9 @@ fn record<'a>(
             Correctness::NoObjection => {}
         }
         match (role, value) {
-            (Role::BatchTimeout | Role::Other, None) => return Err(format!("no {:?}", heading.text)),
+            (Role::BatchTimeout | Role::Other, None) => {
+                return Err(format!("no {:?}", heading.text));
+            }
             (Role::BatchTimeout, _) => run.batch_timeout = duration,
             (Role::Other, Some(value)) => run.parameters.push((heading.name(), value.clone())),
             (Role::MsgsPerOp, Some(value)) => metrics.msgs_per_op = value.as_number(),
@@ -333,7 +440,11 @@ fn record<'a>(
         return Err("no figures".to_owned());
     }
     run.parameters.sort();
-    measured.status = if failure.is_some() { Status::Invalid } else { Status::Ok };
+    measured.status = if failure.is_some() {
+        Status::Invalid
+    } else {
+        Status::Ok
+    };
     measured.reason = failure.or(doubt).unwrap_or_default();
     measured.figures = Some(metrics);
     Ok(RunRecord { run, measured })

@@ -13,8 +13,13 @@ pub(super) fn unit_in_ms(unit: &str) -> Option<f64> {
 }
 
 pub(super) fn is_missing(cell: &str) -> bool {
-    let word = cell.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
-    ["", "na", "nan", "null", "nil", "none", "tbd", "todo", "missing", "unknown"].contains(&word.as_str())
+    let word = cell
+        .to_lowercase()
+        .replace(|c: char| !c.is_alphanumeric(), "");
+    [
+        "", "na", "nan", "null", "nil", "none", "tbd", "todo", "missing", "unknown",
+    ]
+    .contains(&word.as_str())
 }
 
 /// A number whose separators are not yet interpreted.
@@ -29,24 +34,40 @@ pub(super) struct Quantity {
 impl Quantity {
     pub(super) fn parse(cell: &str) -> Option<Quantity> {
         if cell.eq_ignore_ascii_case(NO_BATCHING) {
-            return Some(Quantity { digits: "0".to_owned(), unit: Some(1.0) });
+            return Some(Quantity {
+                digits: "0".to_owned(),
+                unit: Some(1.0),
+            });
         }
         let cell = cell.trim_start_matches(['~', '≈', '+', ' ']).to_lowercase();
         let cell = cell.trim_end_matches(|c: char| !c.is_alphanumeric());
-        let (number, unit) =
-            cell.split_at(cell.trim_end_matches(|c: char| c.is_alphabetic() || c == '/').len());
+        let (number, unit) = cell.split_at(
+            cell.trim_end_matches(|c: char| c.is_alphabetic() || c == '/')
+                .len(),
+        );
         let unit = match unit {
             "" | "msgs" | "msgs/op" | "msg/op" | "b" | "bytes" | "bytes/op" => None,
             unit => Some(unit_in_ms(unit)?),
         };
-        let mut groups = number.split('±').next()?.trim().split([' ', '\'', '’', '_']);
+        let mut groups = number
+            .split('±')
+            .next()?
+            .trim()
+            .split([' ', '\'', '’', '_']);
         let mut digits = groups.next()?.to_owned();
         for group in groups {
-            (group.bytes().take_while(u8::is_ascii_digit).count() == 3).then(|| digits.push_str(group))?;
+            (group.bytes().take_while(u8::is_ascii_digit).count() == 3)
+                .then(|| digits.push_str(group))?;
         }
         let quantity = Quantity { digits, unit };
-        let is_number = quantity.digits.starts_with(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
-        (is_number && quantity.value(quantity.decimal_mark().unwrap_or('.')).is_some()).then_some(quantity)
+        let is_number = quantity
+            .digits
+            .starts_with(|c: char| c.is_ascii_digit() || c == '.' || c == ',');
+        (is_number
+            && quantity
+                .value(quantity.decimal_mark().unwrap_or('.'))
+                .is_some())
+        .then_some(quantity)
     }
 
     /// Returns the only separator, if it may group thousands as well as begin the fraction, as in `1,234`.
@@ -54,7 +75,10 @@ impl Quantity {
         let (whole, part) = self.digits.split_once(['.', ','])?;
         let is_group = part.len() == 3 && part.bytes().all(|byte| byte.is_ascii_digit());
         let may_lead = (1..=3).contains(&whole.len()) && !whole.starts_with('0');
-        self.digits[whole.len()..].chars().next().filter(|_| is_group && may_lead)
+        self.digits[whole.len()..]
+            .chars()
+            .next()
+            .filter(|_| is_group && may_lead)
     }
 
     /// Returns the decimal mark, if this number alone shows which it is.
@@ -69,8 +93,14 @@ impl Quantity {
     /// Returns the number, given its decimal mark. The other mark must separate groups of three digits.
     pub(super) fn value(&self, mark: char) -> Option<f64> {
         let mut groups = self.digits.split(other_mark(mark)).skip(1);
-        let is_grouped = groups.all(|group| group.bytes().take_while(u8::is_ascii_digit).count() == 3);
-        let number: f64 = self.digits.replace(other_mark(mark), "").replace(mark, ".").parse().ok()?;
+        let is_grouped =
+            groups.all(|group| group.bytes().take_while(u8::is_ascii_digit).count() == 3);
+        let number: f64 = self
+            .digits
+            .replace(other_mark(mark), "")
+            .replace(mark, ".")
+            .parse()
+            .ok()?;
         (is_grouped && number < 1e12).then_some(number)
     }
 }

@@ -32,7 +32,10 @@ impl Table {
     pub(super) fn has_headings_of(&self, other: &Table) -> bool {
         let key = |table: &Table| {
             let key = |one: Heading| (one.role(), one.unit, (!one.is_known()).then(|| one.name()));
-            heading::all(table.header.texts()).into_iter().map(key).collect::<Vec<_>>()
+            heading::all(table.header.texts())
+                .into_iter()
+                .map(key)
+                .collect::<Vec<_>>()
         };
         key(self) == key(other)
     }
@@ -41,7 +44,11 @@ impl Table {
     fn push(&mut self, row: Row, title: Option<String>, is_apart: bool) {
         match self.blocks.last_mut() {
             Some(block) if !is_apart => block.rows.push(row),
-            _ => self.blocks.push(Block { title, line: row.line, rows: vec![row] }),
+            _ => self.blocks.push(Block {
+                title,
+                line: row.line,
+                rows: vec![row],
+            }),
         }
     }
 
@@ -55,17 +62,32 @@ impl Table {
         let width = all.iter().map(|row| row.cells.len()).max().unwrap_or(0);
         let column = |index: usize| Row {
             line: self.header.line,
-            cells: all.iter().map_while(|row| row.cells.get(index).cloned()).collect(),
+            cells: all
+                .iter()
+                .map_while(|row| row.cells.get(index).cloned())
+                .collect(),
         };
         let (mut header, rows) = (column(0), (1..width).map(column).collect::<Vec<_>>());
-        let is_time = |row: &Row| Quantity::parse(row.cell(0)).is_some_and(|one| one.unit.is_some());
+        let is_time =
+            |row: &Row| Quantity::parse(row.cell(0)).is_some_and(|one| one.unit.is_some());
         let corner = Heading::new(header.cell(0));
         if corner.role() != Role::BatchTimeout && corner.is_generic() {
             let is_timeout = rows.iter().any(is_time) && !header.texts().any(is_timer);
             let text = if is_timeout { "timeout" } else { "" }.to_owned();
-            header.cells[0] = Cell { line: header.line, text };
+            header.cells[0] = Cell {
+                line: header.line,
+                text,
+            };
         }
-        Table { title: self.title, blocks: vec![Block { title: None, line: header.line, rows }], header }
+        Table {
+            title: self.title,
+            blocks: vec![Block {
+                title: None,
+                line: header.line,
+                rows,
+            }],
+            header,
+        }
     }
 }
 
@@ -75,8 +97,15 @@ fn is_timer(cell: &str) -> bool {
 
 /// Returns whether most of the rows below `header` begin with the name of a figure, while `header` names none.
 fn is_transposed<'a>(header: &Row, below: impl Iterator<Item = &'a Row>) -> bool {
-    let firsts: Vec<&str> = below.take(MAX_TRANSPOSED_ROWS).map(|row| row.cell(0)).collect();
-    let numbers: Vec<&str> = firsts.iter().copied().filter(|cell| Quantity::parse(cell).is_some()).collect();
+    let firsts: Vec<&str> = below
+        .take(MAX_TRANSPOSED_ROWS)
+        .map(|row| row.cell(0))
+        .collect();
+    let numbers: Vec<&str> = firsts
+        .iter()
+        .copied()
+        .filter(|cell| Quantity::parse(cell).is_some())
+        .collect();
     let is_metric = |cell: &str| Heading::new(cell).role().is_metric();
     let names_metrics = |cell: &str| is_metric(cell) && Quantity::parse(cell).is_none();
     (numbers.is_empty() || heading::are_quantiles(&numbers))
@@ -101,9 +130,13 @@ fn begin_table(
     if !header.may_be_header() {
         let is_first = is_apart || open.is_none();
         let near = &rows[1..rows.len().min(1 + MAX_TRANSPOSED_ROWS)];
-        let block = near.chunk_by(|a, b| b.line - a.line <= spacing).next().unwrap_or_default();
+        let block = near
+            .chunk_by(|a, b| b.line - a.line <= spacing)
+            .next()
+            .unwrap_or_default();
         let below = block.iter().take_while(is_data);
-        let heads_columns = header.filled().count() > 1 && Quantity::parse(header.cell(0)).is_none();
+        let heads_columns =
+            header.filled().count() > 1 && Quantity::parse(header.cell(0)).is_none();
         return is_first
             && heads_columns
             && !Heading::new(header.cell(0)).role().is_metric()
@@ -114,7 +147,9 @@ fn begin_table(
     let is_preamble = below()
         .take_while(|row| row.may_be_header() || !is_data(row))
         .any(|row| row.may_be_header() && row.known_headings() >= header.known_headings().max(1));
-    let fits = below().filter(is_data).any(|row| !is_aligned || row.cells.len() == header.cells.len());
+    let fits = below()
+        .filter(is_data)
+        .any(|row| !is_aligned || row.cells.len() == header.cells.len());
     let ends_open = open.is_none_or(|open| {
         header.known_headings() > 1
             || header.texts().eq(open.header.texts())
@@ -127,12 +162,25 @@ fn begin_table(
 /// Splits the rows of one delimiter into tables.
 fn split(rows: &[Row], delimiter: Delimiter) -> Vec<Table> {
     // Some editors leave a blank line after each.
-    let spacing = rows.windows(2).map(|pair| pair[1].line - pair[0].line).min().unwrap_or(1);
+    let spacing = rows
+        .windows(2)
+        .map(|pair| pair[1].line - pair[0].line)
+        .min()
+        .unwrap_or(1);
     let (mut tables, mut title, mut follows_text) = (Vec::<Table>::new(), None::<String>, false);
     for (index, row) in rows.iter().enumerate() {
         let is_apart = follows_text || index == 0 || row.line - rows[index - 1].line > spacing;
-        if begin_table(&rows[index..], (delimiter, spacing), tables.last(), is_apart) {
-            tables.push(Table { title: title.take(), header: row.clone(), blocks: Vec::new() });
+        if begin_table(
+            &rows[index..],
+            (delimiter, spacing),
+            tables.last(),
+            is_apart,
+        ) {
+            tables.push(Table {
+                title: title.take(),
+                header: row.clone(),
+                blocks: Vec::new(),
+            });
             follows_text = false;
             continue;
         }
@@ -149,7 +197,9 @@ fn split(rows: &[Row], delimiter: Delimiter) -> Vec<Table> {
             None => {
                 let text = row.filled().collect::<Vec<_>>().join(" ");
                 // A Markdown heading names a table better than the sentence below it.
-                if text.starts_with('#') || !title.as_ref().is_some_and(|title| title.starts_with('#')) {
+                if text.starts_with('#')
+                    || !title.as_ref().is_some_and(|title| title.starts_with('#'))
+                {
                     title = Some(text);
                 }
                 true
@@ -166,7 +216,10 @@ pub(super) fn find(text: &str) -> Option<(Vec<Table>, usize)> {
         let tables = split(&delimiter.rows(&text), delimiter);
         let rank = |(index, table): (usize, &Table)| {
             let known = table.header.known_headings();
-            let numbers = table.rows().map(Row::numbers).find(|numbers| *numbers > 0)?;
+            let numbers = table
+                .rows()
+                .map(Row::numbers)
+                .find(|numbers| *numbers > 0)?;
             let is_aligned = matches!(delimiter, Delimiter::Blanks(_));
             Some((
                 known.min(2),
@@ -180,6 +233,10 @@ pub(super) fn find(text: &str) -> Option<(Vec<Table>, usize)> {
         let rank = tables.iter().enumerate().filter_map(rank).max()?;
         Some((rank, tables))
     };
-    let found = Delimiter::ALL.into_iter().rev().filter_map(best).max_by_key(|(rank, _)| *rank);
+    let found = Delimiter::ALL
+        .into_iter()
+        .rev()
+        .filter_map(best)
+        .max_by_key(|(rank, _)| *rank);
     found.map(|((.., Reverse(index)), tables)| (tables, index))
 }

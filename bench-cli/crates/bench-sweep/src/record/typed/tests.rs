@@ -12,8 +12,9 @@ fn error(text: &str) -> String {
 
 /// Returns the timeout and the median of each row.
 fn points(text: &str) -> Vec<[Option<f64>; 2]> {
-    let point =
-        |it: &RunRecord| [it.run.batch_timeout, it.latency(Quantile::P50)].map(|it| it.map(milliseconds));
+    let point = |it: &RunRecord| {
+        [it.run.batch_timeout, it.latency(Quantile::P50)].map(|it| it.map(milliseconds))
+    };
     table(text).records.iter().map(point).collect()
 }
 
@@ -45,7 +46,11 @@ fn every_spelling_gives_the_same_points() {
         "timeout,median (max 1s)\n50,205.5\n300,1234\n",
         "timeout   median   notes\n50        205.5    first try\n300       1234\n",
     ] {
-        assert_eq!(points(text), [[Some(50.0), Some(205.5)], [Some(300.0), Some(1234.0)]], "{text}");
+        assert_eq!(
+            points(text),
+            [[Some(50.0), Some(205.5)], [Some(300.0), Some(1234.0)]],
+            "{text}"
+        );
     }
 }
 
@@ -58,21 +63,44 @@ fn what_a_table_lacks_is_unknown() {
         r#"read "T" as batch timeout, "msgs-per-op" as msgs/op, "max latency" as max latency"#
     );
     assert_eq!(notes[1], r#"columns not used: "mean""#);
-    let [first, second, failed] = &records[..] else { panic!("{records:?}") };
-    assert_eq!((first.msgs_per_op(), first.latency(Quantile::Max)), (Some(2.125), None));
-    assert_eq!((second.run.repetition, second.latency(Quantile::P50)), (2, None));
+    let [first, second, failed] = &records[..] else {
+        panic!("{records:?}")
+    };
+    assert_eq!(
+        (first.msgs_per_op(), first.latency(Quantile::Max)),
+        (Some(2.125), None)
+    );
+    assert_eq!(
+        (second.run.repetition, second.latency(Quantile::P50)),
+        (2, None)
+    );
     assert!(!first.run.has_settings() && !first.has_verdict() && first.engine().is_empty());
     assert_eq!(failed.measured.status, Status::Invalid);
 }
 
 #[test]
 fn parameters_are_told_from_measurements() {
-    let names =
-        |text| table(text).records[0].run.parameters.iter().map(|it| it.0.clone()).collect::<Vec<_>>();
-    assert_eq!(names("run,max fanout,median,cpu\n1,2,500,7\n2,3,400,9\n"), ["max_fanout"]);
-    assert_eq!(names("topology,timeout,max,cpu\na,1,5,1\na,2,6,2\nb,1,7,3\nb,2,8,4\n"), ["topology"]);
+    let names = |text| {
+        table(text).records[0]
+            .run
+            .parameters
+            .iter()
+            .map(|it| it.0.clone())
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        names("run,max fanout,median,cpu\n1,2,500,7\n2,3,400,9\n"),
+        ["max_fanout"]
+    );
+    assert_eq!(
+        names("topology,timeout,max,cpu\na,1,5,1\na,2,6,2\nb,1,7,3\nb,2,8,4\n"),
+        ["topology"]
+    );
     assert_eq!(names("timeout,fanout,max\n50,1,5\n50,2,6\n"), ["fanout"]);
-    assert_eq!(names("fanout,hops,max,fast\n1,9,5,no\n2,5,6,no\n3,4,7,yes\n4,3,8,yes\n"), ["fanout"]);
+    assert_eq!(
+        names("fanout,hops,max,fast\n1,9,5,no\n2,5,6,no\n3,4,7,yes\n4,3,8,yes\n"),
+        ["fanout"]
+    );
     assert_eq!(names("latency (ms),max\n10,50\n20,90\n"), ["latency"]);
     assert!(names("timeout,max,cpu\n1,5,1\n1,6,2\n2,7,3\n").is_empty());
 }
@@ -80,7 +108,10 @@ fn parameters_are_told_from_measurements() {
 #[test]
 fn one_error_names_all_that_is_missing_or_ambiguous() {
     let all = error("name,colour,seed\na,red,1\nb,blue,2\n");
-    assert!(all.contains("no parameter") && all.contains("no metric"), "{all}");
+    assert!(
+        all.contains("no parameter") && all.contains("no metric"),
+        "{all}"
+    );
     let all = error("timeout,median,p50,max\n0.1,1,2,955\n0.2,soon,2,1.254\n0.3,1,2,1,500\n");
     for part in [
         "\"median\" and \"p50\"",
@@ -90,14 +121,22 @@ fn one_error_names_all_that_is_missing_or_ambiguous() {
     ] {
         assert!(all.contains(part), "{part}: {all}");
     }
-    assert!(error("timeout;max\n100;955\n200;1.254\n").contains("\"1.254\" may be a fraction or thousands"));
+    assert!(
+        error("timeout;max\n100;955\n200;1.254\n")
+            .contains("\"1.254\" may be a fraction or thousands")
+    );
     assert!(error("timeout,max\n100,-5\n200,7\n").contains("\"-5\" is not a number"));
 }
 
 /// Returns the series, the repetition and the median of each row.
 fn series(text: &str) -> Vec<String> {
     let row = |it: &RunRecord| {
-        let values = it.run.parameters.iter().map(|(_, value)| format!(" {value}")).collect::<String>();
+        let values = it
+            .run
+            .parameters
+            .iter()
+            .map(|(_, value)| format!(" {value}"))
+            .collect::<String>();
         format!("{}{values} #{}", it.series(), it.run.repetition)
     };
     table(text).records.iter().map(row).collect()
@@ -111,14 +150,35 @@ fn rows_are_repetitions_only_if_nothing_known_differs() {
             "## Tree\n\nIt is slow.\n\n|timeout|max|\n|1|5|\n\n## Star\n|Timeout|Max|\n|2|6|\n",
             ["Tree #1", "Star #1"],
         ),
-        ("timeout,max\nTree,\n1,5\nStar,\n2,6\n", ["Tree #1", "Star #1"]),
+        (
+            "timeout,max\nTree,\n1,5\nStar,\n2,6\n",
+            ["Tree #1", "Star #1"],
+        ),
         ("timeout,max\n1,5\n\n1,6\n", ["line 1 #1", "line 4 #1"]),
-        ("timeout,max\n1,5\ntimeout,max\n1,6\n", ["line 1 #1", "line 3 #1"]),
-        ("design,timeout,max\ntree,1,5\nstar,1,6\n", ["table tree #1", "table star #1"]),
-        ("timeout,max,engine\n1,5,real\n1,6,simulated\n", ["table real #1", "table simulated #1"]),
-        ("timeout,max\n1,5\n# after lunch\n2,6\n", ["table #1", "table #1"]),
-        ("timeout,max,fast\n1,5,yes\n1,6,no\n", ["table #1", "table #2"]),
-        ("topology,timeout,max\ntotal,1,5\ngrid,1,6\nAverage,1,5.5\n", ["table total #1", "table grid #1"]),
+        (
+            "timeout,max\n1,5\ntimeout,max\n1,6\n",
+            ["line 1 #1", "line 3 #1"],
+        ),
+        (
+            "design,timeout,max\ntree,1,5\nstar,1,6\n",
+            ["table tree #1", "table star #1"],
+        ),
+        (
+            "timeout,max,engine\n1,5,real\n1,6,simulated\n",
+            ["table real #1", "table simulated #1"],
+        ),
+        (
+            "timeout,max\n1,5\n# after lunch\n2,6\n",
+            ["table #1", "table #1"],
+        ),
+        (
+            "timeout,max,fast\n1,5,yes\n1,6,no\n",
+            ["table #1", "table #2"],
+        ),
+        (
+            "topology,timeout,max\ntotal,1,5\ngrid,1,6\nAverage,1,5.5\n",
+            ["table total #1", "table grid #1"],
+        ),
     ] {
         assert_eq!(series(text), expected, "{text}");
     }
@@ -126,20 +186,31 @@ fn rows_are_repetitions_only_if_nothing_known_differs() {
     assert_eq!(notes[1], "left out: the table at line 5 (other headings)");
     let notes = table("|timeout|max|\n|100|5|\n|200|6|\n\n## Fanout\n\n|2|10|\n").notes;
     assert_eq!(notes[1], "left out: the rows from line 7 (no header)");
-    assert_eq!(series("timeout,max,notes\n1,5,a\n1,6,b\n2,7,a\n2,8,b\n")[..2], ["table a #1", "table b #1"]);
+    assert_eq!(
+        series("timeout,max,notes\n1,5,a\n1,6,b\n2,7,a\n2,8,b\n")[..2],
+        ["table a #1", "table b #1"]
+    );
 }
 
 #[test]
 fn kilobytes_are_not_bytes() {
-    let bytes = |heading| table(&format!("timeout,max,{heading}\n1,5,2\n2,6,3\n")).records[0].bytes_per_op();
-    assert_eq!([bytes("B/op"), bytes("kB/op"), bytes("KiB per op")], [Some(2.0), None, None]);
+    let bytes = |heading| {
+        table(&format!("timeout,max,{heading}\n1,5,2\n2,6,3\n")).records[0].bytes_per_op()
+    };
+    assert_eq!(
+        [bytes("B/op"), bytes("kB/op"), bytes("KiB per op")],
+        [Some(2.0), None, None]
+    );
 }
 
 #[test]
 fn the_axis_is_the_first_parameter() {
     let axis = table("retry_ms,branch,median\n100,2,767\n100,4,602\n200,2,1335\n200,4,1004\n").axis;
     assert_eq!(axis, Some(Parameter::User("retry".to_owned())));
-    assert_eq!(table("branch,timeout,median\n2,100,767\n4,100,602\n2,200,900\n4,200,800\n").axis, None);
+    assert_eq!(
+        table("branch,timeout,median\n2,100,767\n4,100,602\n2,200,900\n4,200,800\n").axis,
+        None
+    );
 }
 
 #[test]
@@ -161,10 +232,22 @@ fn impossible_readings_are_refused_with_their_line() {
             "timeout   msgs/op   median\n200                 650\n100       20        450\n",
             "line 2 lacks a cell",
         ),
-        ("timeout;msgs/op;max\n100;20.1;800\n200;12.4;1.200\n", "line 3, column \"max\": \"1.200\" may be"),
-        ("Metric|100ms|200ms\nmedian|450|650\nmax|800|600\n", "line 3: the max, 600 ms, is below"),
-        ("Metric|100ms|200ms\nmedian|450\nmax|800|900\n", "line 2 lacks a cell"),
-        ("Metric|100|200\nmedian|450|650\nmax|800|900\n", "no parameter with several numbers"),
+        (
+            "timeout;msgs/op;max\n100;20.1;800\n200;12.4;1.200\n",
+            "line 3, column \"max\": \"1.200\" may be",
+        ),
+        (
+            "Metric|100ms|200ms\nmedian|450|650\nmax|800|600\n",
+            "line 3: the max, 600 ms, is below",
+        ),
+        (
+            "Metric|100ms|200ms\nmedian|450\nmax|800|900\n",
+            "line 2 lacks a cell",
+        ),
+        (
+            "Metric|100|200\nmedian|450|650\nmax|800|900\n",
+            "no parameter with several numbers",
+        ),
     ] {
         assert!(error(text).contains(said), "{text}: {}", error(text));
     }
@@ -186,14 +269,21 @@ fn only_a_row_that_is_known_to_be_good_passes() {
     for (heading, good, bad) in cases {
         let text = format!("timeout,msgs/op,{heading}\n100,12,{good}\n800,3,{bad}\n");
         let records = super::parse(&text, "table.csv".as_ref()).unwrap().records;
-        assert_eq!([records[0].is_ok(), records[1].is_ok()], [true, false], "{text}");
+        assert_eq!(
+            [records[0].is_ok(), records[1].is_ok()],
+            [true, false],
+            "{text}"
+        );
         assert!(!records[0].has_unknown_verdict(), "{text}");
     }
 }
 
 #[test]
 fn a_row_with_an_unknown_verdict_has_its_figures_but_meets_no_limit() {
-    let limits = crate::spec::Limits { msgs_per_op: Some(20.0), ..Default::default() };
+    let limits = crate::spec::Limits {
+        msgs_per_op: Some(20.0),
+        ..Default::default()
+    };
     let cases = [
         ("status", "ok", "done"),
         ("status", "ok", "completed"),
@@ -207,9 +297,25 @@ fn a_row_with_an_unknown_verdict_has_its_figures_but_meets_no_limit() {
     for (heading, good, unknown) in cases {
         let text = format!("timeout,msgs/op,{heading}\n100,12,{good}\n800,3,{unknown}\n");
         let table = super::parse(&text, "table.csv".as_ref()).unwrap();
-        let [passed, doubted] = &table.records[..] else { panic!("{text}") };
-        assert!(doubted.is_ok() && doubted.msgs_per_op() == Some(3.0), "{text}");
-        assert!(limits.are_met_by(passed) && !limits.are_met_by(doubted), "{text}");
-        assert!(table.notes.last().unwrap().contains("never recommended: 1 row"), "{:?}", table.notes);
+        let [passed, doubted] = &table.records[..] else {
+            panic!("{text}")
+        };
+        assert!(
+            doubted.is_ok() && doubted.msgs_per_op() == Some(3.0),
+            "{text}"
+        );
+        assert!(
+            limits.are_met_by(passed) && !limits.are_met_by(doubted),
+            "{text}"
+        );
+        assert!(
+            table
+                .notes
+                .last()
+                .unwrap()
+                .contains("never recommended: 1 row"),
+            "{:?}",
+            table.notes
+        );
     }
 }

@@ -52,18 +52,29 @@ pub(super) fn correctness(role: Role, cell: &str) -> Correctness {
 fn of_verdict(cell: &str) -> Correctness {
     const FAILURE: &str = "false no 0 unknown loses errors incorrect wrong bad broken falsch nein";
     if let Some((correct, runs)) = fraction(cell) {
-        return if correct == runs && runs > 0 { Correctness::NoObjection } else { Correctness::Failed };
+        return if correct == runs && runs > 0 {
+            Correctness::NoObjection
+        } else {
+            Correctness::Failed
+        };
     }
     let words = Heading::new(cell);
     let name = words.name();
     let is_negated = words.has("not") && words.has(SUCCESS);
     let is_crossed = cell.contains(['❌', '✗', '✘', '✖']);
-    if is_failure(cell) || words.has(FAILURE) || is_negated || is_crossed || ["n", "f"].contains(&&*name) {
+    if is_failure(cell)
+        || words.has(FAILURE)
+        || is_negated
+        || is_crossed
+        || ["n", "f"].contains(&&*name)
+    {
         return Correctness::Failed;
     }
     let is_ticked = name.is_empty() && cell.contains(['✅', '✓', '✔']);
     // Several words may agree, as in Maelstrom's `:valid? true`.
-    let is_success = name.split('_').all(|word| SUCCESS.split(' ').any(|known| known == word));
+    let is_success = name
+        .split('_')
+        .all(|word| SUCCESS.split(' ').any(|known| known == word));
     if is_ticked || is_success || cell.contains("looks good") {
         Correctness::NoObjection
     } else {
@@ -93,14 +104,32 @@ fn of_losses(cell: &str) -> Correctness {
 }
 
 /// Returns for each of `rows` its value in each of `columns`. Adds to `problems` what cannot be trusted.
-pub(super) fn read(columns: &[Column], rows: &[Row], problems: &mut Vec<String>) -> Vec<Vec<Option<Value>>> {
-    let cells = rows.iter().flat_map(|row| columns.iter().map(|column| row.cell(column.index)));
+pub(super) fn read(
+    columns: &[Column],
+    rows: &[Row],
+    problems: &mut Vec<String>,
+) -> Vec<Vec<Option<Value>>> {
+    let cells = rows
+        .iter()
+        .flat_map(|row| columns.iter().map(|column| row.cell(column.index)));
     let mark = shared_mark(cells.filter_map(Quantity::parse));
-    let by_column: Vec<_> = columns.iter().map(|column| of_column(column, rows, mark, problems)).collect();
-    let row = |index: usize| by_column.iter().map(|values| values[index].clone()).collect::<Vec<_>>();
+    let by_column: Vec<_> = columns
+        .iter()
+        .map(|column| of_column(column, rows, mark, problems))
+        .collect();
+    let row = |index: usize| {
+        by_column
+            .iter()
+            .map(|values| values[index].clone())
+            .collect::<Vec<_>>()
+    };
     let values: Vec<_> = (0..rows.len()).map(row).collect();
     if problems.is_empty() {
-        problems.extend(rows.iter().zip(&values).filter_map(|(row, values)| disorder(columns, row, values)));
+        problems.extend(
+            rows.iter()
+                .zip(&values)
+                .filter_map(|(row, values)| disorder(columns, row, values)),
+        );
     }
     values
 }
@@ -108,7 +137,9 @@ pub(super) fn read(columns: &[Column], rows: &[Row], problems: &mut Vec<String>)
 /// Returns the decimal mark of the numbers that show one, if they agree.
 fn shared_mark(numbers: impl Iterator<Item = Quantity>) -> Option<char> {
     let mut marks = numbers.filter_map(|number| number.decimal_mark());
-    marks.next().filter(|first| marks.all(|mark| mark == *first))
+    marks
+        .next()
+        .filter(|first| marks.all(|mark| mark == *first))
 }
 
 fn of_column(
@@ -117,10 +148,18 @@ fn of_column(
     table_mark: Option<char>,
     problems: &mut Vec<String>,
 ) -> Vec<Option<Value>> {
-    let Column { index, heading: Heading { text: title, unit, .. }, role } = column;
+    let Column {
+        index,
+        heading: Heading {
+            text: title, unit, ..
+        },
+        role,
+    } = column;
     let cells = || rows.iter().map(|row| row.cell(*index));
     if role.is_outcome() || *role == Role::Other && !column.is_numeric(rows) {
-        return cells().map(|cell| (!cell.is_empty()).then(|| Value::word(cell))).collect();
+        return cells()
+            .map(|cell| (!cell.is_empty()).then(|| Value::word(cell)))
+            .collect();
     }
     let quantities: Vec<Option<Quantity>> = cells().map(Quantity::parse).collect();
     let all = || quantities.iter().flatten();
@@ -129,14 +168,18 @@ fn of_column(
         role => matches!(role, Role::BatchTimeout | Role::Latency(_)),
     };
     let plain = all().filter(|one| one.ambiguous_mark().is_none());
-    let has_hundreds =
-        plain.filter_map(|one| one.value(one.decimal_mark().unwrap_or('.'))).any(|one| one >= 100.0);
+    let has_hundreds = plain
+        .filter_map(|one| one.value(one.decimal_mark().unwrap_or('.')))
+        .any(|one| one >= 100.0);
     let own_mark = shared_mark(all().cloned());
     let (mut values, mut bare) = (Vec::new(), Vec::new());
     for (row, quantity) in rows.iter().zip(&quantities) {
         let cell = row.cell(*index);
         let mut complain = |why: &str| {
-            problems.push(format!("line {}, column {title:?}: {cell:?} {why}", row.line_of(*index)));
+            problems.push(format!(
+                "line {}, column {title:?}: {cell:?} {why}",
+                row.line_of(*index)
+            ));
         };
         let Some(quantity) = quantity else {
             if !is_missing(cell) && !is_failure(cell) {
@@ -156,7 +199,9 @@ fn of_column(
             (Some(mark @ ','), None) if table_mark.is_none() => other_mark(mark),
             (Some(mark), None) => {
                 if has_hundreds && quantity.value(mark) < Some(100.0) {
-                    complain("may be a fraction or thousands; write it without a thousands separator");
+                    complain(
+                        "may be a fraction or thousands; write it without a thousands separator",
+                    );
                 }
                 mark
             }
@@ -165,9 +210,16 @@ fn of_column(
         bare.extend(unit.is_none().then_some(number));
         let time = Duration::from_micros((number * unit.unwrap_or(1.0) * 1e3).round() as u64);
         if is_time && *role != Role::Other && time >= MAX_PLAUSIBLE && quantity.unit.is_none() {
-            complain(&format!("would be {} s; write its unit into the cell", time.as_secs()));
+            complain(&format!(
+                "would be {} s; write its unit into the cell",
+                time.as_secs()
+            ));
         }
-        values.push(Some(if is_time { Value::Duration(time) } else { Value::number(number) }));
+        values.push(Some(if is_time {
+            Value::Duration(time)
+        } else {
+            Value::number(number)
+        }));
     }
     let is_fractional = bare.iter().any(|number| number.fract() != 0.0);
     let has_seconds = all().any(|one| one.unit > Some(1.0));
@@ -186,7 +238,9 @@ fn of_column(
 /// Describes a quantile of `row` that is below a lower one, which a wrong unit or a misplaced cell can cause.
 fn disorder(columns: &[Column], row: &Row, values: &[Option<Value>]) -> Option<String> {
     let latency = |quantile: Quantile| {
-        let at = columns.iter().position(|column| column.role == Role::Latency(quantile))?;
+        let at = columns
+            .iter()
+            .position(|column| column.role == Role::Latency(quantile))?;
         Some((
             quantile.label(),
             milliseconds(values[at].as_ref()?.as_duration()?),

@@ -7,22 +7,40 @@ fn resolve(text: &str) -> anyhow::Result<SweepSpec> {
 #[test]
 fn missing_keys_have_their_defaults() {
     let spec = resolve("").unwrap();
-    assert_eq!((spec.engine, spec.seed, spec.grid.repetitions), (EngineKind::Simulated, 7, 3));
+    assert_eq!(
+        (spec.engine, spec.seed, spec.grid.repetitions),
+        (EngineKind::Simulated, 7, 3)
+    );
     assert_eq!(spec.runs().unwrap().len(), 18);
 }
 
 #[test]
 fn names_mean_the_same_in_any_case() {
     let typed = "engine = 'SIMULATED'\n[parameters]\nstrategy = ['Hub', 'hub']\ntopology = 'Line'";
-    assert_eq!(resolve(typed).unwrap(), resolve(&typed.to_lowercase()).unwrap());
-    assert_eq!(resolve(typed).unwrap().grid.values(&Parameter::Strategy).len(), 1);
+    assert_eq!(
+        resolve(typed).unwrap(),
+        resolve(&typed.to_lowercase()).unwrap()
+    );
+    assert_eq!(
+        resolve(typed)
+            .unwrap()
+            .grid
+            .values(&Parameter::Strategy)
+            .len(),
+        1
+    );
 }
 
 #[test]
 fn settings_without_effect_are_not_compared() {
     let refused = |text: &str| {
-        let spec = resolve(&format!("engine = 'embedded'\n[node]\nbin = 'x'\n[parameters]\n{text}")).unwrap();
-        spec.refuse_idle_settings().err().map(|error| error.to_string())
+        let spec = resolve(&format!(
+            "engine = 'embedded'\n[node]\nbin = 'x'\n[parameters]\n{text}"
+        ))
+        .unwrap();
+        spec.refuse_idle_settings()
+            .err()
+            .map(|error| error.to_string())
     };
     let keys = refused("key_count = [5, 50]").unwrap();
     assert_eq!(
@@ -30,7 +48,11 @@ fn settings_without_effect_are_not_compared() {
         "--key-count 5,50 makes no difference to these runs; give one value, or one of these workloads: kafka, \
          txn-list-append, txn-rw-register"
     );
-    assert!(refused("nemesis_interval = ['5s', '9s']").unwrap().ends_with("or --nemesis"));
+    assert!(
+        refused("nemesis_interval = ['5s', '9s']")
+            .unwrap()
+            .ends_with("or --nemesis")
+    );
     for right in [
         "key_count = [5, 50]\nworkload = ['broadcast', 'kafka']",
         "nemesis_interval = ['5s', '9s']\nnemesis = 'partition'",
@@ -44,11 +66,18 @@ fn settings_without_effect_are_not_compared() {
 fn a_program_has_batch_timeouts_by_default() {
     let timeouts = |rest: &str| {
         let file: SpecFile = toml::from_str(&format!("[node]\nbin = \"x\"\n{rest}")).unwrap();
-        file.resolve(EngineKind::Embedded, 1).unwrap().grid.values(&Parameter::BatchTimeout).len()
+        file.resolve(EngineKind::Embedded, 1)
+            .unwrap()
+            .grid
+            .values(&Parameter::BatchTimeout)
+            .len()
     };
     assert_eq!(timeouts(""), 6);
     assert_eq!(timeouts("[parameters]\nnode_count = 5"), 6);
-    assert_eq!(timeouts("args = \"{k} {batch_timeout}\"\n[parameters]\nk = 5"), 6);
+    assert_eq!(
+        timeouts("args = \"{k} {batch_timeout}\"\n[parameters]\nk = 5"),
+        6
+    );
     assert_eq!(timeouts("args = \"{k}\"\n[parameters]\nk = 5"), 0);
     assert_eq!(timeouts("[parameters]\nbatch_timeout = \"none\""), 0);
 }
@@ -70,9 +99,15 @@ fn a_file_of_an_older_sweep_without_timeouts_stays_without() {
 
 #[test]
 fn a_seed_changes_only_the_seeds_of_a_file_written_by_hand() {
-    let text =
-        "engine = 'embedded'\nseed = 7\nrepetitions = 3\n[node]\nbin = 'x'\n[parameters]\nnode_count = 3";
-    assert_eq!(SpecFile::from_toml(text).unwrap().resolve(EngineKind::Embedded, 1).unwrap().run_count(), 18);
+    let text = "engine = 'embedded'\nseed = 7\nrepetitions = 3\n[node]\nbin = 'x'\n[parameters]\nnode_count = 3";
+    assert_eq!(
+        SpecFile::from_toml(text)
+            .unwrap()
+            .resolve(EngineKind::Embedded, 1)
+            .unwrap()
+            .run_count(),
+        18
+    );
 }
 
 #[test]
@@ -85,36 +120,64 @@ fn a_written_description_reads_back_as_it_was() {
     let written = SpecFile::from(&spec).to_toml().unwrap();
     assert_eq!(resolve(&written).unwrap(), spec, "{written}");
     // Earlier versions recorded the previous grids of an extended sweep under `extends`.
-    let extended = format!("{written}[[extends]]\nrepetitions = 1\n[extends.parameters]\nrate = 0.5\n");
+    let extended =
+        format!("{written}[[extends]]\nrepetitions = 1\n[extends.parameters]\nrate = 0.5\n");
     assert_eq!(resolve(&extended).unwrap(), spec);
 }
 
 #[test]
 fn errors_name_the_mistake() {
     for (text, problem) in [
-        ("engine = \"jepsen\"", "choose one of maelstrom, embedded, simulated"),
+        (
+            "engine = \"jepsen\"",
+            "choose one of maelstrom, embedded, simulated",
+        ),
         ("sed = 5", "unknown field `sed`"),
-        ("[parameters]\nnodes = 5", "nothing uses the parameter nodes: write {nodes} in --node-args"),
-        ("[parameters]\nbatch_timeouts = 5", "did you mean batch_timeout?"),
+        (
+            "[parameters]\nnodes = 5",
+            "nothing uses the parameter nodes: write {nodes} in --node-args",
+        ),
+        (
+            "[parameters]\nbatch_timeouts = 5",
+            "did you mean batch_timeout?",
+        ),
         (
             "[node]\nbin = \"x\"\nargs = \"{k} {timeout}\"\n[parameters]\nk = 1",
             "with --batch-timeout {batch_timeout_ms}, {batch_timeout_s}",
         ),
-        ("[parameters]\nbatch_timeout = \"none\"", "always has a batch timeout"),
-        ("[parameters]\nnode-count = 5", "\"node-count\" is not a name for a parameter"),
+        (
+            "[parameters]\nbatch_timeout = \"none\"",
+            "always has a batch timeout",
+        ),
+        (
+            "[parameters]\nnode-count = 5",
+            "\"node-count\" is not a name for a parameter",
+        ),
         (
             "[node]\nbin = \"x\"\nargs = \"{x}\"",
             "{x} is not a placeholder; there are {batch_timeout_ms} (as in 50)",
         ),
-        ("[parameters]\nnode_count = 0", "the parameter node_count: \"0\" is not a valid node-count"),
+        (
+            "[parameters]\nnode_count = 0",
+            "the parameter node_count: \"0\" is not a valid node-count",
+        ),
         (
             "[node]\nbin = \"x\"\nargs = \"{p}\"\n[parameters]\np = [\"1,2\", \"3\"]",
             "the parameter p: \"\\\"1\" has an unmatched quote; a comma always ends a value",
         ),
-        ("[parameters]\nbatch_timeout = [\"x\"]", "the parameter batch_timeout: \"x\""),
+        (
+            "[parameters]\nbatch_timeout = [\"x\"]",
+            "the parameter batch_timeout: \"x\"",
+        ),
         ("[node]\nargs = \"{x}\"", "{x} is not a placeholder"),
-        ("[node]\nbin = \"x\"\n[parameters]\nstrategy = \"hub\"", "only the bundled node has strategies"),
-        ("engine = \"maelstrom\"\n[parameters]\nloss = 0.1", "--engine embedded or simulated"),
+        (
+            "[node]\nbin = \"x\"\n[parameters]\nstrategy = \"hub\"",
+            "only the bundled node has strategies",
+        ),
+        (
+            "engine = \"maelstrom\"\n[parameters]\nloss = 0.1",
+            "--engine embedded or simulated",
+        ),
         ("repetitions = 0", "at least 1"),
         ("sample = 0", "sample must be at least 1"),
     ] {
@@ -131,15 +194,19 @@ fn lists_of_timeouts_may_be_in_a_list() {
 
 #[test]
 fn flags_are_laid_over_a_file() {
-    let file: SpecFile =
-        toml::from_str("seed = 9\n[node]\nargs = \"-x\"\n[parameters]\nstrategy = \"tree\"\nrate = 5")
-            .unwrap();
+    let file: SpecFile = toml::from_str(
+        "seed = 9\n[node]\nargs = \"-x\"\n[parameters]\nstrategy = \"tree\"\nrate = 5",
+    )
+    .unwrap();
     let over: SpecFile = toml::from_str("repetitions = 5\n[parameters]\nrate = 10").unwrap();
     let both = file.clone().overlaid(over);
     assert_eq!((both.seed, both.repetitions), (Some(9), Some(5)));
     assert_eq!(both.parameters["rate"], ValueList("10".to_owned()));
     let other: SpecFile = toml::from_str("[node]\nbin = \"y\"").unwrap();
-    let spec = file.overlaid(other).resolve(EngineKind::Embedded, 1).unwrap();
+    let spec = file
+        .overlaid(other)
+        .resolve(EngineKind::Embedded, 1)
+        .unwrap();
     assert!(spec.args.is_empty() && spec.grid.values(&Parameter::Strategy).is_empty());
 }
 
@@ -147,7 +214,11 @@ fn flags_are_laid_over_a_file() {
 fn grids_keep_the_order_of_their_runs() {
     let runs = |description: &str| -> Vec<String> {
         let file: SpecFile = toml::from_str(description).unwrap();
-        let runs = file.resolve(EngineKind::Embedded, 40).unwrap().runs().unwrap();
+        let runs = file
+            .resolve(EngineKind::Embedded, 40)
+            .unwrap()
+            .runs()
+            .unwrap();
         let names = crate::spec::Names::among(&runs);
         runs.iter().map(|run| names.directory(run)).collect()
     };
@@ -204,13 +275,31 @@ fn grids_keep_the_order_of_their_runs() {
 
 #[test]
 fn limits_next_to_a_challenge_are_not_dropped() {
-    let error = resolve("[[limits]]\nchallenge = '3e'\nmax_ms = 300").unwrap_err().to_string();
-    assert!(error.contains("line 1") && error.contains("below another [[limits]]"), "{error}");
-    assert_eq!(resolve("[[limits]]\nchallenge = '3e'\n[[limits]]\nmax_ms = 300").unwrap().limits.len(), 2);
+    let error = resolve("[[limits]]\nchallenge = '3e'\nmax_ms = 300")
+        .unwrap_err()
+        .to_string();
+    assert!(
+        error.contains("line 1") && error.contains("below another [[limits]]"),
+        "{error}"
+    );
+    assert_eq!(
+        resolve("[[limits]]\nchallenge = '3e'\n[[limits]]\nmax_ms = 300")
+            .unwrap()
+            .limits
+            .len(),
+        2
+    );
 }
 
 #[test]
 fn true_and_false_are_words() {
-    let with = |list| resolve(&format!("[node]\nbin = 'n'\nargs = '{{acks}}'\n[parameters]\nacks = {list}"));
-    assert_eq!(with("[true, false]").unwrap(), with("'true,false'").unwrap());
+    let with = |list| {
+        resolve(&format!(
+            "[node]\nbin = 'n'\nargs = '{{acks}}'\n[parameters]\nacks = {list}"
+        ))
+    };
+    assert_eq!(
+        with("[true, false]").unwrap(),
+        with("'true,false'").unwrap()
+    );
 }

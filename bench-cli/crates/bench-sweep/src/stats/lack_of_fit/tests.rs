@@ -24,11 +24,17 @@ pub(crate) const SWEEP: [(f64, f64); 18] = [
 
 /// Returns `SWEEP` with its last timeout moved off the line.
 fn bent() -> Vec<(f64, f64)> {
-    SWEEP.into_iter().map(|(x, y)| if x == 800.0 { (x, y + 300.0) } else { (x, y) }).collect()
+    SWEEP
+        .into_iter()
+        .map(|(x, y)| if x == 800.0 { (x, y + 300.0) } else { (x, y) })
+        .collect()
 }
 
 fn close(actual: f64, expected: f64, digits: f64) {
-    assert!(((actual - expected) / expected).abs() < digits, "{actual} is not {expected}");
+    assert!(
+        ((actual - expected) / expected).abs() < digits,
+        "{actual} is not {expected}"
+    );
 }
 
 /// R: `anova(lm(y ~ x), lm(y ~ factor(x)))`
@@ -48,9 +54,15 @@ fn the_test_matches_r() {
 
 #[test]
 fn a_bend_ends_the_range_in_which_the_line_fits() {
-    assert_eq!(longest_fit(&SWEEP), Some((50.0..=800.0, Line::fit(&SWEEP).unwrap())));
+    assert_eq!(
+        longest_fit(&SWEEP),
+        Some((50.0..=800.0, Line::fit(&SWEEP).unwrap()))
+    );
     let (range, line) = longest_fit(&bent()).unwrap();
-    assert_eq!((range, line), (50.0..=600.0, Line::fit(&SWEEP[..15]).unwrap()));
+    assert_eq!(
+        (range, line),
+        (50.0..=600.0, Line::fit(&SWEEP[..15]).unwrap())
+    );
 }
 
 #[test]
@@ -75,9 +87,12 @@ fn without_repetitions_there_is_no_test() {
 
 /// Tests the line through three runs at each of x = 1 to 6, which lie `bend` above or below y = 100 x.
 fn judged(bend: f64, noise: f64) -> (Line, LackOfFit) {
-    let means = (1..=6).zip([1.0, 0.0, -1.0, -1.0, 0.0, 1.0]).map(|(x, side)| (f64::from(x), side * bend));
-    let points: Vec<(f64, f64)> =
-        means.flat_map(|(x, off)| [-noise, 0.0, noise].map(|noise| (x, 100.0 * x + off + noise))).collect();
+    let means = (1..=6)
+        .zip([1.0, 0.0, -1.0, -1.0, 0.0, 1.0])
+        .map(|(x, side)| (f64::from(x), side * bend));
+    let points: Vec<(f64, f64)> = means
+        .flat_map(|(x, off)| [-noise, 0.0, noise].map(|noise| (x, 100.0 * x + off + noise)))
+        .collect();
     let line = Line::fit(&points).unwrap();
     (line, LackOfFit::test(&points, &line).unwrap())
 }
@@ -101,7 +116,14 @@ fn a_large_bend_is_not_excused_by_noise_but_noise_alone_is_no_bend() {
 
 #[test]
 fn the_range_begins_after_a_knee() {
-    let means = [(50, 187), (100, 208), (150, 212), (300, 413), (500, 711), (800, 1155)];
+    let means = [
+        (50, 187),
+        (100, 208),
+        (150, 212),
+        (300, 413),
+        (500, 711),
+        (800, 1155),
+    ];
     let points: Vec<(f64, f64)> = means
         .into_iter()
         .flat_map(|(x, y)| [y - 12, y, y + 12].map(|y| (f64::from(x), f64::from(y))))

@@ -27,7 +27,12 @@ pub(super) fn operations(
     for (key, group) in planned.chunks(per_key).enumerate() {
         let mut add = |at, client, function, value| {
             let value = Value::Vector(vec![Value::Int(key as i64), value]).into();
-            operations.push(PlannedOperation { at, client, function, value });
+            operations.push(PlannedOperation {
+                at,
+                client,
+                function,
+                value,
+            });
         };
         let mut written: Vec<Value> = Vec::new();
         for (index, operation) in group.iter().enumerate() {
@@ -48,10 +53,20 @@ pub(super) fn operations(
         if rng.chance(0.4) {
             let last = group[group.len() - 1].at;
             let wait = rng.below(end.saturating_sub(last).as_millis() as u64 + 1);
-            add(last + Duration::from_millis(wait), rng.index(clients), Function::Read, Value::Nil);
+            add(
+                last + Duration::from_millis(wait),
+                rng.index(clients),
+                Function::Read,
+                Value::Nil,
+            );
         }
         for node in 0..if known.has_refuser { scale.nodes } else { 1 } {
-            add(end + 2 * scale.pace, (key + node) % clients, Function::Read, Value::Nil);
+            add(
+                end + 2 * scale.pace,
+                (key + node) % clients,
+                Function::Read,
+                Value::Nil,
+            );
         }
     }
     operations

@@ -50,11 +50,17 @@ impl Design {
         };
         let (latency, requests, rules): (u64, &[f64], &[usize]) = match self {
             // A quick network leaves many round trips between two elections.
-            Design::Leader => (pace.as_millis() as u64 / choose(rng, &[40, 100]), &[4.0, 8.0], &[2, 3, 3]),
+            Design::Leader => (
+                pace.as_millis() as u64 / choose(rng, &[40, 100]),
+                &[4.0, 8.0],
+                &[2, 3, 3],
+            ),
             // Without a leader, it is the requests that compete, so they must overlap.
-            Design::Quorum => {
-                ((pace.as_millis() as u64 / choose(rng, &[4, 10])).min(MAX_LATENCY_MS), &[1.5, 3.0], &[1, 2])
-            }
+            Design::Quorum => (
+                (pace.as_millis() as u64 / choose(rng, &[4, 10])).min(MAX_LATENCY_MS),
+                &[1.5, 3.0],
+                &[1, 2],
+            ),
             Design::Other => (choose(rng, &[0, 2, 10]), &[3.0, 6.0, 12.0], &[1, 2, 3]),
         };
         // Random latencies would make each deletion change the next election, and so keep a plan from shrinking.
@@ -63,7 +69,15 @@ impl Design {
         } else {
             LatencyDistribution::Exponential
         };
-        let latency = Latency { mean: millis(latency), distribution };
-        Shape { pace, latency, requests: choose(rng, requests), rules: choose(rng, rules) }
+        let latency = Latency {
+            mean: millis(latency),
+            distribution,
+        };
+        Shape {
+            pace,
+            latency,
+            requests: choose(rng, requests),
+            rules: choose(rng, rules),
+        }
     }
 }

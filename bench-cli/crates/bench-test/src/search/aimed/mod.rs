@@ -32,7 +32,10 @@ use super::tactics::Tactics;
 use super::trial::{choose, choose_weighted, has_keys};
 
 pub(super) fn rule_names() -> impl Iterator<Item = &'static str> {
-    Tactic::ALL.iter().chain([&Tactic::RETRACT, &Tactic::LINGER]).map(|tactic| tactic.name)
+    Tactic::ALL
+        .iter()
+        .chain([&Tactic::RETRACT, &Tactic::LINGER])
+        .map(|tactic| tactic.name)
 }
 
 impl Explorer {
@@ -48,8 +51,16 @@ impl Explorer {
         let (design, allowed) = (self.design(known), search.settings.nemesis.faults);
         let quorums = design == Design::Quorum && allowed.contains(Fault::Partition);
         let quorums = quorums.then(|| tactics.draw("quorums", 0.6)).flatten();
-        let Shape { pace, latency, requests, rules } =
-            if quorums.is_some() { quorums::SHAPE } else { design.draw_shape(known, rng) };
+        let Shape {
+            pace,
+            latency,
+            requests,
+            rules,
+        } = if quorums.is_some() {
+            quorums::SHAPE
+        } else {
+            design.draw_shape(known, rng)
+        };
         let node_count = match () {
             () if search.has_all_nodes => trial.settings.node_count,
             () if rng.chance(0.06) => 5,
@@ -61,7 +72,10 @@ impl Explorer {
             rate: (requests / pace.as_secs_f64()).ceil(),
             time_limit: (pace * choose(rng, &[8, 12, 20])).max(Duration::from_secs(1)),
             latency,
-            nemesis: Nemesis { faults: allowed, ..Nemesis::default() },
+            nemesis: Nemesis {
+                faults: allowed,
+                ..Nemesis::default()
+            },
             message_faults: MessageFaults::default(),
             ..trial.settings
         };
@@ -71,14 +85,24 @@ impl Explorer {
         (trial.settings, trial.output_kill) = (settings, None);
         let mut trial = search.normalise(trial);
         let settings = &mut trial.settings;
-        let scale = Scale::new(settings, known, allowed, pace, Duration::ZERO..settings.time_limit);
+        let scale = Scale::new(
+            settings,
+            known,
+            allowed,
+            pace,
+            Duration::ZERO..settings.time_limit,
+        );
 
         let (mut plan, probes) = match quorums {
-            Some(mut rng) => (quorums::plan(settings.client_count(), scale, &mut rng), None),
+            Some(mut rng) => (
+                quorums::plan(settings.client_count(), scale, &mut rng),
+                None,
+            ),
             None => self.follow_rules(rules, (settings, trial.seed), scale, known, rng, tactics),
         };
         plan.sort();
-        plan.options.extend(plan.kills_nodes().then_some(PlanOption::StableRestarts));
+        plan.options
+            .extend(plan.kills_nodes().then_some(PlanOption::StableRestarts));
         let is_on_messages = |fault: &PlannedFault| {
             fault.action.is_on_message() || matches!(fault.action, FaultAction::Slow { .. })
         };
@@ -90,7 +114,10 @@ impl Explorer {
         {
             *clients += probes::SPARE_CLIENTS;
         }
-        Candidate { probes, ..Candidate::planned(trial, plan) }
+        Candidate {
+            probes,
+            ..Candidate::planned(trial, plan)
+        }
     }
 
     /// Draws a plan with `count` rules, and sometimes the probes for a follow-up run.
@@ -103,22 +130,38 @@ impl Explorer {
         rng: &mut RngStream,
         tactics: &mut Tactics,
     ) -> (Plan, Option<Probes>) {
-        let has_cuts = scale.allowed.contains(Fault::Partition) && known.messages.has_peer_traffic();
-        let probes = tactics.draw("probes", 0.12).map(|mut rng| Probes::draw(known, &mut rng));
+        let has_cuts =
+            scale.allowed.contains(Fault::Partition) && known.messages.has_peer_traffic();
+        let probes = tactics
+            .draw("probes", 0.12)
+            .map(|mut rng| Probes::draw(known, &mut rng));
         let mut faults = match &probes {
             Some(probes) if has_cuts => probes.faults(known, scale, tactics),
             _ => Vec::new(),
         };
         let count = count - usize::from(!faults.is_empty());
         faults.extend((0..count).flat_map(|_| self.draw_faults(known, scale, rng, tactics)));
-        let mut plan =
-            Plan { operations: Plan::generate_nonzero_operations(settings, seed), faults, ..Plan::default() };
+        let mut plan = Plan {
+            operations: Plan::generate_nonzero_operations(settings, seed),
+            faults,
+            ..Plan::default()
+        };
         plan.sort();
         // Nodes that elect a leader carry on without the isolated one, and their timers make the wait expensive.
         let outage = (self.design(known) != Design::Leader)
             .then(|| rule::lengthen_last_outage(&mut plan.faults, tactics));
-        let scale = Scale { length: scale.length + outage.flatten().unwrap_or_default(), ..scale };
-        add_audit(&mut plan, settings, choose(rng, &[2, 3, 6]), scale, known, tactics);
+        let scale = Scale {
+            length: scale.length + outage.flatten().unwrap_or_default(),
+            ..scale
+        };
+        add_audit(
+            &mut plan,
+            settings,
+            choose(rng, &[2, 3, 6]),
+            scale,
+            known,
+            tactics,
+        );
         (plan, probes)
     }
 
@@ -140,7 +183,9 @@ impl Explorer {
         rng: &mut RngStream,
         tactics: &mut Tactics,
     ) {
-        let (Some(first), Some(last)) = (plan.operations.first(), plan.operations.last()) else { return };
+        let (Some(first), Some(last)) = (plan.operations.first(), plan.operations.last()) else {
+            return;
+        };
         let (burst, allowed) = (first.at..last.at, self.search.settings.nemesis.faults);
         let pace = Duration::from_millis((burst.end - burst.start).as_millis() as u64 / 3 + 1);
         let (scale, mut per_key) = (Scale::new(settings, known, allowed, pace, burst), 16);
@@ -150,7 +195,15 @@ impl Explorer {
             plan.faults = Rule::draw(Tactic::RETRACT, known, rng).faults(scale, known, rng);
             per_key = 1;
         } else if rng.chance(0.3) {
-            plan.faults = self.draw_faults(known, Scale { pace: pace.max(MIN_PACE), ..scale }, rng, tactics);
+            plan.faults = self.draw_faults(
+                known,
+                Scale {
+                    pace: pace.max(MIN_PACE),
+                    ..scale
+                },
+                rng,
+                tactics,
+            );
         }
         add_audit(plan, settings, per_key, scale, known, tactics);
     }
@@ -177,8 +230,15 @@ impl Explorer {
 
     /// Lists the tactics that the user or the challenge allows and that can have an effect, with their weights.
     fn allowed_tactics(&self, known: &Knowledge) -> Vec<(Tactic, u64)> {
-        let Settings { nemesis, message_faults, .. } = &self.search.settings;
-        let (has_peers, has_services) = (known.messages.has_peer_traffic(), known.messages.has_services());
+        let Settings {
+            nemesis,
+            message_faults,
+            ..
+        } = &self.search.settings;
+        let (has_peers, has_services) = (
+            known.messages.has_peer_traffic(),
+            known.messages.has_services(),
+        );
         let has_cuts = has_peers && nemesis.faults.contains(Fault::Partition);
         let is_allowed = |effect: Effect| match effect {
             Effect::Restart => nemesis.faults.contains(Fault::Kill),
@@ -195,7 +255,10 @@ impl Explorer {
         let allowed = Tactic::ALL
             .iter()
             .filter(|tactic| is_allowed(tactic.effect) && !self.without.contains(&tactic.name));
-        allowed.map(|tactic| (*tactic, tactic.weights[column])).filter(|(_, weight)| *weight > 0).collect()
+        allowed
+            .map(|tactic| (*tactic, tactic.weights[column]))
+            .filter(|(_, weight)| *weight > 0)
+            .collect()
     }
 }
 
@@ -211,7 +274,12 @@ fn add_audit(
     if settings.workload == WorkloadKind::LinKv
         && let Some(rng) = &mut tactics.draw("audit", 1.0)
     {
-        plan.operations =
-            audit::operations(&plan.operations, (settings.client_count(), per_key), scale, known, rng);
+        plan.operations = audit::operations(
+            &plan.operations,
+            (settings.client_count(), per_key),
+            scale,
+            known,
+            rng,
+        );
     }
 }

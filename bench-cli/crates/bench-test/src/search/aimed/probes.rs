@@ -39,28 +39,46 @@ pub(in crate::search) struct Probes {
 impl Probes {
     pub(super) fn draw(known: &Knowledge, rng: &mut RngStream) -> Probes {
         let mut events = known.messages.rarest_promises(choose(rng, &[2, 3, 3]));
-        let other = known.messages.draw_event(Wanted::Promise(Direction::Receives), rng);
+        let other = known
+            .messages
+            .draw_event(Wanted::Promise(Direction::Receives), rng);
         events.extend(other.filter(|event| event.has_peer && !events.contains(event)));
-        Probes { events, lag: REACTION * choose(rng, &[1, 3, 3, 6]) / 2 }
+        Probes {
+            events,
+            lag: REACTION * choose(rng, &[1, 3, 3, 6]) / 2,
+        }
     }
 
     /// Returns faults of the network that make changes of role frequent, and keep a node in the middle of one.
-    pub(super) fn faults(&self, known: &Knowledge, scale: Scale, tactics: &mut Tactics) -> Vec<PlannedFault> {
+    pub(super) fn faults(
+        &self,
+        known: &Knowledge,
+        scale: Scale,
+        tactics: &mut Tactics,
+    ) -> Vec<PlannedFault> {
         let mut faults = Vec::new();
         if let Some(rng) = &mut tactics.draw(Tactic::VANISH.name, 0.7) {
             faults.extend(Rule::draw(Tactic::VANISH, known, rng).faults(scale, known, rng));
         }
         if let Some(rng) = &mut tactics.draw(Tactic::LINGER.name, 0.7) {
-            let linger =
-                |event: &Event| Rule::at(Tactic::LINGER, vec![event.clone()], rng).faults(scale, known, rng);
+            let linger = |event: &Event| {
+                Rule::at(Tactic::LINGER, vec![event.clone()], rng).faults(scale, known, rng)
+            };
             faults.extend(self.events.iter().flat_map(linger));
         }
         faults
     }
 
     /// Returns `candidate` with a request at each event of its run, unless that had none.
-    pub(in crate::search) fn added_to(&self, candidate: &Candidate, run: &TestResult) -> Option<Candidate> {
-        let (settings, mut plan) = (&candidate.trial.settings, Plan::clone(candidate.plan.as_ref()?));
+    pub(in crate::search) fn added_to(
+        &self,
+        candidate: &Candidate,
+        run: &TestResult,
+    ) -> Option<Candidate> {
+        let (settings, mut plan) = (
+            &candidate.trial.settings,
+            Plan::clone(candidate.plan.as_ref()?),
+        );
         let end = plan.operations.last()?.at;
         let mut moments = self.moments(run);
         moments.retain(|(at, ..)| *at <= end);
@@ -68,24 +86,43 @@ impl Probes {
         let (nodes, clients) = (settings.node_count, settings.client_count());
         let mut added = Vec::new();
         for (turn, (at, node, is_restart)) in moments.into_iter().enumerate() {
-            let of_node: Vec<usize> = (node..clients).step_by(nodes).rev().take(SPARE_CLIENTS).collect();
-            let Some(client) = of_node.get(turn % of_node.len().max(1)).copied() else { continue };
-            let earlier = plan.operations.partition_point(|operation| operation.at < at);
-            let last_of_node =
-                plan.operations[..earlier].iter().rfind(|operation| operation.client % nodes == node);
-            let read = plan.operations.iter().find(|operation| operation.function == Function::Read);
+            let of_node: Vec<usize> = (node..clients)
+                .step_by(nodes)
+                .rev()
+                .take(SPARE_CLIENTS)
+                .collect();
+            let Some(client) = of_node.get(turn % of_node.len().max(1)).copied() else {
+                continue;
+            };
+            let earlier = plan
+                .operations
+                .partition_point(|operation| operation.at < at);
+            let last_of_node = plan.operations[..earlier]
+                .iter()
+                .rfind(|operation| operation.client % nodes == node);
+            let read = plan
+                .operations
+                .iter()
+                .find(|operation| operation.function == Function::Read);
             let request = match (settings.workload, last_of_node, read) {
                 (WorkloadKind::LinKv, Some(last), _) if is_restart && turn % 2 == 1 => {
                     Some((last.function, last.value.clone()))
                 }
-                (WorkloadKind::LinKv, ..) => read_of_last_write(run, at).map(|value| (Function::Read, value)),
+                (WorkloadKind::LinKv, ..) => {
+                    read_of_last_write(run, at).map(|value| (Function::Read, value))
+                }
                 (_, _, Some(read)) => Some((read.function, read.value.clone())),
                 // Other requests may have unique values, so the next one comes early instead.
                 _ => (earlier < plan.operations.len())
                     .then(|| plan.operations.remove(earlier))
                     .map(|next| (next.function, next.value)),
             };
-            added.extend(request.map(|(function, value)| PlannedOperation { at, client, function, value }));
+            added.extend(request.map(|(function, value)| PlannedOperation {
+                at,
+                client,
+                function,
+                value,
+            }));
         }
         if added.is_empty() {
             return None;
@@ -105,10 +142,16 @@ impl Probes {
         let mut moments = Vec::new();
         for event in &self.events {
             let received = run.journal.messages().iter().filter_map(|message| {
-                let (Address::Node(node), Some(at)) = (message.dest, message.delivered) else { return None };
-                event
-                    .matches(&message.body)
-                    .then(|| (Duration::from_micros(at / 1_000) + self.lag, node.index(), false))
+                let (Address::Node(node), Some(at)) = (message.dest, message.delivered) else {
+                    return None;
+                };
+                event.matches(&message.body).then(|| {
+                    (
+                        Duration::from_micros(at / 1_000) + self.lag,
+                        node.index(),
+                        false,
+                    )
+                })
             });
             let received: Vec<_> = received.take(MAX_PER_EVENT + 1).collect();
             if received.len() <= MAX_PER_EVENT {
@@ -116,11 +159,23 @@ impl Probes {
             }
         }
         // A request waits until its node has answered `init`.
-        for kill in timeline::periods(&run.history).iter().filter(|period| period.fault == Fault::Kill) {
-            let killed = run.history.nodes().iter().enumerate().filter(|(_, name)| kill.hits(name));
-            moments.extend(
-                killed.map(|(node, _)| (Duration::from_micros(kill.ended.div_ceil(1_000)), node, true)),
-            );
+        for kill in timeline::periods(&run.history)
+            .iter()
+            .filter(|period| period.fault == Fault::Kill)
+        {
+            let killed = run
+                .history
+                .nodes()
+                .iter()
+                .enumerate()
+                .filter(|(_, name)| kill.hits(name));
+            moments.extend(killed.map(|(node, _)| {
+                (
+                    Duration::from_micros(kill.ended.div_ceil(1_000)),
+                    node,
+                    true,
+                )
+            }));
         }
         moments
     }
@@ -128,9 +183,16 @@ impl Probes {
 
 /// Returns the value of a `lin-kv` read of the key that was last written before `at`, which is the likeliest to be stale.
 fn read_of_last_write(run: &TestResult, at: Duration) -> Option<OpValue> {
-    let earlier = run.history.events().iter().take_while(|event| u128::from(event.time) <= at.as_nanos());
-    let write =
-        earlier.filter(|event| event.kind == OpType::Ok && event.function != Function::Read).last()?;
-    let OpValue::Edn(value) = &write.value else { return None };
+    let earlier = run
+        .history
+        .events()
+        .iter()
+        .take_while(|event| u128::from(event.time) <= at.as_nanos());
+    let write = earlier
+        .filter(|event| event.kind == OpType::Ok && event.function != Function::Read)
+        .last()?;
+    let OpValue::Edn(value) = &write.value else {
+        return None;
+    };
     Some(Value::Vector(vec![value.items()?.first()?.clone(), Value::Nil]).into())
 }

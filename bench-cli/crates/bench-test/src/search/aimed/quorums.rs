@@ -19,7 +19,10 @@ use super::scale::Scale;
 /// A new key starts every `pace`, which equals the client timeout, so all clients are free by then.
 pub(super) const SHAPE: Shape = Shape {
     pace: Duration::from_secs(1),
-    latency: Latency { mean: Duration::from_millis(20), distribution: LatencyDistribution::Constant },
+    latency: Latency {
+        mean: Duration::from_millis(20),
+        distribution: LatencyDistribution::Constant,
+    },
     requests: 5.0,
     rules: 0,
 };
@@ -29,8 +32,11 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
     let round = scale.round_trip;
     let has_restarts = scale.allowed.contains(Fault::Kill) && rng.chance(0.4);
     // A broken promise needs requests that overlap. A late message needs earlier requests that have succeeded.
-    let (max_gap, max_keys) =
-        if has_restarts { (round, scale.max_restarts / 2) } else { (7 * round, u32::MAX) };
+    let (max_gap, max_keys) = if has_restarts {
+        (round, scale.max_restarts / 2)
+    } else {
+        (7 * round, u32::MAX)
+    };
     let (mut plan, mut proposer) = (Plan::default(), NodeId(0));
     for key in 0..(scale.length.div_duration_f64(scale.pace) as u32).min(max_keys) {
         // The voter is in all quorums, and restarts once it has answered a request that overlaps an earlier one.
@@ -43,17 +49,31 @@ pub(super) fn plan(clients: usize, scale: Scale, rng: &mut RngStream) -> Plan {
                 _ => up_to(max_gap, rng),
             };
             let mut others = scale.shuffled_nodes(rng).into_iter();
-            proposer = others.find(|node| *node != proposer && Some(*node) != voter).unwrap_or(proposer);
+            proposer = others
+                .find(|node| *node != proposer && Some(*node) != voter)
+                .unwrap_or(proposer);
             let client = (proposer.index() + scale.nodes * (turn as usize / 2)) % clients;
             let (function, value) = request(turn, &mut written, rng);
             let value = Value::Vector(vec![Value::Int(key.into()), value]).into();
-            plan.operations.push(PlannedOperation { at, client, function, value });
+            plan.operations.push(PlannedOperation {
+                at,
+                client,
+                function,
+                value,
+            });
             for number in (0..3).filter(|_| (1..4).contains(&turn)) {
-                plan.faults.extend(bare_quorum(proposer, voter, at + round * number, scale, rng));
+                plan.faults.extend(bare_quorum(
+                    proposer,
+                    voter,
+                    at + round * number,
+                    scale,
+                    rng,
+                ));
             }
             if let (Some(voter), 2 | 3) = (voter, turn) {
                 let kill = FaultAction::kill(Target::Node(voter), quick_restart(rng));
-                plan.faults.push(PlannedFault::new(Trigger::At(at + round * 3 / 5), kill));
+                plan.faults
+                    .push(PlannedFault::new(Trigger::At(at + round * 3 / 5), kill));
             }
         }
     }
@@ -66,7 +86,10 @@ fn request(turn: i64, written: &mut Vec<Value>, rng: &mut RngStream) -> (Functio
     if turn == 4 || turn > 0 && rng.chance(0.2) {
         return (Function::Read, Value::Nil);
     }
-    let old = written.iter().nth_back(rng.index(written.len().clamp(1, 2))).cloned();
+    let old = written
+        .iter()
+        .nth_back(rng.index(written.len().clamp(1, 2)))
+        .cloned();
     written.push(Value::Int(turn));
     match old.filter(|_| rng.chance(0.8)) {
         Some(old) => (Function::Cas, Value::Vector(vec![old, Value::Int(turn)])),
@@ -83,15 +106,30 @@ fn bare_quorum(
     rng: &mut RngStream,
 ) -> Vec<PlannedFault> {
     let (src, duration) = (Target::Node(proposer), scale.round_trip);
-    let peers =
-        scale.shuffled_nodes(rng).into_iter().filter(|node| *node != proposer && Some(*node) != voter);
+    let peers = scale
+        .shuffled_nodes(rng)
+        .into_iter()
+        .filter(|node| *node != proposer && Some(*node) != voter);
     let hinder = |dest| {
         let action = match rng.chance(0.4) {
-            true => FaultAction::Cut { src, dest, duration },
-            false => FaultAction::Slow { src, dest, delay: up_to(16 * duration, rng), duration },
+            true => FaultAction::Cut {
+                src,
+                dest,
+                duration,
+            },
+            false => FaultAction::Slow {
+                src,
+                dest,
+                delay: up_to(16 * duration, rng),
+                duration,
+            },
         };
         // `round_trip` overestimates a round, so the fault starts early.
         PlannedFault::new(Trigger::At(start - duration / 4), action)
     };
-    peers.take((scale.nodes - 1) / 2).map(Target::Node).map(hinder).collect()
+    peers
+        .take((scale.nodes - 1) / 2)
+        .map(Target::Node)
+        .map(hinder)
+        .collect()
 }

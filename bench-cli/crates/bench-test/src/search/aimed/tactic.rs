@@ -39,7 +39,10 @@ pub(super) enum Effect {
 impl Effect {
     /// Returns whether the effect is on the triggering message.
     pub(super) fn is_on_message(self) -> bool {
-        matches!(self, Effect::Delay | Effect::Straggle | Effect::Stale | Effect::Timeout | Effect::Duplicate)
+        matches!(
+            self,
+            Effect::Delay | Effect::Straggle | Effect::Stale | Effect::Timeout | Effect::Duplicate
+        )
     }
 }
 
@@ -69,32 +72,89 @@ const RECEIVES_PROMISE: Aim = Aim::At(Wanted::Promise(Direction::Receives));
 
 impl Tactic {
     /// Restarts the voter of [`Tactic::RIVALS`] right after a promise, which it forgets unless it has persisted it.
-    pub(super) const AMNESIA: Tactic = Tactic::new("amnesia", [0; 3], SENDS_PROMISE, Effect::Restart, DENSE);
+    pub(super) const AMNESIA: Tactic =
+        Tactic::new("amnesia", [0; 3], SENDS_PROMISE, Effect::Restart, DENSE);
     /// Two nodes compete for a quorum, and only the nodes between them keep both from winning.
-    pub(super) const RIVALS: Tactic = Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);
+    pub(super) const RIVALS: Tactic =
+        Tactic::new("rivals", [4, 6, 0], Aim::Window, Effect::Bridge, SPARSE);
     /// A node is cut off as it acknowledges a write, so its successor may not know that the write is committed.
-    pub(super) const VANISH: Tactic =
-        Tactic::new("vanish", [2, 1, 2], Aim::At(Wanted::Acknowledgement), Effect::Isolate, REGULAR)
-            .lagging(SHORT_LAGS);
+    pub(super) const VANISH: Tactic = Tactic::new(
+        "vanish",
+        [2, 1, 2],
+        Aim::At(Wanted::Acknowledgement),
+        Effect::Isolate,
+        REGULAR,
+    )
+    .lagging(SHORT_LAGS);
     /// Only for runs with stalls: a node acknowledges a write that a race has kept from its disk.
-    pub(super) const RETRACT: Tactic =
-        Tactic::new("retract", [0; 3], Aim::At(Wanted::Acknowledgement), Effect::Restart, DENSE);
+    pub(super) const RETRACT: Tactic = Tactic::new(
+        "retract",
+        [0; 3],
+        Aim::At(Wanted::Acknowledgement),
+        Effect::Restart,
+        DENSE,
+    );
     /// Only for the events of [`Probes`](super::Probes).
-    pub(super) const LINGER: Tactic = Tactic::new("linger", [0; 3], RECEIVES_PROMISE, Effect::Linger, DENSE);
+    pub(super) const LINGER: Tactic =
+        Tactic::new("linger", [0; 3], RECEIVES_PROMISE, Effect::Linger, DENSE);
 
     pub(super) const ALL: &[Tactic] = &[
         // Each new leader is deposed with entries that it has not replicated, or not committed.
-        Tactic::new("depose", [3, 1, 1], RECEIVES_PROMISE, Effect::Isolate, DENSE).lagging(&[1, 3, 6]),
+        Tactic::new(
+            "depose",
+            [3, 1, 1],
+            RECEIVES_PROMISE,
+            Effect::Isolate,
+            DENSE,
+        )
+        .lagging(&[1, 3, 6]),
         Tactic::VANISH,
         Tactic::RIVALS,
-        Tactic::new("straggle", [3, 1, 1], Aim::At(Wanted::Request), Effect::Straggle, REGULAR),
+        Tactic::new(
+            "straggle",
+            [3, 1, 1],
+            Aim::At(Wanted::Request),
+            Effect::Straggle,
+            REGULAR,
+        ),
         Tactic::new("stale", [3, 1, 1], RECEIVES_PROMISE, Effect::Stale, SPARSE),
-        Tactic::new("delay", [1, 4, 2], Aim::At(Wanted::BetweenServers), Effect::Delay, DENSE),
-        Tactic::new("timeout", [6; 3], Aim::At(Wanted::WithService), Effect::Timeout, REGULAR),
-        Tactic::new("duplicate", [2; 3], Aim::At(Wanted::BetweenNodes), Effect::Duplicate, DENSE),
-        Tactic::new("crash-point", [1, 1, 6], Aim::Outputs, Effect::Restart, SPARSE),
-        Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE).lagging(SHORT_LAGS),
-        Tactic::new("clock", [4; 3], Aim::At(Wanted::Any), Effect::Clock, REGULAR),
+        Tactic::new(
+            "delay",
+            [1, 4, 2],
+            Aim::At(Wanted::BetweenServers),
+            Effect::Delay,
+            DENSE,
+        ),
+        Tactic::new(
+            "timeout",
+            [6; 3],
+            Aim::At(Wanted::WithService),
+            Effect::Timeout,
+            REGULAR,
+        ),
+        Tactic::new(
+            "duplicate",
+            [2; 3],
+            Aim::At(Wanted::BetweenNodes),
+            Effect::Duplicate,
+            DENSE,
+        ),
+        Tactic::new(
+            "crash-point",
+            [1, 1, 6],
+            Aim::Outputs,
+            Effect::Restart,
+            SPARSE,
+        ),
+        Tactic::new("pause", [2; 3], Aim::At(Wanted::Any), Effect::Pause, SPARSE)
+            .lagging(SHORT_LAGS),
+        Tactic::new(
+            "clock",
+            [4; 3],
+            Aim::At(Wanted::Any),
+            Effect::Clock,
+            REGULAR,
+        ),
     ];
 
     const fn new(
@@ -104,7 +164,14 @@ impl Tactic {
         effect: Effect,
         frequencies: [f64; 2],
     ) -> Tactic {
-        Tactic { name, weights, aim, effect, frequencies, lags: &[] }
+        Tactic {
+            name,
+            weights,
+            aim,
+            effect,
+            frequencies,
+            lags: &[],
+        }
     }
 
     const fn lagging(self, lags: &'static [u32]) -> Tactic {

@@ -20,8 +20,11 @@ pub const CODE: &[u8] = include_bytes!("aarch64.bin");
 /// The size of the mapping for [`CODE`], which the shared memory follows. No kernel has larger pages.
 pub const CODE_SIZE: u64 = 64 << 10;
 /// The vDSO functions that [`CODE`] replaces, in the order of its entry points.
-pub const VDSO_FUNCTIONS: [&str; 3] =
-    ["__kernel_clock_gettime", "__kernel_gettimeofday", "__kernel_getrandom"];
+pub const VDSO_FUNCTIONS: [&str; 3] = [
+    "__kernel_clock_gettime",
+    "__kernel_gettimeofday",
+    "__kernel_getrandom",
+];
 
 /// `svc #0`.
 const SVC: u32 = 0xd400_0001;
@@ -54,8 +57,13 @@ pub fn jump(memory: Memory, function: u64, target: u64) -> Option<Vec<u8>> {
     // With branch target identification, an indirect call must land on one of these.
     let is_landing_pad = matches!(memory.read(Ptr::new(function)).ok()?, BTI_C | PACIASP);
     let mut code: Vec<u32> = is_landing_pad.then_some(BTI_C).into_iter().collect();
-    let distance = target.wrapping_sub(function) as i64 / INSTRUCTION_SIZE as i64 - code.len() as i64;
-    code.push((-(1 << 25)..1 << 25).contains(&distance).then_some(B | distance as u32 & 0x03ff_ffff)?);
+    let distance =
+        target.wrapping_sub(function) as i64 / INSTRUCTION_SIZE as i64 - code.len() as i64;
+    code.push(
+        (-(1 << 25)..1 << 25)
+            .contains(&distance)
+            .then_some(B | distance as u32 & 0x03ff_ffff)?,
+    );
     Some(code.into_iter().flat_map(u32::to_le_bytes).collect())
 }
 
@@ -120,13 +128,18 @@ impl Registers {
     pub fn callers(&self, memory: Memory) -> impl Iterator<Item = u64> {
         let frame = move |address| memory.read(Ptr::<[u64; 2]>::new(address)).ok();
         let frames =
-            std::iter::successors(frame(self.general.x[FRAME_POINTER]), move |[next, _]| frame(*next));
+            std::iter::successors(frame(self.general.x[FRAME_POINTER]), move |[next, _]| {
+                frame(*next)
+            });
         std::iter::once(self.general.x[LINK_REGISTER]).chain(frames.map(|[_, caller]| caller))
     }
 
     /// Returns the registers from which unwind tables compute the address of a frame.
     pub fn by_dwarf_number(&self) -> impl Iterator<Item = (Register, u64)> {
-        (0..).map(Register).zip(self.general.x).chain([(STACK_POINTER, self.general.sp)])
+        (0..)
+            .map(Register)
+            .zip(self.general.x)
+            .chain([(STACK_POINTER, self.general.sp)])
     }
 
     /// Returns the number of the current system call, or -1 outside of one.
@@ -188,13 +201,19 @@ impl Registers {
 
     /// Sets up the registers for a system call, in a thread that is about to execute an `svc` instruction.
     pub fn with_next_call(self, number: Sysno, arguments: [u64; 6]) -> Registers {
-        Registers { number: -1, ..self.with_call(number, arguments) }
+        Registers {
+            number: -1,
+            ..self.with_call(number, arguments)
+        }
     }
 
     /// Skips the current system call, and gives the program `result` as its return value. The kernel will not
     /// restart the call.
     pub fn skipped(self, result: i64) -> Registers {
-        Registers { number: -1, ..self.with_result(result) }
+        Registers {
+            number: -1,
+            ..self.with_result(result)
+        }
     }
 
     /// Replaces the result at the exit of a system call. If `result` is a restart code such as
@@ -209,7 +228,11 @@ impl Registers {
         let read = CounterRead::decode(memory.read(Ptr::new(self.general.pc)).ok()?)?;
         let value = read.value(now);
         // Register 31 discards the value.
-        self.general.x.get_mut(read.register()).into_iter().for_each(|register| *register = value);
+        self.general
+            .x
+            .get_mut(read.register())
+            .into_iter()
+            .for_each(|register| *register = value);
         self.general.pc += INSTRUCTION_SIZE;
         Some(self)
     }

@@ -16,8 +16,10 @@ use crate::platform::memory::Memory;
 use crate::platform::procfs;
 
 /// The signals, with their `si_code`, that a read of the counter raises.
-pub const COUNTER_FAULTS: [(i32, i32); 2] =
-    [(libc::SIGSEGV, libc::SI_KERNEL), (libc::SIGTRAP, libc::TRAP_BRKPT)];
+pub const COUNTER_FAULTS: [(i32, i32); 2] = [
+    (libc::SIGSEGV, libc::SI_KERNEL),
+    (libc::SIGTRAP, libc::TRAP_BRKPT),
+];
 
 /// `mrs x0, cntfrq_el0`. The other reads differ from it only in the lowest byte.
 const MRS: u32 = 0xd53b_e000;
@@ -70,22 +72,32 @@ type Patches = Vec<(u64, [u8; 4])>;
 /// Replaces the reads in the executable of a process that has just called `execve`.
 pub fn trap_counter_reads(pid: Pid) -> nix::Result<()> {
     static CACHE: ExecutableCache<Patches> = ExecutableCache::new();
-    let patches =
-        CACHE.get_or_parse(format!("/proc/{pid}/exe").as_ref(), |file| find_reads(file).unwrap_or_default());
+    let patches = CACHE.get_or_parse(format!("/proc/{pid}/exe").as_ref(), |file| {
+        find_reads(file).unwrap_or_default()
+    });
     let patches = patches.map_err(|_| Errno::EACCES)?;
     let entry = procfs::auxiliary_vector(pid)(libc::AT_ENTRY).ok_or(Errno::ESRCH)?;
-    Memory(pid)
-        .patch_code(patches.iter().map(|(offset, code)| (entry.wrapping_add(*offset), &code[..])).collect())
+    Memory(pid).patch_code(
+        patches
+            .iter()
+            .map(|(offset, code)| (entry.wrapping_add(*offset), &code[..]))
+            .collect(),
+    )
 }
 
 fn find_reads(file: File) -> Option<Patches> {
     let cache = ReadCache::new(file);
     let elf = object::File::parse(&cache).ok()?;
     let text = elf.section_by_name(".text")?;
-    let words = (text.address()..).step_by(4).zip(text.data().ok()?.as_chunks().0);
+    let words = (text.address()..)
+        .step_by(4)
+        .zip(text.data().ok()?.as_chunks().0);
     let patches = words.filter_map(|(address, word)| {
         let read = CounterRead::from_mrs(u32::from_le_bytes(*word))?;
-        Some((address.wrapping_sub(elf.entry()), read.breakpoint().to_le_bytes()))
+        Some((
+            address.wrapping_sub(elf.entry()),
+            read.breakpoint().to_le_bytes(),
+        ))
     });
     Some(patches.collect())
 }

@@ -12,16 +12,26 @@ pub struct Disassembler<'a> {
 impl<'a> Disassembler<'a> {
     /// `code` is loaded at `address`.
     pub fn new(code: &'a [u8], address: u64) -> Disassembler<'a> {
-        Disassembler { words: code.as_chunks().0, address }
+        Disassembler {
+            words: code.as_chunks().0,
+            address,
+        }
     }
 
     /// Returns the instructions of a function. None counts as atomic if the function also holds constants.
     pub fn instructions(&mut self, function: Range<u64>) -> Vec<Instruction> {
-        let words = || function.clone().step_by(4).map_while(|address| Some((address, self.word(address)?)));
+        let words = || {
+            function
+                .clone()
+                .step_by(4)
+                .map_while(|address| Some((address, self.word(address)?)))
+        };
         // A helper serves all callers, so its calls are the better places for a stall.
-        let has_sites = words().all(|(_, word)| is_allocated(word)) && !self.is_helper(function.start);
-        let is_site =
-            |address, word| is_atomic(word) || callee(address, word).is_some_and(|to| self.is_helper(to));
+        let has_sites =
+            words().all(|(_, word)| is_allocated(word)) && !self.is_helper(function.start);
+        let is_site = |address, word| {
+            is_atomic(word) || callee(address, word).is_some_and(|to| self.is_helper(to))
+        };
         words()
             .map(|(address, word)| Instruction {
                 address,
@@ -32,13 +42,21 @@ impl<'a> Disassembler<'a> {
     }
 
     fn word(&self, address: u64) -> Option<u32> {
-        self.words.get(address.checked_sub(self.address)? as usize / 4).copied().map(u32::from_le_bytes)
+        self.words
+            .get(address.checked_sub(self.address)? as usize / 4)
+            .copied()
+            .map(u32::from_le_bytes)
     }
 
     /// Returns whether a function is an outline atomic such as `__aarch64_cas4_acq`, which tests a flag in `w16`
     /// to choose between two kinds of atomic instruction.
     fn is_helper(&self, function: u64) -> bool {
-        let start = || (function..).step_by(4).take(6).map_while(|address| self.word(address));
+        let start = || {
+            (function..)
+                .step_by(4)
+                .take(6)
+                .map_while(|address| self.word(address))
+        };
         let is_cbz_w16 = |word: u32| word & 0xff00_001f == 0x3400_0010;
         start().any(is_cbz_w16) && start().any(is_atomic)
     }
@@ -101,7 +119,11 @@ mod tests {
         let mut disassembler = Disassembler::new(&code, 100);
         let mut atomics = |function| -> Vec<u64> {
             let instructions = disassembler.instructions(function);
-            instructions.iter().filter(|one| one.is_atomic).map(|one| one.address).collect()
+            instructions
+                .iter()
+                .filter(|one| one.is_atomic)
+                .map(|one| one.address)
+                .collect()
         };
         assert_eq!(
             [atomics(100..128), atomics(100..132), atomics(132..152)],
@@ -112,7 +134,16 @@ mod tests {
     #[test]
     fn the_targets_of_all_direct_branches_are_found() {
         // b.ne .-8; cbz w16, .+12; tbnz w0, #1, .-4; b .+16; ret
-        let words = [0x54ff_ffc1, 0x3400_0070, 0x370f_ffe0, 0x1400_0004, 0xd65f_03c0];
-        assert_eq!(words.map(|word| target(100, word)), [Some(92), Some(112), Some(96), Some(116), None]);
+        let words = [
+            0x54ff_ffc1,
+            0x3400_0070,
+            0x370f_ffe0,
+            0x1400_0004,
+            0xd65f_03c0,
+        ];
+        assert_eq!(
+            words.map(|word| target(100, word)),
+            [Some(92), Some(112), Some(96), Some(116), None]
+        );
     }
 }

@@ -55,13 +55,26 @@ mod tests {
         let folder = std::env::temp_dir().join(format!("simtime-code-{}", std::process::id()));
         std::fs::create_dir_all(&folder).unwrap();
         let (object, binary) = (folder.join("code.o"), folder.join("code.bin"));
-        let source = format!("{}/src/linux/arch/{}.s", env!("CARGO_MANIFEST_DIR"), std::env::consts::ARCH);
-        let assembled = Command::new("as").args([&source, "-o"]).arg(&object).status();
+        let source = format!(
+            "{}/src/linux/arch/{}.s",
+            env!("CARGO_MANIFEST_DIR"),
+            std::env::consts::ARCH
+        );
+        let assembled = Command::new("as")
+            .args([&source, "-o"])
+            .arg(&object)
+            .status();
         assert!(assembled.expect("binutils").success());
-        let copied =
-            Command::new("objcopy").args(["-O", "binary", "-j", ".text"]).args([&object, &binary]).status();
+        let copied = Command::new("objcopy")
+            .args(["-O", "binary", "-j", ".text"])
+            .args([&object, &binary])
+            .status();
         assert!(copied.expect("binutils").success());
-        assert_eq!(std::fs::read(&binary).unwrap(), CODE, "assemble {source} again");
+        assert_eq!(
+            std::fs::read(&binary).unwrap(),
+            CODE,
+            "assemble {source} again"
+        );
         std::fs::remove_dir_all(folder).unwrap();
     }
 }

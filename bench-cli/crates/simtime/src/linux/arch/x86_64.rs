@@ -16,8 +16,13 @@ pub const CODE: &[u8] = include_bytes!("x86_64.bin");
 /// The size of the mapping for [`CODE`], which the shared memory follows.
 pub const CODE_SIZE: u64 = 4096;
 /// The vDSO functions that [`CODE`] replaces, in the order of its entry points.
-pub const VDSO_FUNCTIONS: [&str; 5] =
-    ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu", "__vdso_getrandom"];
+pub const VDSO_FUNCTIONS: [&str; 5] = [
+    "__vdso_clock_gettime",
+    "__vdso_gettimeofday",
+    "__vdso_time",
+    "__vdso_getcpu",
+    "__vdso_getrandom",
+];
 
 pub const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
 
@@ -67,12 +72,20 @@ impl Registers {
     pub fn callers(&self, memory: Memory) -> impl Iterator<Item = u64> {
         let frame = move |address| memory.read(Ptr::<[u64; 2]>::new(address)).ok();
         let frames = std::iter::successors(frame(self.0.rbp), move |[next, _]| frame(*next));
-        memory.read(Ptr::new(self.0.rsp)).into_iter().chain(frames.map(|[_, caller]| caller))
+        memory
+            .read(Ptr::new(self.0.rsp))
+            .into_iter()
+            .chain(frames.map(|[_, caller]| caller))
     }
 
     /// Returns the registers from which unwind tables compute the address of a frame.
     pub fn by_dwarf_number(&self) -> impl Iterator<Item = (Register, u64)> {
-        [(STACK_POINTER, self.0.rsp), (X86_64::RBP, self.0.rbp), (X86_64::RBX, self.0.rbx)].into_iter()
+        [
+            (STACK_POINTER, self.0.rsp),
+            (X86_64::RBP, self.0.rbp),
+            (X86_64::RBX, self.0.rbx),
+        ]
+        .into_iter()
     }
 
     /// Returns the number of the current system call, or -1 outside of one.
@@ -86,7 +99,15 @@ impl Registers {
     }
 
     pub fn arguments(&self) -> [u64; 6] {
-        let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.0;
+        let user_regs_struct {
+            rdi,
+            rsi,
+            rdx,
+            r10,
+            r8,
+            r9,
+            ..
+        } = self.0;
         [rdi, rsi, rdx, r10, r8, r9]
     }
 
@@ -111,7 +132,11 @@ impl Registers {
 
     /// Continues at `target` in [`CODE`], as if from the hook of the `syscall` instruction at `site`.
     pub(super) fn diverted(self, target: u64, site: u64) -> Registers {
-        Registers(user_regs_struct { rip: target, r11: site, ..self.0 })
+        Registers(user_regs_struct {
+            rip: target,
+            r11: site,
+            ..self.0
+        })
     }
 
     /// Moves a thread that has executed [`BREAKPOINT`] back to its address.
@@ -122,24 +147,42 @@ impl Registers {
     /// Replaces the system call at whose entry the thread is stopped.
     pub fn with_call(self, number: Sysno, arguments: [u64; 6]) -> Registers {
         let ([rdi, rsi, rdx, r10, r8, r9], number) = (arguments, number.id() as u64);
-        Registers(user_regs_struct { orig_rax: number, rax: number, rdi, rsi, rdx, r10, r8, r9, ..self.0 })
+        Registers(user_regs_struct {
+            orig_rax: number,
+            rax: number,
+            rdi,
+            rsi,
+            rdx,
+            r10,
+            r8,
+            r9,
+            ..self.0
+        })
     }
 
     /// Sets up the registers for a system call, in a thread that is about to execute a `syscall` instruction.
     pub fn with_next_call(self, number: Sysno, arguments: [u64; 6]) -> Registers {
-        self.with_call(number, arguments).skipped(number.id().into())
+        self.with_call(number, arguments)
+            .skipped(number.id().into())
     }
 
     /// Skips the current system call, and gives the program `result` as its return value. The kernel will not
     /// restart the call.
     pub fn skipped(self, result: i64) -> Registers {
-        Registers(user_regs_struct { orig_rax: u64::MAX, rax: result as u64, ..self.0 })
+        Registers(user_regs_struct {
+            orig_rax: u64::MAX,
+            rax: result as u64,
+            ..self.0
+        })
     }
 
     /// Replaces the result at the exit of a system call. If `result` is a restart code such as
     /// `-ERESTARTSYS`, the kernel restarts the call.
     pub fn with_result(self, result: i64) -> Registers {
-        Registers(user_regs_struct { rax: result as u64, ..self.0 })
+        Registers(user_regs_struct {
+            rax: result as u64,
+            ..self.0
+        })
     }
 
     /// Completes the faulting instruction if it is `rdtsc` or `rdtscp`. `now` returns nanoseconds.
@@ -153,6 +196,12 @@ impl Registers {
         };
         let cycles = now().wrapping_mul(CYCLES_PER_NANOSECOND);
         let (rax, rdx) = (cycles & 0xffff_ffff, cycles >> 32);
-        Some(Registers(user_regs_struct { rax, rdx, rcx, rip: self.0.rip + length, ..self.0 }))
+        Some(Registers(user_regs_struct {
+            rax,
+            rdx,
+            rcx,
+            rip: self.0.rip + length,
+            ..self.0
+        }))
     }
 }

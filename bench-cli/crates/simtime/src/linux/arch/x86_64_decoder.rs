@@ -14,7 +14,10 @@ pub struct Disassembler<'a> {
 impl<'a> Disassembler<'a> {
     /// `code` is loaded at `address`.
     pub fn new(code: &'a [u8], address: u64) -> Disassembler<'a> {
-        Disassembler { decoder: Decoder::new(64, code, DecoderOptions::NONE), address }
+        Disassembler {
+            decoder: Decoder::new(64, code, DecoderOptions::NONE),
+            address,
+        }
     }
 
     /// Returns the instructions of a function, or none if it holds anything else, such as a table of constants.
@@ -31,11 +34,13 @@ impl<'a> Disassembler<'a> {
                 return Vec::new();
             }
             // An exchange with memory is atomic without a prefix.
-            let is_exchange = decoded.mnemonic() == Mnemonic::Xchg && decoded.op0_kind() == OpKind::Memory;
+            let is_exchange =
+                decoded.mnemonic() == Mnemonic::Xchg && decoded.op0_kind() == OpKind::Memory;
             instructions.push(Instruction {
                 address: decoded.ip(),
                 is_atomic: decoded.has_lock_prefix() || is_exchange,
-                target: (decoded.op0_kind() == OpKind::NearBranch64).then(|| decoded.near_branch64()),
+                target: (decoded.op0_kind() == OpKind::NearBranch64)
+                    .then(|| decoded.near_branch64()),
             });
         }
         instructions
@@ -49,11 +54,19 @@ mod tests {
     #[test]
     fn a_lock_prefix_inside_an_operand_is_no_instruction() {
         // mov eax, 0x07fff0; lock inc dword [rdi]; xchg [rdi], eax; xchg ebx, ecx; an invalid byte
-        let code = [0xb8, 0xf0, 0xff, 0x07, 0x00, 0xf0, 0xff, 0x07, 0x87, 0x07, 0x87, 0xcb, 0x06];
+        let code = [
+            0xb8, 0xf0, 0xff, 0x07, 0x00, 0xf0, 0xff, 0x07, 0x87, 0x07, 0x87, 0xcb, 0x06,
+        ];
         let mut disassembler = Disassembler::new(&code, 100);
-        let found: Vec<_> =
-            disassembler.instructions(100..112).iter().map(|one| (one.address, one.is_atomic)).collect();
-        assert_eq!(found, [(100, false), (105, true), (108, true), (110, false)]);
+        let found: Vec<_> = disassembler
+            .instructions(100..112)
+            .iter()
+            .map(|one| (one.address, one.is_atomic))
+            .collect();
+        assert_eq!(
+            found,
+            [(100, false), (105, true), (108, true), (110, false)]
+        );
         assert!(disassembler.instructions(100..113).is_empty());
     }
 }

@@ -29,19 +29,27 @@ impl Hook {
     /// of a process needs its own `slot`.
     pub fn install(tracee: Tracee, function: u64, slot: usize) -> Option<Hook> {
         let memory = tracee.memory();
-        let code =
-            memory.read_slice(Ptr::<u8>::new(function), MAX_PROLOGUE + SYSCALL_INSTRUCTION.len()).ok()?;
+        let code = memory
+            .read_slice(
+                Ptr::<u8>::new(function),
+                MAX_PROLOGUE + SYSCALL_INSTRUCTION.len(),
+            )
+            .ok()?;
         let prologue = &code[..prologue_length(&code)?];
         let site = function + prologue.len() as u64;
         let trampoline = tracee.code + CODE_SIZE - TRAMPOLINE_SIZE * (slot as u64 + 1);
         // The prologue; movabs r11, site; jmp intercept
         let mut moved = [prologue, &[0x49, 0xbb], &site.to_le_bytes(), &[0xe9]].concat();
-        let distance = (tracee.code + INTERCEPT_OFFSET).wrapping_sub(trampoline + moved.len() as u64 + 4);
+        let distance =
+            (tracee.code + INTERCEPT_OFFSET).wrapping_sub(trampoline + moved.len() as u64 + 4);
         moved.extend((distance as u32).to_le_bytes());
         memory.write_code(trampoline, &moved).ok()?;
         // movabs rdx, trampoline; jmp rdx
         memory
-            .write_code(function, &[&[0x48, 0xba][..], &trampoline.to_le_bytes(), &[0xff, 0xe2]].concat())
+            .write_code(
+                function,
+                &[&[0x48, 0xba][..], &trampoline.to_le_bytes(), &[0xff, 0xe2]].concat(),
+            )
             .ok()?;
         Some(Hook { site })
     }
@@ -53,7 +61,9 @@ impl Hook {
 
     /// Makes the `epoll_pwait` in which this function is held return the buffer's first input.
     pub fn take_input(self, tracee: Tracee, registers: Registers) -> Registers {
-        registers.skipped(0).diverted(tracee.code + TAKE_INPUT_OFFSET, self.site)
+        registers
+            .skipped(0)
+            .diverted(tracee.code + TAKE_INPUT_OFFSET, self.site)
     }
 }
 
@@ -62,8 +72,11 @@ fn prologue_length(code: &[u8]) -> Option<usize> {
     let can_move = |one: &iced_x86::Instruction| {
         matches!(one.mnemonic(), Mnemonic::Mov | Mnemonic::Xor) && !one.is_ip_rel_memory_operand()
     };
-    let end = Decoder::new(64, code, DecoderOptions::NONE).into_iter().find(|one| !can_move(one))?;
-    Some(end.ip() as usize).filter(|length| end.mnemonic() == Mnemonic::Syscall && *length >= MIN_PROLOGUE)
+    let end = Decoder::new(64, code, DecoderOptions::NONE)
+        .into_iter()
+        .find(|one| !can_move(one))?;
+    Some(end.ip() as usize)
+        .filter(|length| end.mnemonic() == Mnemonic::Syscall && *length >= MIN_PROLOGUE)
 }
 
 #[cfg(test)]
@@ -72,13 +85,18 @@ mod tests {
 
     #[test]
     fn only_a_long_enough_series_of_moves_is_a_prologue() {
-        let moves = [0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
+        let moves = [
+            0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa, 0x48, 0x89, 0xce, 0x48, 0x89, 0xdf,
+        ];
         let length = |code: &[&[u8]]| prologue_length(&code.concat());
         assert_eq!(length(&[&moves, SYSCALL_INSTRUCTION]), Some(12));
         assert_eq!(length(&[&moves[3..], SYSCALL_INSTRUCTION]), None);
         // push rbp
         assert_eq!(length(&[&[0x55], &moves, SYSCALL_INSTRUCTION]), None);
         // mov rax, [rip]
-        assert_eq!(length(&[&[0x48, 0x8b, 0x05, 0, 0, 0, 0], &moves, SYSCALL_INSTRUCTION]), None);
+        assert_eq!(
+            length(&[&[0x48, 0x8b, 0x05, 0, 0, 0, 0], &moves, SYSCALL_INSTRUCTION]),
+            None
+        );
     }
 }

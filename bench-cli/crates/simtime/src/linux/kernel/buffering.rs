@@ -39,11 +39,25 @@ impl Kernel {
     pub fn run_ahead<'a>(
         &mut self,
         now: u64,
-        Lookahead { inputs, until, timer_delays }: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
+        Lookahead {
+            inputs,
+            until,
+            timer_delays,
+        }: Lookahead<'_, impl Iterator<Item = Input<'a>>>,
     ) -> Result<Progress, Error> {
         let mut inputs = inputs.peekable();
         let due = inputs.next_if(|input| input.at <= now);
-        if self.begin_buffering(now, due, Lookahead { inputs, until, timer_delays }).is_none()
+        if self
+            .begin_buffering(
+                now,
+                due,
+                Lookahead {
+                    inputs,
+                    until,
+                    timer_delays,
+                },
+            )
+            .is_none()
             && let Some(input) = due
         {
             self.write_input(input.bytes);
@@ -52,7 +66,12 @@ impl Kernel {
         self.end_buffering();
         let Buffering { inputs, timers, .. } = std::mem::take(&mut self.buffering);
         let inputs = inputs + usize::from(due.is_some());
-        result.map(|()| Progress { now: self.now, inputs, timers, outputs: self.stdio.take_output() })
+        result.map(|()| Progress {
+            now: self.now,
+            inputs,
+            timers,
+            outputs: self.stdio.take_output(),
+        })
     }
 
     /// Activates the buffer if `due` or a timeout wakes the event loop, and nothing else wakes.
@@ -65,9 +84,16 @@ impl Kernel {
         let poller = self.lone_poller()?;
         let (tid, registers) = (poller.tid, poller.call.as_ref()?.registers);
         let epoll = Rc::clone(&poller.watches().first()?.file);
-        let others = self.sleepers().filter(|thread| thread.tid != tid).map(|thread| thread.deadline);
-        let first_other = others.chain(self.first_timer().map(|index| self.timers[index].due())).min();
-        let wakes = due.as_ref().map_or(poller.deadline <= now, SyscallBuffer::accepts);
+        let others = self
+            .sleepers()
+            .filter(|thread| thread.tid != tid)
+            .map(|thread| thread.deadline);
+        let first_other = others
+            .chain(self.first_timer().map(|index| self.timers[index].due()))
+            .min();
+        let wakes = due
+            .as_ref()
+            .map_or(poller.deadline <= now, SyscallBuffer::accepts);
         if !wakes || first_other.is_some_and(|deadline| deadline <= now) {
             return None;
         }
@@ -85,11 +111,18 @@ impl Kernel {
             self.wake(tid, Resume::Continue);
         }
         // Stalls are armed when a thread is scheduled, which later turns would skip.
-        let last = if self.options.has_stalls { 0 } else { first_other.unwrap_or(NEVER) - 1 };
+        let last = if self.options.has_stalls {
+            0
+        } else {
+            first_other.unwrap_or(NEVER) - 1
+        };
         self.syscall_buffer.as_mut()?.activate(
             registration,
             due,
-            Lookahead { until: ahead.until.min(last), ..ahead },
+            Lookahead {
+                until: ahead.until.min(last),
+                ..ahead
+            },
         );
         self.buffering.thread = self.ids.to_virtual(tid.as_raw());
         (self.buffering.epoll, self.busy) = (Some(epoll), Default::default());
@@ -110,19 +143,27 @@ impl Kernel {
             && self.refusal.is_none()
             && !self.has_new_signals()
             && self.threads.iter().all(is_asleep);
-        let mut pollers = self.threads.iter().filter(|thread| !thread.watches().is_empty());
-        pollers.next().filter(|_| is_idle && pollers.next().is_none())
+        let mut pollers = self
+            .threads
+            .iter()
+            .filter(|thread| !thread.watches().is_empty());
+        pollers
+            .next()
+            .filter(|_| is_idle && pollers.next().is_none())
     }
 
     /// Makes a thread that has been running for long stop at the end of its turn, so that its turns together do not
     /// count as one computation.
     pub(super) fn shorten_buffering(&self) {
-        self.syscall_buffer.iter().for_each(SyscallBuffer::end_after_turn);
+        self.syscall_buffer
+            .iter()
+            .for_each(SyscallBuffer::end_after_turn);
     }
 
     /// Catches up with what the stopped thread has done through the buffer, and returns to the pipes.
     pub(super) fn end_buffering(&mut self) {
-        let (Some(epoll), Some(buffer)) = (self.buffering.epoll.take(), &mut self.syscall_buffer) else {
+        let (Some(epoll), Some(buffer)) = (self.buffering.epoll.take(), &mut self.syscall_buffer)
+        else {
             return;
         };
         let unread = buffer.deactivate(|record| match record {
@@ -137,7 +178,11 @@ impl Kernel {
                 }
                 self.stdio.capture(stream, bytes);
             }
-            Record::Wait { from, until, has_input } => {
+            Record::Wait {
+                from,
+                until,
+                has_input,
+            } => {
                 self.stdio.end_turn(output_time(self.now, from));
                 self.charged_until += until.saturating_sub(from);
                 (self.now, self.decisions) = (until.max(self.now), 0);
@@ -150,17 +195,25 @@ impl Kernel {
         } else {
             self.stdio.write(&unread);
             // The thread has already had the event for this input.
-            let _ = epoll::wait(&epoll, &mut [std::mem::MaybeUninit::uninit()], Some(&Timespec::default()));
+            let _ = epoll::wait(
+                &epoll,
+                &mut [std::mem::MaybeUninit::uninit()],
+                Some(&Timespec::default()),
+            );
         }
     }
 
     /// Returns whether the thread that used the buffer has gone straight back to waiting, so that a poll would find
     /// nothing ready.
     pub(super) fn has_only_buffered(&self) -> bool {
-        let Some((epoll, epoch)) = &self.buffering.untouched else { return false };
+        let Some((epoll, epoch)) = &self.buffering.untouched else {
+            return false;
+        };
         let mut watches = self.threads.iter().flat_map(Thread::watches);
         *epoch == self.epoch
-            && watches.next().is_some_and(|watch| Rc::ptr_eq(&watch.file, epoll))
+            && watches
+                .next()
+                .is_some_and(|watch| Rc::ptr_eq(&watch.file, epoll))
             && watches.next().is_none()
     }
 }

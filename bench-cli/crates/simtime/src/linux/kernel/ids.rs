@@ -57,7 +57,9 @@ impl Ids {
     /// Returns the real ID for a virtual one, or `None` if it is unknown. A negative ID, which names a
     /// process group, stays negative.
     pub fn to_real(&self, id: i32) -> Option<i32> {
-        self.real_ids.get(&id.wrapping_abs()).map(|real| real * id.signum())
+        self.real_ids
+            .get(&id.wrapping_abs())
+            .map(|real| real * id.signum())
     }
 }
 
@@ -70,8 +72,14 @@ mod tests {
         let (mut ids, mut again) = (Ids::new(7), Ids::new(7));
         let id = ids.allocate(Pid::from_raw(1));
         assert_eq!(again.allocate(Pid::from_raw(2)), id);
-        assert_eq!((ids.to_virtual(1), ids.to_real(id), ids.to_real(-id)), (id, Some(1), Some(-1)));
-        assert_eq!((ids.to_virtual(0), ids.to_real(1), ids.to_real(i32::MIN)), (0, None, None));
+        assert_eq!(
+            (ids.to_virtual(1), ids.to_real(id), ids.to_real(-id)),
+            (id, Some(1), Some(-1))
+        );
+        assert_eq!(
+            (ids.to_virtual(0), ids.to_real(1), ids.to_real(i32::MIN)),
+            (0, None, None)
+        );
     }
 
     #[test]

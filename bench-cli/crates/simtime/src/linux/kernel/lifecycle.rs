@@ -52,7 +52,11 @@ pub struct Process {
 impl Process {
     /// Returns the saved disposition of SIGSEGV or SIGTRAP.
     pub fn fault_action(&mut self, signal: i32) -> &mut Option<Sigaction> {
-        if signal == libc::SIGTRAP { &mut self.trap_action } else { &mut self.segv_action }
+        if signal == libc::SIGTRAP {
+            &mut self.trap_action
+        } else {
+            &mut self.segv_action
+        }
     }
 
     pub fn new(pid: Pid) -> Process {
@@ -95,17 +99,30 @@ impl Kernel {
         let Thread { pid, affinity, .. } = *self.thread(tid);
         if std::fs::exists(format!("/proc/{pid}/task/{child}")).unwrap_or_default() {
             self.ids.allocate(child);
-            self.add_thread(Thread { affinity, ..Thread::new(child, pid) });
-            self.process(pid).go.iter_mut().for_each(|go| go.on_new_thread(child));
+            self.add_thread(Thread {
+                affinity,
+                ..Thread::new(child, pid)
+            });
+            self.process(pid)
+                .go
+                .iter_mut()
+                .for_each(|go| go.on_new_thread(child));
             return Ok(Next::Resume(0));
         }
-        let Process { code, segv_action, trap_action, .. } = *self.process(pid);
+        let Process {
+            code,
+            segv_action,
+            trap_action,
+            ..
+        } = *self.process(pid);
         let descriptors = self.process(pid).descriptors.clone();
-        let breakpoints = self
-            .process(pid)
-            .breakpoints
-            .as_ref()
-            .map(|parent| if is_vfork { Rc::clone(parent) } else { Rc::new(RefCell::clone(parent)) });
+        let breakpoints = self.process(pid).breakpoints.as_ref().map(|parent| {
+            if is_vfork {
+                Rc::clone(parent)
+            } else {
+                Rc::new(RefCell::clone(parent))
+            }
+        });
         let id = self.add_process(Process {
             breakpoints,
             parent: Some(pid),
@@ -115,7 +132,10 @@ impl Kernel {
             descriptors,
             ..Process::new(child)
         });
-        self.add_thread(Thread { affinity, ..Thread::new(child, child) });
+        self.add_thread(Thread {
+            affinity,
+            ..Thread::new(child, child)
+        });
         if is_vfork {
             self.enqueue(tid, State::Vforked(child), NEVER);
             return Ok(Next::Schedule);
@@ -132,9 +152,13 @@ impl Kernel {
     }
 
     pub(super) fn on_exec(&mut self, pid: Pid) -> Result<Next, TraceError> {
-        self.threads.retain(|thread| thread.pid != pid || thread.tid == pid);
-        self.timers.retain(|timer| timer.pid != pid || !matches!(timer.notification, Notification::Posix(_)));
-        self.refusal.take_if(|refusal| self.threads.iter().all(|thread| thread.tid != refusal.tid));
+        self.threads
+            .retain(|thread| thread.pid != pid || thread.tid == pid);
+        self.timers.retain(|timer| {
+            timer.pid != pid || !matches!(timer.notification, Notification::Posix(_))
+        });
+        self.refusal
+            .take_if(|refusal| self.threads.iter().all(|thread| thread.tid != refusal.tid));
         tracee::step_syscall(pid)?;
         self.load_image(pid, None)?;
         self.release_vfork_parent(pid);
@@ -142,7 +166,11 @@ impl Kernel {
     }
 
     /// Sets up the simulation in a process that is stopped right after `execve`, and schedules its start.
-    pub(super) fn load_image(&mut self, pid: Pid, profile: Option<Profile>) -> Result<(), TraceError> {
+    pub(super) fn load_image(
+        &mut self,
+        pid: Pid,
+        profile: Option<Profile>,
+    ) -> Result<(), TraceError> {
         let mut random = [0; 16];
         self.random.fill_bytes(&mut random);
         let code = image::prepare(pid, &self.clock, random, profile)?.code;
@@ -165,10 +193,15 @@ impl Kernel {
     }
 
     fn release_vfork_parent(&mut self, child: Pid) {
-        let parent =
-            self.threads.iter().find(|thread| matches!(thread.state, State::Vforked(pid) if pid == child));
+        let parent = self
+            .threads
+            .iter()
+            .find(|thread| matches!(thread.state, State::Vforked(pid) if pid == child));
         if let Some(tid) = parent.map(|thread| thread.tid) {
-            self.wake(tid, Resume::FinishClone(self.ids.to_virtual(child.as_raw())));
+            self.wake(
+                tid,
+                Resume::FinishClone(self.ids.to_virtual(child.as_raw())),
+            );
         }
     }
 
@@ -201,7 +234,10 @@ impl Kernel {
 
     /// Handles the exit of a process's main thread. Returns whether other threads keep the process alive.
     pub(super) fn on_leader_exit(&mut self, pid: Pid) -> bool {
-        let lives_on = self.siblings(pid).into_iter().any(|tid| procfs::activity(tid) == Activity::Stopped);
+        let lives_on = self
+            .siblings(pid)
+            .into_iter()
+            .any(|tid| procfs::activity(tid) == Activity::Stopped);
         if lives_on {
             self.enqueue(pid, State::Zombie, NEVER);
             self.wake_changed_futexes();
@@ -215,7 +251,8 @@ impl Kernel {
             return self.on_process_exit(pid, status);
         }
         self.remove_thread(tid);
-        let is_last = self.siblings(pid).is_empty() && matches!(self.thread(pid).state, State::Zombie);
+        let is_last =
+            self.siblings(pid).is_empty() && matches!(self.thread(pid).state, State::Zombie);
         if libc::WIFSIGNALED(status) || is_last {
             return self.reap(pid);
         }
@@ -239,8 +276,15 @@ impl Kernel {
                     && Memory(thread.tid).read(Ptr::<u32>::new(futex.address)) != Ok(futex.value)
             })
         };
-        let woken: Vec<Pid> = self.threads.iter().filter(has_changed).map(|thread| thread.tid).collect();
-        woken.into_iter().for_each(|tid| self.wake(tid, Resume::Return(0)));
+        let woken: Vec<Pid> = self
+            .threads
+            .iter()
+            .filter(has_changed)
+            .map(|thread| thread.tid)
+            .collect();
+        woken
+            .into_iter()
+            .for_each(|tid| self.wake(tid, Resume::Return(0)));
     }
 
     /// Waits for all threads of a process that is exiting.
@@ -253,21 +297,35 @@ impl Kernel {
         // Also reap threads that were killed before the tracer learned of them. They would keep `waitpid`
         // from reporting the main thread.
         let status = wait_for_exit(pid, || {
-            let tasks = std::fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
-            let tids = tasks.filter_map(|task| task.file_name().to_str()?.parse().ok()).map(Pid::from_raw);
-            tids.filter(|tid| *tid != pid).for_each(|tid| _ = tracee::try_wait(tid));
+            let tasks = std::fs::read_dir(format!("/proc/{pid}/task"))
+                .into_iter()
+                .flatten()
+                .flatten();
+            let tids = tasks
+                .filter_map(|task| task.file_name().to_str()?.parse().ok())
+                .map(Pid::from_raw);
+            tids.filter(|tid| *tid != pid)
+                .for_each(|tid| _ = tracee::try_wait(tid));
         });
         self.on_process_exit(pid, status);
     }
 
     fn on_process_exit(&mut self, pid: Pid, status: i32) {
-        let Some(index) = self.processes.iter().position(|process| process.pid == pid) else { return };
+        let Some(index) = self.processes.iter().position(|process| process.pid == pid) else {
+            return;
+        };
         let process = self.processes.remove(index);
-        self.trace_event(pid, format_args!("--- ends with {}", ExitStatus::from_raw(status)));
+        self.trace_event(
+            pid,
+            format_args!("--- ends with {}", ExitStatus::from_raw(status)),
+        );
         self.threads.retain(|thread| thread.pid != pid);
-        self.timers
-            .retain(|timer| timer.pid != pid || matches!(timer.notification, Notification::File { .. }));
-        self.options.machine.set_owner(self.ids.to_virtual(pid.as_raw()), None);
+        self.timers.retain(|timer| {
+            timer.pid != pid || matches!(timer.notification, Notification::File { .. })
+        });
+        self.options
+            .machine
+            .set_owner(self.ids.to_virtual(pid.as_raw()), None);
         if pid == self.root {
             self.status = Some(ExitStatus::from_raw(status));
         } else if status == 0 {
@@ -285,7 +343,9 @@ impl Kernel {
     /// or the signal of `PR_SET_PDEATHSIG`. An orphan may have been adopted by any process.
     pub fn on_child_change(&mut self, parent: Option<Pid>, pid: Pid) {
         self.epoch += 1;
-        let is_orphan = parent.and_then(|parent| self.find_process(parent)).is_none();
+        let is_orphan = parent
+            .and_then(|parent| self.find_process(parent))
+            .is_none();
         for process in &mut self.processes {
             process.has_new_signals |=
                 is_orphan || Some(process.pid) == parent || process.parent == Some(pid);

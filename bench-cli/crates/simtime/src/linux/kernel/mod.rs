@@ -121,10 +121,17 @@ pub struct Refusal {
 impl Kernel {
     /// Starts a program, and holds it before its first instruction.
     pub fn start(mut command: Command, options: Options) -> Result<Kernel, Error> {
-        crate::ensure_valid_environment().map_err(|reason| Error::Start(io::Error::other(reason)))?;
-        let trace = options.machine.open_trace(options.index).map_err(Error::Start)?.map(Trace::new);
+        crate::ensure_valid_environment()
+            .map_err(|reason| Error::Start(io::Error::other(reason)))?;
+        let trace = options
+            .machine
+            .open_trace(options.index)
+            .map_err(Error::Start)?
+            .map(Trace::new);
         // The size of the environment affects a program's addresses, and so could change the run under inspection.
-        command.env_remove(shortcut::VARIABLE).env_remove(trace_folder::VARIABLE);
+        command
+            .env_remove(shortcut::VARIABLE)
+            .env_remove(trace_folder::VARIABLE);
         obstacle::check_kernel().map_err(Error::NotSimulated)?;
         let watchdog = Watchdog::current().map_err(|error| Error::Start(error.into()))?;
         let clock = Clock::new(options.now, options.machine.start_date()).map_err(Error::Start)?;
@@ -132,7 +139,11 @@ impl Kernel {
         let is_go = options.machine.allows(Shortcut::GoStdin)
             && runtimes::is_known_go(options.machine.behind_relay(command.get_program().as_ref()));
         let tracks_disk = options.machine.disk().is_some();
-        let profile = Profile { is_go, counts_outputs: options.counts_outputs, tracks_disk };
+        let profile = Profile {
+            is_go,
+            counts_outputs: options.counts_outputs,
+            tracks_disk,
+        };
         runtimes::set_environment(&mut command, &options);
         crate::inherit_only_stdio(&mut command);
         sys::trace(&mut command);
@@ -187,7 +198,9 @@ impl Kernel {
             kernel.kill_process(root);
             match error {
                 TraceError::Unsupported(reason) => Error::NotSimulated(reason),
-                TraceError::Killed(_) => Error::Start(io::Error::other("it was killed as it started")),
+                TraceError::Killed(_) => {
+                    Error::Start(io::Error::other("it was killed as it started"))
+                }
             }
         })?;
         Ok(kernel)
@@ -196,8 +209,10 @@ impl Kernel {
     /// Takes control of the first process.
     fn attach(&mut self, profile: Profile) -> Result<(), TraceError> {
         use ptrace::Options as O;
-        let events =
-            O::PTRACE_O_TRACECLONE | O::PTRACE_O_TRACEFORK | O::PTRACE_O_TRACEVFORK | O::PTRACE_O_TRACEEXEC;
+        let events = O::PTRACE_O_TRACECLONE
+            | O::PTRACE_O_TRACEFORK
+            | O::PTRACE_O_TRACEVFORK
+            | O::PTRACE_O_TRACEEXEC;
         ptrace::setoptions(
             self.root,
             events | O::PTRACE_O_TRACESECCOMP | O::PTRACE_O_TRACESYSGOOD | O::PTRACE_O_EXITKILL,
@@ -232,7 +247,10 @@ impl Kernel {
 
     pub fn tracee(&mut self, tid: Pid) -> Tracee {
         let pid = self.thread(tid).pid;
-        Tracee { tid, code: self.process(pid).code }
+        Tracee {
+            tid,
+            code: self.process(pid).code,
+        }
     }
 
     /// Returns a copy of a descriptor, or `None` if it is not open. The first copy needs the help of `tid`, and is
@@ -259,9 +277,15 @@ impl Kernel {
     /// Publishes the running thread's CPU number and CPU-time clocks to the patched vDSO.
     pub fn switch_to(&mut self, tid: Pid) {
         self.charge(tid);
-        let Thread { pid, affinity, cpu_time, .. } = *self.thread(tid);
+        let Thread {
+            pid,
+            affinity,
+            cpu_time,
+            ..
+        } = *self.thread(tid);
         let process_time = self.process(pid).cpu_time;
-        self.clock.switch_to(affinity.trailing_zeros(), [process_time, cpu_time]);
+        self.clock
+            .switch_to(affinity.trailing_zeros(), [process_time, cpu_time]);
     }
 
     fn add_cpu_time(&mut self, tid: Pid, spent: u64) {

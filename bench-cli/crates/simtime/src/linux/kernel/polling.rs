@@ -40,7 +40,9 @@ impl PollCount {
     /// Counts a poll, and returns the time that it takes.
     fn step(&mut self) -> u64 {
         self.consecutive += 1;
-        let Some(excess) = self.consecutive.checked_sub(FREE_POLLS + 1) else { return 0 };
+        let Some(excess) = self.consecutive.checked_sub(FREE_POLLS + 1) else {
+            return 0;
+        };
         self.steps += 1;
         if self.has_large_steps() {
             (MIN_LARGE_STEP << excess.min(8)).min(MAX_LARGE_STEP)
@@ -80,7 +82,9 @@ impl Kernel {
 
     /// Resets the step size, because the program has done useful work.
     pub(super) fn on_progress(&mut self) {
-        self.threads.iter_mut().for_each(|thread| thread.polls.on_progress());
+        self.threads
+            .iter_mut()
+            .for_each(|thread| thread.polls.on_progress());
     }
 
     pub(super) fn on_input(&mut self) {
@@ -91,13 +95,24 @@ impl Kernel {
     /// Resets the poll counts of blocked threads once no thread is runnable. Also ends the busy period,
     /// unless a thread is still polling or about to wake.
     pub(super) fn on_idle(&mut self) {
-        for thread in self.threads.iter_mut().filter(|thread| matches!(thread.state, State::Blocked(_))) {
+        for thread in self
+            .threads
+            .iter_mut()
+            .filter(|thread| matches!(thread.state, State::Blocked(_)))
+        {
             thread.polls = PollCount::default();
         }
-        self.threads.iter_mut().for_each(|thread| thread.is_lagging &= thread.stalled_at.is_some());
-        let is_polling = self.threads.iter().any(|thread| matches!(thread.state, State::Throttled(_)));
-        let wakes_soon =
-            || self.next_deadline().is_some_and(|deadline| deadline < self.clock.now() + MIN_IDLE);
+        self.threads
+            .iter_mut()
+            .for_each(|thread| thread.is_lagging &= thread.stalled_at.is_some());
+        let is_polling = self
+            .threads
+            .iter()
+            .any(|thread| matches!(thread.state, State::Throttled(_)));
+        let wakes_soon = || {
+            self.next_deadline()
+                .is_some_and(|deadline| deadline < self.clock.now() + MIN_IDLE)
+        };
         if !is_polling && !wakes_soon() {
             self.busy = Default::default();
         }
@@ -119,7 +134,10 @@ mod tests {
     #[test]
     fn an_endless_poller_reaches_the_largest_step_soon_after_each_input() {
         let mut polls = PollCount::default();
-        assert_eq!((0..5_000).map(|_| polls.step()).last(), Some(MAX_LARGE_STEP));
+        assert_eq!(
+            (0..5_000).map(|_| polls.step()).last(),
+            Some(MAX_LARGE_STEP)
+        );
         polls.on_progress();
         let steps: Vec<u64> = (0..12).map(|_| polls.step()).collect();
         assert_eq!(steps[7..], [0, 125_000, 250_000, 500_000, MAX_LARGE_STEP]);

@@ -51,7 +51,10 @@ impl BusyPeriod {
 
 /// Returns the real processor time that a process has used.
 pub fn processor_time(pid: Pid) -> Duration {
-    clock_getcpuclockid(pid).and_then(ClockId::now).map(Duration::from).unwrap_or_default()
+    clock_getcpuclockid(pid)
+        .and_then(ClockId::now)
+        .map(Duration::from)
+        .unwrap_or_default()
 }
 
 impl Kernel {
@@ -68,7 +71,10 @@ impl Kernel {
     pub(super) fn is_preempted(&self) -> bool {
         self.busy.is_long()
             && self.clock.now() > self.now + TIME_SLICE
-            && self.threads.iter().any(|thread| matches!(thread.state, State::Runnable(_) | State::Running))
+            && self
+                .threads
+                .iter()
+                .any(|thread| matches!(thread.state, State::Runnable(_) | State::Running))
     }
 
     /// Fails if the simulation was cancelled, if a thread ended after a refused system call, or if the
@@ -77,25 +83,43 @@ impl Kernel {
         if self.options.machine.is_cancelled() {
             return Err("the simulation was cancelled".to_owned());
         }
-        if let Some(refusal) = self.refusal.filter(|refusal| self.find_thread(refusal.tid).is_none()) {
-            return Err(format!("it ends after calling {}, which is not simulated", refusal.call));
+        if let Some(refusal) = self
+            .refusal
+            .filter(|refusal| self.find_thread(refusal.tid).is_none())
+        {
+            return Err(format!(
+                "it ends after calling {}, which is not simulated",
+                refusal.call
+            ));
         }
         if self.busy.since_check < CHECK_INTERVAL {
             return Ok(());
         }
         self.busy.since_check = 0;
-        let programs: Duration = self.processes.iter().map(|process| processor_time(process.pid)).sum();
+        let programs: Duration = self
+            .processes
+            .iter()
+            .map(|process| processor_time(process.pid))
+            .sum();
         // Estimate how many programs share this tracer thread, assuming two tracers and equal costs.
         let sharers = self.options.machine.program_count().div_ceil(2) as u32;
-        let tracer = ClockId::CLOCK_THREAD_CPUTIME_ID.now().map(Duration::from).unwrap_or_default();
+        let tracer = ClockId::CLOCK_THREAD_CPUTIME_ID
+            .now()
+            .map(Duration::from)
+            .unwrap_or_default();
         let sample = Sample {
             cost: programs + tracer / sharers,
             simulated_time: self.clock.now(),
-            has_poller: self.threads.iter().any(|thread| thread.polls.has_large_steps()),
+            has_poller: self
+                .threads
+                .iter()
+                .any(|thread| thread.polls.has_large_steps()),
         };
         // Restart the measurement once a polling thread gets large time steps. Its earlier small steps are
         // expensive to simulate, and would overstate the cost.
-        self.busy.start.take_if(|start| sample.has_poller && !start.has_poller);
+        self.busy
+            .start
+            .take_if(|start| sample.has_poller && !start.has_poller);
         let start = *self.busy.start.get_or_insert(sample);
         let cost = sample.cost.saturating_sub(start.cost);
         let elapsed = Duration::from_nanos(sample.simulated_time - start.simulated_time);

@@ -29,7 +29,10 @@ impl Kernel {
             self.trace_event(self.root, format_args!("--- not simulated: {error}"));
             return Err(error);
         }
-        self.trace.as_ref().map_or(Ok(()), Trace::ensure_written).map_err(Error::Start)
+        self.trace
+            .as_ref()
+            .map_or(Ok(()), Trace::ensure_written)
+            .map_err(Error::Start)
     }
 
     fn run_until_idle(&mut self, now: u64) -> Result<(), Error> {
@@ -82,21 +85,30 @@ impl Kernel {
         }
         let threads = self.first_sleeper().map(|thread| thread.deadline);
         let timers = self.first_timer().map(|index| self.timers[index].due());
-        threads.into_iter().chain(timers).min().filter(|deadline| *deadline < MAX_DEADLINE)
+        threads
+            .into_iter()
+            .chain(timers)
+            .min()
+            .filter(|deadline| *deadline < MAX_DEADLINE)
     }
 
     /// Returns the threads that have a deadline.
     pub(super) fn sleepers(&self) -> impl Iterator<Item = &Thread> {
-        self.threads.iter().filter(|thread| thread.deadline != NEVER && !runtimes::can_sleep_on(self, thread))
+        self.threads
+            .iter()
+            .filter(|thread| thread.deadline != NEVER && !runtimes::can_sleep_on(self, thread))
     }
 
     fn first_sleeper(&self) -> Option<&Thread> {
-        self.sleepers().min_by_key(|thread| (thread.deadline, thread.sequence))
+        self.sleepers()
+            .min_by_key(|thread| (thread.deadline, thread.sequence))
     }
 
     /// Expires the earliest timer or deadline, if it is due.
     fn expire_next(&mut self) -> bool {
-        let sleeper = self.first_sleeper().map(|thread| (thread.deadline, thread.tid));
+        let sleeper = self
+            .first_sleeper()
+            .map(|thread| (thread.deadline, thread.tid));
         let sleeper = sleeper.filter(|(deadline, _)| *deadline <= self.now);
         if self.expire_timer(sleeper.map_or(self.now, |(deadline, _)| deadline)) {
             return true;
@@ -105,14 +117,19 @@ impl Kernel {
     }
 
     fn has_urgent_thread(&self) -> bool {
-        self.threads.iter().any(|thread| thread.is_runnable() && !thread.has_yielded)
+        self.threads
+            .iter()
+            .any(|thread| thread.is_runnable() && !thread.has_yielded)
     }
 
     /// Returns the first thread of the run queue, or sometimes a random one. Threads that yielded come last.
     fn pick(&mut self) -> Option<Pid> {
         let is_urgent = self.has_urgent_thread();
-        let runnable =
-            || self.threads.iter().filter(|thread| thread.is_runnable() && thread.has_yielded != is_urgent);
+        let runnable = || {
+            self.threads
+                .iter()
+                .filter(|thread| thread.is_runnable() && thread.has_yielded != is_urgent)
+        };
         let mut chosen = runnable().min_by_key(|thread| thread.sequence)?;
         if runnable().nth(1).is_some() {
             let mut queue: Vec<&Thread> = runnable().collect();
@@ -128,7 +145,10 @@ impl Kernel {
         let target = self.process(pid).signal_target.take();
         Some(
             target
-                .filter(|tid| self.find_thread(*tid).is_some_and(|thread| thread.is_runnable()))
+                .filter(|tid| {
+                    self.find_thread(*tid)
+                        .is_some_and(|thread| thread.is_runnable())
+                })
                 .unwrap_or(tid),
         )
     }
@@ -138,8 +158,12 @@ impl Kernel {
         self.sequence += 1;
         let sequence = self.sequence;
         let thread = self.thread(tid);
-        (thread.state, thread.deadline, thread.sequence, thread.has_yielded) =
-            (state, deadline, sequence, thread.is_lagging);
+        (
+            thread.state,
+            thread.deadline,
+            thread.sequence,
+            thread.has_yielded,
+        ) = (state, deadline, sequence, thread.is_lagging);
     }
 
     pub fn wake(&mut self, tid: Pid, resume: Resume) {
@@ -158,8 +182,12 @@ impl Kernel {
     }
 
     pub fn unblock_all(&mut self, is_selected: impl Fn(&Thread) -> bool) {
-        let selected: Vec<Pid> =
-            self.threads.iter().filter(|thread| is_selected(thread)).map(|thread| thread.tid).collect();
+        let selected: Vec<Pid> = self
+            .threads
+            .iter()
+            .filter(|thread| is_selected(thread))
+            .map(|thread| thread.tid)
+            .collect();
         selected.into_iter().for_each(|tid| self.unblock(tid));
     }
 
@@ -167,7 +195,10 @@ impl Kernel {
         let epoch = self.epoch;
         self.unblock_all(|thread| {
             matches!(thread.state, State::Blocked(Wait::Activity))
-                && thread.call.as_ref().is_some_and(|call| call.blocked_at != epoch)
+                && thread
+                    .call
+                    .as_ref()
+                    .is_some_and(|call| call.blocked_at != epoch)
         });
     }
 
@@ -182,7 +213,11 @@ impl Kernel {
         let mut results = std::mem::take(&mut self.poll_results);
         loop {
             let pipes = self.stdio.readers().map(|pipe| (pipe, PollFlags::IN));
-            let watches = self.threads.iter().flat_map(Thread::watches).map(Watch::request);
+            let watches = self
+                .threads
+                .iter()
+                .flat_map(Thread::watches)
+                .map(Watch::request);
             if self.has_only_buffered() {
                 results.clear();
                 results.resize(pipes.len() + watches.count(), false);
@@ -191,7 +226,11 @@ impl Kernel {
             }
             // A pipe that blocks its writer holds at least half its capacity, unless a splice has given each small
             // write a page of its own. After draining that much, poll again, since the writer may now continue.
-            let min_full = if self.has_spliced { 1 } else { PIPE_CAPACITY / 2 };
+            let min_full = if self.has_spliced {
+                1
+            } else {
+                PIPE_CAPACITY / 2
+            };
             if self.drain([results[0], results[1]])? < min_full {
                 break;
             }
@@ -203,7 +242,9 @@ impl Kernel {
             let thread = &mut self.threads[index];
             let own;
             (own, ready) = ready.split_at(thread.watches().len());
-            let Some(call) = thread.call.as_mut().filter(|_| !own.is_empty()) else { continue };
+            let Some(call) = thread.call.as_mut().filter(|_| !own.is_empty()) else {
+                continue;
+            };
             let (tid, is_ready) = (thread.tid, own.contains(&true));
             call.readiness = Some((self.epoch, is_ready));
             if is_ready && call.blocked_at == self.epoch {
@@ -226,9 +267,13 @@ impl Kernel {
     fn drain(&mut self, selected: [bool; 2]) -> Result<usize, String> {
         if selected[0] || self.stdio.has_captured_stdout() {
             self.on_progress();
-            self.refusal.iter_mut().for_each(|refusal| refusal.is_answering = true);
+            self.refusal
+                .iter_mut()
+                .for_each(|refusal| refusal.is_answering = true);
         }
-        self.stdio.drain(selected, output_time(self.now, self.clock.now())).map_err(|error| error.to_string())
+        self.stdio
+            .drain(selected, output_time(self.now, self.clock.now()))
+            .map_err(|error| error.to_string())
     }
 }
 

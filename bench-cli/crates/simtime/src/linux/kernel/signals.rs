@@ -25,7 +25,11 @@ const IGNORED_BY_DEFAULT: Sigset =
 /// process, but those must not interrupt a system call.
 fn wanted(thread: &Thread, signals: Signals, pending: Sigset) -> Sigset {
     let ignored = signals.ignored | (IGNORED_BY_DEFAULT & !signals.caught);
-    let blocked = thread.call.as_ref().and_then(|call| call.sigmask).unwrap_or(signals.blocked);
+    let blocked = thread
+        .call
+        .as_ref()
+        .and_then(|call| call.sigmask)
+        .unwrap_or(signals.blocked);
     let awaited = match thread.state {
         State::Blocked(Wait::Signals(set)) => set,
         _ => Sigset::EMPTY,
@@ -37,7 +41,11 @@ impl Kernel {
     /// Returns whether a pending signal interrupts the thread's call, and if so, whether it has a handler.
     pub fn interruption(&mut self, tid: Pid) -> Option<bool> {
         let signals = procfs::signals(tid);
-        let pending = wanted(self.thread(tid), signals, signals.thread_pending | signals.process_pending);
+        let pending = wanted(
+            self.thread(tid),
+            signals,
+            signals.thread_pending | signals.process_pending,
+        );
         (!pending.is_empty()).then(|| !(pending & signals.caught).is_empty())
     }
 
@@ -76,7 +84,10 @@ impl Kernel {
         let mut index = 0;
         while let Some(process) = self.processes.get(index) {
             index += 1;
-            if process.has_new_signals && process.signal_target.is_none() && !self.dispatch_to(process.pid) {
+            if process.has_new_signals
+                && process.signal_target.is_none()
+                && !self.dispatch_to(process.pid)
+            {
                 index = 0;
             }
         }
@@ -97,10 +108,15 @@ impl Kernel {
             self.on_job_control(pid);
         }
         // Linux prefers to deliver to the main thread, which comes first in `threads`.
-        let target =
-            self.threads.iter().filter(|thread| thread.pid == pid && !pending.is_empty()).find(|thread| {
-                matches!(thread.state, State::Runnable(_) | State::Blocked(_) | State::Throttled(_))
-                    && !wanted(thread, procfs::signals(thread.tid), pending).is_empty()
+        let target = self
+            .threads
+            .iter()
+            .filter(|thread| thread.pid == pid && !pending.is_empty())
+            .find(|thread| {
+                matches!(
+                    thread.state,
+                    State::Runnable(_) | State::Blocked(_) | State::Throttled(_)
+                ) && !wanted(thread, procfs::signals(thread.tid), pending).is_empty()
             });
         let target = target.map(|thread| thread.tid);
         target.inspect(|tid| self.interrupt(*tid));
@@ -139,7 +155,9 @@ impl Kernel {
             libc::SI_USER if is_from_tracer && info.signo == libc::SIGALRM => {
                 *info = Siginfo::new(libc::SIGALRM, libc::SI_KERNEL)
             }
-            libc::SI_USER | libc::SI_QUEUE | libc::SI_TKILL => info.pid = self.ids.to_virtual(info.pid),
+            libc::SI_USER | libc::SI_QUEUE | libc::SI_TKILL => {
+                info.pid = self.ids.to_virtual(info.pid)
+            }
             1.. if info.signo == libc::SIGCHLD => {
                 info.pid = self.ids.to_virtual(info.pid);
                 info.cpu_times = [0; 2];
@@ -154,7 +172,11 @@ impl Kernel {
     }
 
     fn on_group_stop(&mut self, pid: Pid) -> Result<Next, TraceError> {
-        if self.threads.iter().any(|thread| thread.pid == pid && thread.tid != pid) {
+        if self
+            .threads
+            .iter()
+            .any(|thread| thread.pid == pid && thread.tid != pid)
+        {
             return Err(TraceError::Unsupported(
                 "it stops a process with several threads by a signal".to_owned(),
             ));
@@ -167,7 +189,9 @@ impl Kernel {
     /// Emulates the faulting instruction if it reads the time stamp counter.
     fn read_counter(&mut self, tid: Pid, signal: i32) -> Result<bool, TraceError> {
         let now = || MONOTONIC_OFFSET + self.clock.tick();
-        let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else { return Ok(false) };
+        let Some(registers) = Registers::get(tid)?.read_counter(Memory(tid), now) else {
+            return Ok(false);
+        };
         self.charge(tid);
         self.undo_fault(tid, signal, registers)?;
         Ok(true)

@@ -21,15 +21,23 @@ impl Kernel {
     /// Returns a phrase such as ` at main.go:30` for the thread that polls or runs, or else nothing. The program cannot
     /// continue afterwards.
     pub(super) fn spinning_place(&self) -> String {
-        let poller = self.threads.iter().find(|thread| thread.polls.has_large_steps());
-        let thread = poller.or_else(|| self.threads.iter().find(|it| matches!(it.state, State::Running)));
+        let poller = self
+            .threads
+            .iter()
+            .find(|thread| thread.polls.has_large_steps());
+        let thread = poller.or_else(|| {
+            self.threads
+                .iter()
+                .find(|it| matches!(it.state, State::Running))
+        });
         let line = thread.and_then(|thread| self.own_line(thread.pid, thread.tid));
         line.map(|line| format!(" at {line}")).unwrap_or_default()
     }
 
     fn own_line(&self, pid: Pid, tid: Pid) -> Option<String> {
         let executable = format!("/proc/{pid}/exe");
-        let table = SiteTable::from_file(Path::new(&executable), self.options.machine.dependencies())?;
+        let table =
+            SiteTable::from_file(Path::new(&executable), self.options.machine.dependencies())?;
         let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(table.entry);
         let line = |address: u64| table.line_at(address.wrapping_sub(bias)).map(str::to_owned);
         if Registers::get(tid).is_err() {

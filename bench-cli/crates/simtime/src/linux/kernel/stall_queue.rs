@@ -44,17 +44,29 @@ struct Due {
 impl StallQueue {
     pub fn add(&mut self, index: usize, mut stall: Stall) {
         stall.duration = stall.duration.min(MAX_STALLED);
-        self.future.entry(stall.from).or_default().push(Entry { index, stall });
+        self.future
+            .entry(stall.from)
+            .or_default()
+            .push(Entry { index, stall });
     }
 
     /// Arms the stalls whose time has come. Returns the version of the queue.
     pub fn advance_to(&mut self, now: u64) -> u64 {
-        while let Some(first) = self.future.first_entry().filter(|first| *first.key() <= now) {
+        while let Some(first) = self
+            .future
+            .first_entry()
+            .filter(|first| *first.key() <= now)
+        {
             for entry in first.remove() {
                 let Stall { location, from, .. } = &entry.stall;
-                let passes = if matches!(location.0, Place::Symbol(_)) { mix(*from) % MAX_PASSES } else { 0 };
+                let passes = if matches!(location.0, Place::Symbol(_)) {
+                    mix(*from) % MAX_PASSES
+                } else {
+                    0
+                };
                 let due = self.due.entry(location.clone()).or_default();
-                due.entries.push_back((self.count, due.hits + passes, entry));
+                due.entries
+                    .push_back((self.count, due.hits + passes, entry));
                 self.count += 1;
             }
             self.version += 1;
@@ -69,16 +81,30 @@ impl StallQueue {
 
     /// Handles a thread at an armed location. Returns the index and the duration of the stall that begins.
     pub fn take(&mut self, now: u64, is_here: impl Fn(&Location) -> bool) -> Option<(usize, u64)> {
-        let ready = self.due.iter_mut().filter(|(location, _)| is_here(location)).filter_map(|(_, due)| {
-            due.hits += 1;
-            let position = due.entries.iter().position(|(_, hits, _)| *hits < due.hits)?;
-            Some((due, position))
-        });
+        let ready = self
+            .due
+            .iter_mut()
+            .filter(|(location, _)| is_here(location))
+            .filter_map(|(_, due)| {
+                due.hits += 1;
+                let position = due
+                    .entries
+                    .iter()
+                    .position(|(_, hits, _)| *hits < due.hits)?;
+                Some((due, position))
+            });
         let (due, position) = ready.min_by_key(|(due, position)| due.entries[*position].0)?;
         let duration = due.entries[position].2.stall.duration;
         self.version += 1;
         self.recent.retain(|(end, _)| end + SECOND > now);
-        if self.recent.iter().map(|(_, duration)| duration).sum::<u64>() + duration > MAX_STALLED {
+        if self
+            .recent
+            .iter()
+            .map(|(_, duration)| duration)
+            .sum::<u64>()
+            + duration
+            > MAX_STALLED
+        {
             self.paused_until = self.recent.iter().map(|(end, _)| end + SECOND).min();
             return None;
         }
@@ -99,7 +125,14 @@ mod tests {
     fn stalls_beyond_half_of_a_second_are_postponed() {
         let mut queue = StallQueue::default();
         for index in 0..3 {
-            queue.add(index, Stall { location: "a.go:1".parse().unwrap(), from: 5, duration: SECOND / 4 });
+            queue.add(
+                index,
+                Stall {
+                    location: "a.go:1".parse().unwrap(),
+                    from: 5,
+                    duration: SECOND / 4,
+                },
+            );
         }
         let mut take = |now| {
             queue.advance_to(now);

@@ -48,21 +48,29 @@ impl Kernel {
 
     /// Arms the stalls that are due, before a thread runs.
     pub(super) fn arm_stalls(&mut self, tid: Pid) -> Result<(), TraceError> {
-        let Some(breakpoints) = self.breakpoints(tid) else { return Ok(()) };
+        let Some(breakpoints) = self.breakpoints(tid) else {
+            return Ok(());
+        };
         let mut breakpoints = breakpoints.borrow_mut();
         breakpoints.find_library(tid, self.options.coverage.as_ref())?;
         let stalled_at = self.thread(tid).stalled_at.take();
         if stalled_at.is_some() {
             // Threads that spun while they waited for this one are not pollers.
-            self.threads.iter_mut().for_each(|thread| thread.polls = PollCount::default());
+            self.threads
+                .iter_mut()
+                .for_each(|thread| thread.polls = PollCount::default());
         }
         // A line has several breakpoints, so it stays disarmed for the resumed thread until that waits again. An
         // unlock function is disarmed for one instruction only: its next call may be for another lock.
-        let is_symbol = |site: &usize| matches!(breakpoints.table.sites[*site].location.0, Place::Symbol(_));
+        let is_symbol =
+            |site: &usize| matches!(breakpoints.table.sites[*site].location.0, Place::Symbol(_));
         let exempt = stalled_at.filter(|site| !is_symbol(site));
         let state = Some((self.stalls.advance_to(self.clock.now()), exempt));
         if std::mem::replace(&mut breakpoints.armed_for, state) != state {
-            let sites = self.stalls.armed().filter_map(|location| breakpoints.table.find(location));
+            let sites = self
+                .stalls
+                .armed()
+                .filter_map(|location| breakpoints.table.find(location));
             let sites = sites.filter(|site| Some(*site) != exempt).collect();
             breakpoints.arm(tid, sites)?;
         }
@@ -71,11 +79,15 @@ impl Kernel {
 
     /// Handles a SIGTRAP of the running thread.
     pub(super) fn on_trap(&mut self, tid: Pid) -> Result<Trap, TraceError> {
-        let Some(shared) = self.breakpoints(tid) else { return Ok(Trap::Foreign) };
+        let Some(shared) = self.breakpoints(tid) else {
+            return Ok(Trap::Foreign);
+        };
         let mut breakpoints = shared.borrow_mut();
         let registers = Registers::get(tid)?.before_breakpoint();
         let is_breakpoint = sys::siginfo(tid).is_ok_and(|info| info.code == BREAKPOINT_CODE);
-        let Some(site) = breakpoints.site_at(registers.instruction_pointer()).filter(|_| is_breakpoint)
+        let Some(site) = breakpoints
+            .site_at(registers.instruction_pointer())
+            .filter(|_| is_breakpoint)
         else {
             return Ok(Trap::Foreign);
         };
@@ -86,17 +98,30 @@ impl Kernel {
             return Ok(Trap::Passed);
         }
         let (at, table) = (self.clock.now(), &breakpoints.table);
-        let Some((index, duration)) = self.stalls.take(at, |location| table.find(location) == Some(site))
+        let Some((index, duration)) = self
+            .stalls
+            .take(at, |location| table.find(location) == Some(site))
         else {
             if self.stalls.armed().next().is_none() {
                 breakpoints.arm(tid, Default::default())?;
             }
             return step_over(&mut breakpoints, tid, site).map(|()| Trap::Passed);
         };
-        let Site { location, source, function } = table.sites[site].clone();
+        let Site {
+            location,
+            source,
+            function,
+        } = table.sites[site].clone();
         // Python drops its interpreter lock only after the stall, and must not win it back at once.
         self.thread(tid).is_lagging = matches!(location.0, Place::Symbol(_));
-        self.stall_events.push(StallEvent { location, source, function, at, duration, index });
+        self.stall_events.push(StallEvent {
+            location,
+            source,
+            function,
+            at,
+            duration,
+            index,
+        });
         self.charge(tid);
         self.thread(tid).stalled_at = Some(site);
         self.enqueue(tid, State::Stalled, at + duration);
@@ -104,7 +129,9 @@ impl Kernel {
     }
 
     pub(super) fn has_stalled_thread(&self) -> bool {
-        self.threads.iter().any(|thread| thread.stalled_at.is_some())
+        self.threads
+            .iter()
+            .any(|thread| thread.stalled_at.is_some())
     }
 }
 

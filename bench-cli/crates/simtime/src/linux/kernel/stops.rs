@@ -124,9 +124,18 @@ impl Kernel {
     /// report.
     fn wait_for_stop(&mut self, pid: Pid, tid: Pid) -> Result<Option<Stop>, TraceError> {
         let (mut computing_since, mut asleep_since) = (None::<Duration>, None::<Instant>);
-        let mut hurries = if runtimes::is_about_to_block(self, pid) { MAX_HURRIES } else { 0 };
+        let mut hurries = if runtimes::is_about_to_block(self, pid) {
+            MAX_HURRIES
+        } else {
+            0
+        };
         let mut has_spilled = false;
-        let first_look = Instant::now() + if hurries > 0 { Duration::ZERO } else { USUAL_SLICE };
+        let first_look = Instant::now()
+            + if hurries > 0 {
+                Duration::ZERO
+            } else {
+                USUAL_SLICE
+            };
         loop {
             if hurries > 0 {
                 hurries -= 1;
@@ -165,13 +174,28 @@ impl Kernel {
                 }
                 // Pipes are only emptied while the thread sleeps. Otherwise, the result of a non-blocking write
                 // would depend on real time.
-                Activity::Sleeping(..) if self.spill()? => (asleep_since, has_spilled) = (None, true),
+                Activity::Sleeping(..) if self.spill()? => {
+                    (asleep_since, has_spilled) = (None, true)
+                }
                 Activity::Sleeping(number, fd) => {
-                    if table::can_take_over(number) && procfs::regular_file(tid, fd as i32).is_none() {
-                        if self.thread(tid).interrupted_call.replace((number, fd)).is_none() {
-                            sys::queue_signal(pid, Some(tid), &Siginfo::new(libc::SIGSTOP, libc::SI_QUEUE))?;
+                    if table::can_take_over(number)
+                        && procfs::regular_file(tid, fd as i32).is_none()
+                    {
+                        if self
+                            .thread(tid)
+                            .interrupted_call
+                            .replace((number, fd))
+                            .is_none()
+                        {
+                            sys::queue_signal(
+                                pid,
+                                Some(tid),
+                                &Siginfo::new(libc::SIGSTOP, libc::SI_QUEUE),
+                            )?;
                         }
-                    } else if asleep_since.get_or_insert_with(Instant::now).elapsed() > scaled(MAX_SLEEP) {
+                    } else if asleep_since.get_or_insert_with(Instant::now).elapsed()
+                        > scaled(MAX_SLEEP)
+                    {
                         return Err(TraceError::blocked_in(number));
                     }
                 }
@@ -180,14 +204,21 @@ impl Kernel {
     }
 
     fn spill(&mut self) -> Result<bool, TraceError> {
-        self.stdio.spill().map_err(|error| TraceError::Unsupported(error.to_string()))
+        self.stdio
+            .spill()
+            .map_err(|error| TraceError::Unsupported(error.to_string()))
     }
 
     /// Emulates the rest of a read or write that blocked in the real kernel, after the tracer has interrupted
     /// it. Such calls on the standard streams run untraced, since they are frequent and rarely block.
     fn take_over_call(&mut self, tid: Pid) -> Result<Next, TraceError> {
-        let (registers, seen) = (Registers::get(tid)?, self.thread(tid).interrupted_call.take());
-        let Some((registers, result)) = seen.and_then(|seen| registers.last_call(Memory(tid), seen)) else {
+        let (registers, seen) = (
+            Registers::get(tid)?,
+            self.thread(tid).interrupted_call.take(),
+        );
+        let Some((registers, result)) =
+            seen.and_then(|seen| registers.last_call(Memory(tid), seen))
+        else {
             return Ok(Next::Resume(0));
         };
         let was_interrupted =
@@ -198,8 +229,11 @@ impl Kernel {
         self.tracee(tid).enter_seccomp_stop(registers)?;
         registers.set(tid)?;
         self.trace_entry(tid, registers);
-        let call =
-            PendingCall { transferred: result.max(0) as u64, has_slept: true, ..PendingCall::new(registers) };
+        let call = PendingCall {
+            transferred: result.max(0) as u64,
+            has_slept: true,
+            ..PendingCall::new(registers)
+        };
         self.thread(tid).call = Some(call);
         syscall::handle(self, tid)
     }

@@ -83,24 +83,34 @@ impl Timer {
         let remaining = match now.checked_sub(self.expires) {
             _ if self.expires == NEVER => 0,
             None => self.expires - now,
-            Some(late) => late.checked_rem(self.interval).map_or(1, |phase| self.interval - phase),
+            Some(late) => late
+                .checked_rem(self.interval)
+                .map_or(1, |phase| self.interval - phase),
         };
         (self.interval, remaining)
     }
 
     pub fn due(&self) -> u64 {
-        if self.missed > 0 { 0 } else { self.expires.max(self.deferred_until) }
+        if self.missed > 0 {
+            0
+        } else {
+            self.expires.max(self.deferred_until)
+        }
     }
 
     /// Moves a due timer past `now`. Returns how often it has expired.
     fn forward(&mut self, now: u64) -> u64 {
         let before_start = std::mem::take(&mut self.missed);
-        let Some(late) = now.checked_sub(self.expires) else { return before_start };
+        let Some(late) = now.checked_sub(self.expires) else {
+            return before_start;
+        };
         let Some(missed) = late.checked_div(self.interval) else {
             self.expires = NEVER;
             return 1;
         };
-        self.expires = self.expires.saturating_add((missed + 1).saturating_mul(self.interval));
+        self.expires = self
+            .expires
+            .saturating_add((missed + 1).saturating_mul(self.interval));
         before_start + missed + 1
     }
 }
@@ -117,7 +127,10 @@ impl Kernel {
 
     /// Expires the earliest timer if it is due by `limit`.
     pub(super) fn expire_timer(&mut self, limit: u64) -> bool {
-        let Some(index) = self.first_timer().filter(|index| self.timers[*index].due() <= limit) else {
+        let Some(index) = self
+            .first_timer()
+            .filter(|index| self.timers[*index].due() <= limit)
+        else {
             return false;
         };
         let timer = &mut self.timers[index];
@@ -137,7 +150,10 @@ impl Kernel {
                 }
             }
             Notification::File { .. } => match self.timerfd(index) {
-                Some(file) => drop(sys::set_timerfd_ticks(&file, take_ticks(&file).saturating_add(count))),
+                Some(file) => drop(sys::set_timerfd_ticks(
+                    &file,
+                    take_ticks(&file).saturating_add(count),
+                )),
                 None => drop(self.timers.remove(index)),
             },
         }
@@ -146,34 +162,52 @@ impl Kernel {
 
     /// Returns a copy of a timerfd, unless all its descriptors have been closed.
     fn timerfd(&mut self, index: usize) -> Option<Rc<OwnedFd>> {
-        let Timer { pid, notification: Notification::File { id, fd }, .. } = self.timers[index] else {
+        let Timer {
+            pid,
+            notification: Notification::File { id, fd },
+            ..
+        } = self.timers[index]
+        else {
             return None;
         };
         let pids: Vec<Pid> = self.processes.iter().map(|process| process.pid).collect();
         let everywhere = pids.into_iter().flat_map(|pid| {
-            let timerfds =
-                procfs::descriptors(pid).filter(move |fd| procfs::is_anonymous(pid, *fd, "[timerfd]"));
+            let timerfds = procfs::descriptors(pid)
+                .filter(move |fd| procfs::is_anonymous(pid, *fd, "[timerfd]"));
             timerfds.map(move |fd| (pid, fd))
         });
-        let (pid, fd, file) = std::iter::once((pid, fd)).chain(everywhere).find_map(|(pid, fd)| {
-            let threads = self.threads.iter().filter(|thread| thread.pid == pid);
-            let tid = threads.max_by_key(|thread| thread.call.is_some())?.tid;
-            let file = self.descriptor(tid, fd).ok()??;
-            (timerfd_id(&file) == Some(id)).then_some((pid, fd, file))
-        })?;
+        let (pid, fd, file) =
+            std::iter::once((pid, fd))
+                .chain(everywhere)
+                .find_map(|(pid, fd)| {
+                    let threads = self.threads.iter().filter(|thread| thread.pid == pid);
+                    let tid = threads.max_by_key(|thread| thread.call.is_some())?.tid;
+                    let file = self.descriptor(tid, fd).ok()??;
+                    (timerfd_id(&file) == Some(id)).then_some((pid, fd, file))
+                })?;
         let timer = &mut self.timers[index];
         (timer.pid, timer.notification) = (pid, Notification::File { id, fd });
         Some(file)
     }
 
-    pub fn add_timerfd(&mut self, pid: Pid, clock: Clock, fd: i32, file: &OwnedFd) -> nix::Result<()> {
+    pub fn add_timerfd(
+        &mut self,
+        pid: Pid,
+        clock: Clock,
+        fd: i32,
+        file: &OwnedFd,
+    ) -> nix::Result<()> {
         // If this file descriptor belonged to a timerfd that has since been closed, forget that timer. A
         // disarmed timer never expires, so nothing else would remove it.
         let is_replaced = |timer: &Timer| {
-            timer.pid == pid && matches!(timer.notification, Notification::File { fd: old, .. } if old == fd)
+            timer.pid == pid
+                && matches!(timer.notification, Notification::File { fd: old, .. } if old == fd)
         };
-        if let Some(index) =
-            self.timers.iter().position(is_replaced).filter(|index| self.timerfd(*index).is_none())
+        if let Some(index) = self
+            .timers
+            .iter()
+            .position(is_replaced)
+            .filter(|index| self.timerfd(*index).is_none())
         {
             self.timers.remove(index);
         }
@@ -181,42 +215,66 @@ impl Kernel {
         sys::set_timerfd_ticks(file, 1)?;
         // Store the ID as the real timer's interval. This also clears the expiration count, which was set
         // above only to test that the kernel supports the ioctl.
-        let setting =
-            Itimerspec { it_interval: Timespec { tv_sec: id, tv_nsec: 0 }, it_value: Timespec::default() };
+        let setting = Itimerspec {
+            it_interval: Timespec {
+                tv_sec: id,
+                tv_nsec: 0,
+            },
+            it_value: Timespec::default(),
+        };
         timerfd_settime(file, TimerfdTimerFlags::empty(), &setting).map_err(descriptor::errno)?;
-        self.timers.push(Timer::new(pid, clock, Notification::File { id, fd }));
+        self.timers
+            .push(Timer::new(pid, clock, Notification::File { id, fd }));
         Ok(())
     }
 
     pub fn find_timerfd(&self, file: &OwnedFd) -> Option<usize> {
         let wanted = timerfd_id(file)?;
-        self.timers
-            .iter()
-            .position(|timer| matches!(timer.notification, Notification::File { id, .. } if id == wanted))
+        self.timers.iter().position(
+            |timer| matches!(timer.notification, Notification::File { id, .. } if id == wanted),
+        )
     }
 
     pub fn posix_timer(&mut self, pid: Pid, id: i32) -> Option<(usize, &mut PosixTimer)> {
-        self.timers.iter_mut().enumerate().find_map(|(index, timer)| match &mut timer.notification {
-            Notification::Posix(posix) if timer.pid == pid && posix.id == id => Some((index, posix)),
-            _ => None,
-        })
+        self.timers
+            .iter_mut()
+            .enumerate()
+            .find_map(|(index, timer)| match &mut timer.notification {
+                Notification::Posix(posix) if timer.pid == pid && posix.id == id => {
+                    Some((index, posix))
+                }
+                _ => None,
+            })
     }
 
     /// Notes that the signal of a POSIX timer has been delivered. Returns its overrun count.
     pub(super) fn on_timer_signal(&mut self, pid: Pid, id: i32) -> u32 {
-        let Some((index, _)) = self.posix_timer(pid, id) else { return 0 };
+        let Some((index, _)) = self.posix_timer(pid, id) else {
+            return 0;
+        };
         let timer = &mut self.timers[index];
-        let deferred =
-            if std::mem::take(&mut timer.deferred_until) == 0 { 0 } else { timer.forward(self.clock.now()) };
-        let Some((_, posix)) = self.posix_timer(pid, id) else { return 0 };
-        let overrun = posix.pending_overrun.take().unwrap_or_default().saturating_add(deferred);
+        let deferred = if std::mem::take(&mut timer.deferred_until) == 0 {
+            0
+        } else {
+            timer.forward(self.clock.now())
+        };
+        let Some((_, posix)) = self.posix_timer(pid, id) else {
+            return 0;
+        };
+        let overrun = posix
+            .pending_overrun
+            .take()
+            .unwrap_or_default()
+            .saturating_add(deferred);
         posix.last_overrun = overrun.min(i32::MAX as u64) as u32;
         posix.last_overrun
     }
 }
 
 fn timerfd_id(file: &OwnedFd) -> Option<i64> {
-    timerfd_gettime(file).ok().map(|setting| setting.it_interval.tv_sec)
+    timerfd_gettime(file)
+        .ok()
+        .map(|setting| setting.it_interval.tv_sec)
 }
 
 /// Clears a timerfd's count of expirations, and returns it.
@@ -239,8 +297,11 @@ impl PosixTimer {
         self.pending_overrun = Some(match self.pending_overrun {
             Some(overrun) if is_pending() => overrun.saturating_add(count),
             _ => {
-                let info =
-                    Siginfo { pid: self.id, value: self.value, ..Siginfo::new(signal, libc::SI_TIMER) };
+                let info = Siginfo {
+                    pid: self.id,
+                    value: self.value,
+                    ..Siginfo::new(signal, libc::SI_TIMER)
+                };
                 let _ = sys::queue_signal(pid, self.thread, &info);
                 count - 1
             }

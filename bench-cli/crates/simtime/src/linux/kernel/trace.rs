@@ -40,7 +40,11 @@ struct OpenCall {
 
 impl Trace {
     pub fn new(file: File) -> Trace {
-        Trace { file, calls: HashMap::new(), error: None }
+        Trace {
+            file,
+            calls: HashMap::new(),
+            error: None,
+        }
     }
 
     /// Writes a line for a thread, which is given by its virtual ID.
@@ -53,9 +57,9 @@ impl Trace {
 
     /// Fails if a line could not be written.
     pub fn ensure_written(&self) -> io::Result<()> {
-        self.error
-            .as_ref()
-            .map_or(Ok(()), |error| Err(io::Error::other(format!("cannot write its trace: {error}"))))
+        self.error.as_ref().map_or(Ok(()), |error| {
+            Err(io::Error::other(format!("cannot write its trace: {error}")))
+        })
     }
 }
 
@@ -65,7 +69,11 @@ impl Kernel {
         if signal != 0 {
             self.trace_event(tid, format_args!("--- signal {signal}"));
         }
-        if self.trace.is_some() { sys::resume_until_syscall(tid, signal) } else { sys::resume(tid, signal) }
+        if self.trace.is_some() {
+            sys::resume_until_syscall(tid, signal)
+        } else {
+            sys::resume(tid, signal)
+        }
     }
 
     /// Like [`tracee::wait`], but records and skips the stops that only the trace needs.
@@ -93,22 +101,38 @@ impl Kernel {
 
     pub(super) fn trace_entry(&mut self, tid: Pid, registers: Registers) {
         let Some(trace) = &mut self.trace else { return };
-        trace.calls.insert(tid, OpenCall { registers, is_shown: false });
+        trace.calls.insert(
+            tid,
+            OpenCall {
+                registers,
+                is_shown: false,
+            },
+        );
         // These calls do not return to the memory that holds their arguments.
-        if matches!(&*tracee::call_name(registers.number()), "execve" | "execveat" | "exit" | "exit_group") {
+        if matches!(
+            &*tracee::call_name(registers.number()),
+            "execve" | "execveat" | "exit" | "exit_group"
+        ) {
             self.trace_unfinished(tid);
         }
     }
 
     pub fn trace_result(&mut self, tid: Pid, result: i64) {
-        if let Some(call) = self.trace.as_mut().and_then(|trace| trace.calls.remove(&tid)) {
+        if let Some(call) = self
+            .trace
+            .as_mut()
+            .and_then(|trace| trace.calls.remove(&tid))
+        {
             self.trace_event(tid, format::call(Memory(tid), call.registers, Some(result)));
         }
     }
 
     /// Writes the call that a thread is held in, if any, unless it has been written before.
     pub(super) fn trace_unfinished(&mut self, tid: Pid) {
-        let call = self.trace.as_mut().and_then(|trace| trace.calls.get_mut(&tid));
+        let call = self
+            .trace
+            .as_mut()
+            .and_then(|trace| trace.calls.get_mut(&tid));
         if let Some(call) = call.filter(|call| !call.is_shown) {
             call.is_shown = true;
             let text = format::call(Memory(tid), call.registers, None);
@@ -118,7 +142,9 @@ impl Kernel {
 
     /// Writes `text` in place of the result of a thread's call, which the call never returns.
     pub(super) fn trace_replaced_call(&mut self, tid: Pid, text: impl Display) {
-        self.trace.iter_mut().for_each(|trace| _ = trace.calls.remove(&tid));
+        self.trace
+            .iter_mut()
+            .for_each(|trace| _ = trace.calls.remove(&tid));
         self.trace_event(tid, text);
     }
 
@@ -128,7 +154,11 @@ impl Kernel {
             return;
         }
         let executable = std::fs::read_link(format!("/proc/{pid}/exe")).unwrap_or_default();
-        let go = if self.process(pid).go.is_some() { ", a known version of Go" } else { "" };
+        let go = if self.process(pid).go.is_some() {
+            ", a known version of Go"
+        } else {
+            ""
+        };
         self.trace_replaced_call(pid, format_args!("--- runs {}{go}", executable.display()));
     }
 }

@@ -26,7 +26,11 @@ impl Kernel {
                 }
             }
         }
-        for timer in self.timers.iter_mut().filter(|timer| timer.follows_wall_clock) {
+        for timer in self
+            .timers
+            .iter_mut()
+            .filter(|timer| timer.follows_wall_clock)
+        {
             shift(&mut timer.expires);
             timer.deferred_until = timer.deferred_until.max(self.now);
         }

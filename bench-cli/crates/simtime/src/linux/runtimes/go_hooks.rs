@@ -25,8 +25,14 @@ pub(super) struct GoHooks {
 /// `None` unless the thread is a Go network poller that can use the buffer.
 pub fn find(kernel: &mut Kernel, tid: Pid, registers: Registers) -> Option<(Hook, Registration)> {
     let (tracee, pid) = (kernel.tracee(tid), kernel.thread(tid).pid);
-    let Kernel { processes, stdio, .. } = kernel;
-    let go = processes.iter_mut().find(|process| process.pid == pid)?.go.as_mut()?;
+    let Kernel {
+        processes, stdio, ..
+    } = kernel;
+    let go = processes
+        .iter_mut()
+        .find(|process| process.pid == pid)?
+        .go
+        .as_mut()?;
     let epoll_fd = go.netpoll_fd.filter(|fd| *fd == registers.arguments()[0])?;
     let registration = (*go.hooks.registration.get_or_insert_with(|| {
         let data = procfs::epoll_data(tid, epoll_fd as i32, 0)?;
@@ -36,15 +42,27 @@ pub fn find(kernel: &mut Kernel, tid: Pid, registers: Registers) -> Option<(Hook
     if go.hooks.installed.is_none() {
         go.hooks.installed = Some(install(go, tracee).unwrap_or_default());
     }
-    Some((*go.hooks.installed.iter().flatten().find(|hook| hook.holds(registers))?, registration))
+    Some((
+        *go.hooks
+            .installed
+            .iter()
+            .flatten()
+            .find(|hook| hook.holds(registers))?,
+        registration,
+    ))
 }
 
 fn install(go: &GoRuntime, tracee: Tracee) -> Option<Vec<Hook>> {
     let functions = Some(&go.functions).filter(|functions| !functions.has_other_calls)?;
     let epoll_wait = Some(&functions.epoll_wait).filter(|ranges| ranges.starts().next().is_some());
-    let all = [&functions.syscall, &functions.write].into_iter().chain(epoll_wait).enumerate();
+    let all = [&functions.syscall, &functions.write]
+        .into_iter()
+        .chain(epoll_wait)
+        .enumerate();
     all.map(|(slot, ranges)| {
-        ranges.starts().find_map(|start| Hook::install(tracee, start.wrapping_add(go.bias), slot))
+        ranges
+            .starts()
+            .find_map(|start| Hook::install(tracee, start.wrapping_add(go.bias), slot))
     })
     .collect()
 }

@@ -13,17 +13,28 @@ const MAGIC: &[u8] = b"\xff Go buildinf:";
 const HEADER_SIZE: usize = 32;
 
 pub fn is_known<'a>(elf: &object::File<'a, &'a ReadCache<File>>) -> bool {
-    let info = elf.section_by_name(".go.buildinfo").and_then(|section| section.data().ok());
-    info.and_then(minor_version).is_some_and(|minor| KNOWN.contains(&minor))
+    let info = elf
+        .section_by_name(".go.buildinfo")
+        .and_then(|section| section.data().ok());
+    info.and_then(minor_version)
+        .is_some_and(|minor| KNOWN.contains(&minor))
 }
 
 /// Returns 27 for `go1.27.3` or `go1.27rc1`, and `None` for a development version.
 fn minor_version(build_info: &[u8]) -> Option<u32> {
-    let (length, rest) =
-        build_info.get(HEADER_SIZE..).filter(|_| build_info.starts_with(MAGIC))?.split_first()?;
-    let version =
-        str::from_utf8(rest.get(..usize::from(*length))?).ok().filter(|text| !text.contains("devel"))?;
-    version.strip_prefix("go1.")?.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok()
+    let (length, rest) = build_info
+        .get(HEADER_SIZE..)
+        .filter(|_| build_info.starts_with(MAGIC))?
+        .split_first()?;
+    let version = str::from_utf8(rest.get(..usize::from(*length))?)
+        .ok()
+        .filter(|text| !text.contains("devel"))?;
+    version
+        .strip_prefix("go1.")?
+        .split(|next: char| !next.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
 }
 
 #[cfg(test)]
@@ -42,8 +53,17 @@ mod tests {
             ("go2.0", None),
             ("", None),
         ] {
-            let header = [MAGIC, &[0; HEADER_SIZE - MAGIC.len()], &[version.len() as u8]].concat();
-            assert_eq!(minor_version(&[&header, version.as_bytes(), b"9"].concat()), minor, "{version}");
+            let header = [
+                MAGIC,
+                &[0; HEADER_SIZE - MAGIC.len()],
+                &[version.len() as u8],
+            ]
+            .concat();
+            assert_eq!(
+                minor_version(&[&header, version.as_bytes(), b"9"].concat()),
+                minor,
+                "{version}"
+            );
         }
     }
 }

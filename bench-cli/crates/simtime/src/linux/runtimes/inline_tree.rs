@@ -25,8 +25,16 @@ struct Layout {
     parent_pc: usize,
 }
 
-const LAYOUT_1_18: Layout = Layout { size: 20, name: 12, parent_pc: 16 };
-const LAYOUT_1_20: Layout = Layout { size: 16, name: 4, parent_pc: 8 };
+const LAYOUT_1_18: Layout = Layout {
+    size: 20,
+    name: 12,
+    parent_pc: 16,
+};
+const LAYOUT_1_20: Layout = Layout {
+    size: 16,
+    name: 4,
+    parent_pc: 8,
+};
 
 pub struct InlineTrees<'a> {
     /// The bytes from `moduledata.gofunc` on.
@@ -36,22 +44,52 @@ pub struct InlineTrees<'a> {
 
 impl<'a> InlineTrees<'a> {
     /// Finds the records. Returns `None` unless exactly one address passes the check.
-    pub fn new(elf: &object::File<'a, &'a ReadCache<File>>, table: &Pclntab) -> Option<InlineTrees<'a>> {
-        let layout = if table.is_before_go_1_20 { LAYOUT_1_18 } else { LAYOUT_1_20 };
+    pub fn new(
+        elf: &object::File<'a, &'a ReadCache<File>>,
+        table: &Pclntab,
+    ) -> Option<InlineTrees<'a>> {
+        let layout = if table.is_before_go_1_20 {
+            LAYOUT_1_18
+        } else {
+            LAYOUT_1_20
+        };
         let mut addresses: Vec<u64> = MODULE_SECTIONS.into_iter().find_map(|name| {
             let data = elf.section_by_name(name)?.data().ok()?;
-            let words: Vec<u64> = data.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
-            let start = words.windows(2).position(|pair| pair == table.module_signature())?;
-            Some(words[start..].iter().take(CANDIDATES.end).skip(CANDIDATES.start).copied().collect())
+            let words: Vec<u64> = data
+                .as_chunks()
+                .0
+                .iter()
+                .copied()
+                .map(u64::from_le_bytes)
+                .collect();
+            let start = words
+                .windows(2)
+                .position(|pair| pair == table.module_signature())?;
+            Some(
+                words[start..]
+                    .iter()
+                    .take(CANDIDATES.end)
+                    .skip(CANDIDATES.start)
+                    .copied()
+                    .collect(),
+            )
         })?;
         addresses.sort_unstable();
         addresses.dedup();
         let candidates = addresses.into_iter().filter_map(|address| {
             // Sections that are not loaded, such as debug information, have the address 0.
-            let section = elf.sections().filter(|section| section.address() != 0).find(|section| {
-                address.checked_sub(section.address()).is_some_and(|offset| offset < section.size())
-            })?;
-            let bytes = section.data().ok()?.get((address - section.address()) as usize..)?;
+            let section = elf
+                .sections()
+                .filter(|section| section.address() != 0)
+                .find(|section| {
+                    address
+                        .checked_sub(section.address())
+                        .is_some_and(|offset| offset < section.size())
+                })?;
+            let bytes = section
+                .data()
+                .ok()?
+                .get((address - section.address()) as usize..)?;
             Some(InlineTrees { bytes, layout })
         });
         let mut consistent = candidates.filter(|trees| trees.agrees_with(table));
@@ -61,30 +99,48 @@ impl<'a> InlineTrees<'a> {
     /// Checks that each record names a function, and that its call site belongs to an earlier record or to the
     /// outer function.
     fn agrees_with(&self, table: &Pclntab) -> bool {
-        let functions = table.functions().map(|function| (table.inlined_calls(&function), function));
+        let functions = table
+            .functions()
+            .map(|function| (table.inlined_calls(&function), function));
         let functions = functions.filter(|(calls, _)| calls.iter().any(|(_, index)| *index >= 0));
         // Zeros would pass the other checks.
         let mut has_offset = false;
         let is_valid = functions.take(CHECKED_FUNCTIONS).all(|(calls, function)| {
-            calls.iter().filter(|(_, index)| *index >= 0).all(|&(_, index)| {
-                let name = self.field(table, &function, index, self.layout.name);
-                let Some(site) = self.call_site(table, &function, index) else { return false };
-                has_offset |= site != function.range.start;
-                name.is_some_and(|name| table.is_function_name(name as usize))
-                    && calls.iter().all(|(range, caller)| !range.contains(&site) || *caller < index)
-            })
+            calls
+                .iter()
+                .filter(|(_, index)| *index >= 0)
+                .all(|&(_, index)| {
+                    let name = self.field(table, &function, index, self.layout.name);
+                    let Some(site) = self.call_site(table, &function, index) else {
+                        return false;
+                    };
+                    has_offset |= site != function.range.start;
+                    name.is_some_and(|name| table.is_function_name(name as usize))
+                        && calls
+                            .iter()
+                            .all(|(range, caller)| !range.contains(&site) || *caller < index)
+                })
         });
         is_valid && has_offset
     }
 
-    fn field(&self, table: &Pclntab, function: &Function, index: i32, offset: usize) -> Option<u32> {
+    fn field(
+        &self,
+        table: &Pclntab,
+        function: &Function,
+        index: i32,
+        offset: usize,
+    ) -> Option<u32> {
         let record = table.inline_tree(function)? + usize::try_from(index).ok()? * self.layout.size;
-        Some(u32::from_le_bytes(*self.bytes.get(record + offset..)?.first_chunk()?))
+        Some(u32::from_le_bytes(
+            *self.bytes.get(record + offset..)?.first_chunk()?,
+        ))
     }
 
     /// Returns the address of an instruction whose source position is that of an inlined call.
     pub fn call_site(&self, table: &Pclntab, function: &Function, index: i32) -> Option<u64> {
         let parent = self.field(table, function, index, self.layout.parent_pc)?;
-        Some(function.range.start + u64::from(parent)).filter(|address| function.range.contains(address))
+        Some(function.range.start + u64::from(parent))
+            .filter(|address| function.range.contains(address))
     }
 }

@@ -66,7 +66,11 @@ pub fn set_environment(command: &mut Command, options: &Options) {
     let fixed_stack_size = has_stack_size.then_some(("GODEBUG", "adaptivestackstart=0"));
     for (name, value) in ENVIRONMENT.into_iter().chain(fixed_stack_size) {
         // A stalled goroutine keeps its processor, so the others need a second one.
-        let value = if options.has_stalls && name == "GOMAXPROCS" { "2" } else { value };
+        let value = if options.has_stalls && name == "GOMAXPROCS" {
+            "2"
+        } else {
+            value
+        };
         if std::env::var_os(name).is_none() && command.get_envs().all(|(set, _)| set != name) {
             command.env(name, value);
         }
@@ -125,7 +129,10 @@ impl GoRuntime {
     pub fn attach(pid: Pid, machine: &Machine) -> Option<GoRuntime> {
         let functions = go_functions(format!("/proc/{pid}/exe").as_ref())?;
         let bias = procfs::auxiliary_vector(pid)(libc::AT_ENTRY)?.wrapping_sub(functions.entry);
-        if let Some(address) = functions.starting_stack_size.filter(|_| machine.allows(Shortcut::GoStack)) {
+        if let Some(address) = functions
+            .starting_stack_size
+            .filter(|_| machine.allows(Shortcut::GoStack))
+        {
             let _ = Memory(pid).write(Ptr::new(address.wrapping_add(bias)), &STACK_SIZE);
         }
         machine.add_go_program();
@@ -134,7 +141,11 @@ impl GoRuntime {
             bias,
             sysmon: None,
             netpoll_fd: None,
-            stdin: if machine.allows(Shortcut::GoStdin) { Stdin::Untouched } else { Stdin::Decided },
+            stdin: if machine.allows(Shortcut::GoStdin) {
+                Stdin::Untouched
+            } else {
+                Stdin::Decided
+            },
             has_os_stdin: false,
             hooks: GoHooks::default(),
         })
@@ -148,10 +159,15 @@ impl GoRuntime {
 
     /// Returns whether a thread sleeps idle in Go's scheduler, rather than in a goroutine's own system call.
     fn is_parked(&self, thread: &Thread) -> bool {
-        let (State::Blocked(wait), Some(call)) = (&thread.state, &thread.call) else { return false };
+        let (State::Blocked(wait), Some(call)) = (&thread.state, &thread.call) else {
+            return false;
+        };
         match wait {
             Wait::Descriptors(_) => self.netpoll_fd == Some(call.registers.arguments()[0]),
-            _ => self.functions.parks.contains(call.registers.instruction_pointer().wrapping_sub(self.bias)),
+            _ => self
+                .functions
+                .parks
+                .contains(call.registers.instruction_pointer().wrapping_sub(self.bias)),
         }
     }
 }
@@ -167,20 +183,32 @@ pub fn can_sleep_on(kernel: &Kernel, thread: &Thread) -> bool {
     go.is_some_and(|go| {
         go.sysmon == Some(thread.tid)
             && kernel.options.machine.allows(Shortcut::GoSysmon)
-            && kernel.threads.iter().all(|other| other.pid != thread.pid || go.is_parked(other))
+            && kernel
+                .threads
+                .iter()
+                .all(|other| other.pid != thread.pid || go.is_parked(other))
     })
 }
 
 /// Returns whether a process is about to block in a call that is not traced: Go's first read of standard input.
 pub fn is_about_to_block(kernel: &mut Kernel, pid: Pid) -> bool {
     !kernel.stdio.has_written_stdout
-        && kernel.process(pid).go.as_ref().is_some_and(|go| go.stdin == Stdin::Registered)
+        && kernel
+            .process(pid)
+            .go
+            .as_ref()
+            .is_some_and(|go| go.stdin == Stdin::Registered)
 }
 
 /// Remembers the epoll file descriptor of Go's network poller, if this `epoll_wait` comes from that poller.
 pub fn on_epoll_wait(call: &mut Call) {
     let (registers, memory) = (call.registers, Memory(call.tid));
-    if let Some(go) = call.process().go.as_mut().filter(|go| go.netpoll_fd.is_none()) {
+    if let Some(go) = call
+        .process()
+        .go
+        .as_mut()
+        .filter(|go| go.netpoll_fd.is_none())
+    {
         let mut callers = registers.callers(memory).take(MAX_FRAMES);
         if callers.any(|address| go.functions.netpoll.contains(address.wrapping_sub(go.bias))) {
             go.netpoll_fd = Some(registers.arguments()[0]);
@@ -198,7 +226,9 @@ pub fn on_descriptor_change(call: &mut Call, fd: u32) {
 /// Notes that a call reads or sets the status flags of `fd`. The `os` package does so for descriptor 0, and then
 /// for 1. Any later call for descriptor 0 is the program's own, as in `os.NewFile` or `syscall.SetNonblock`.
 pub fn on_status_flags(call: &mut Call, fd: i32) {
-    let Some(go) = &mut call.process().go else { return };
+    let Some(go) = &mut call.process().go else {
+        return;
+    };
     go.has_os_stdin |= fd == 1;
     if fd == 0 && go.has_os_stdin {
         call.kernel.options.machine.notice_go_stdin();
@@ -220,11 +250,20 @@ pub fn extra_status_flags(call: &mut Call, fd: i32) -> i32 {
 /// Handles a read of standard input that is about to block. Returns whether the descriptor is non-blocking now.
 pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
     let (registers, memory) = (call.registers, Memory(call.tid));
-    if let Some(go) = call.process().go.as_mut().filter(|go| go.stdin == Stdin::Registered) {
+    if let Some(go) = call
+        .process()
+        .go
+        .as_mut()
+        .filter(|go| go.stdin == Stdin::Registered)
+    {
         go.stdin = Stdin::Decided;
         // A program that calls `syscall.Read` itself would not expect EAGAIN.
         let mut callers = registers.callers(memory).take(MAX_FRAMES);
-        if callers.any(|address| go.functions.poll_read.contains(address.wrapping_sub(go.bias))) {
+        if callers.any(|address| {
+            go.functions
+                .poll_read
+                .contains(address.wrapping_sub(go.bias))
+        }) {
             on_descriptor_change(call, 0);
             return Ok(rustix::io::ioctl_fionbio(call.descriptor(0)?, true).is_ok());
         }
@@ -240,7 +279,11 @@ pub fn on_blocking_stdin_read(call: &mut Call) -> Result<bool, SyscallError> {
 fn trace_stdin_reads(call: &mut Call) -> Result<(), SyscallError> {
     let address = call.tracee.scratch::<u8>(&[])?.0;
     let arguments = filter::write(
-        Profile { is_go: false, counts_outputs: false, tracks_disk: false },
+        Profile {
+            is_go: false,
+            counts_outputs: false,
+            tracks_disk: false,
+        },
         call.memory(),
         address,
     )?;

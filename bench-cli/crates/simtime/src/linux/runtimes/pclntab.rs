@@ -56,15 +56,25 @@ impl Functions {
     /// Finds the runtime's functions in a Go executable. Returns `None` for an unknown version of Go.
     pub fn from_executable(path: &Path) -> Option<Arc<Functions>> {
         static CACHE: ExecutableCache<Option<Arc<Functions>>> = ExecutableCache::new();
-        CACHE.get_or_parse(path, |file| parse(file).map(Arc::new)).ok()?
+        CACHE
+            .get_or_parse(path, |file| parse(file).map(Arc::new))
+            .ok()?
     }
 }
 
 fn parse(file: File) -> Option<Functions> {
     let cache = ReadCache::new(file);
-    let elf = object::File::parse(&cache).ok().filter(go_version::is_known)?;
-    let starting_stack_size = elf.symbol_by_name("runtime.startingStackSize").map(|symbol| symbol.address());
-    let mut functions = Functions { entry: elf.entry(), starting_stack_size, ..Functions::default() };
+    let elf = object::File::parse(&cache)
+        .ok()
+        .filter(go_version::is_known)?;
+    let starting_stack_size = elf
+        .symbol_by_name("runtime.startingStackSize")
+        .map(|symbol| symbol.address());
+    let mut functions = Functions {
+        entry: elf.entry(),
+        starting_stack_size,
+        ..Functions::default()
+    };
     let table = Pclntab::new(&elf)?;
     for function in table.functions() {
         let ranges = match function.name {
@@ -77,8 +87,10 @@ fn parse(file: File) -> Option<Functions> {
             b"runtime.write1" => &mut functions.write,
             b"runtime.epollwait" => &mut functions.epoll_wait,
             b"syscall.Syscall" => {
-                functions.has_other_calls |=
-                    table.files(&function).iter().any(|(_, file)| file.ends_with(b".s"));
+                functions.has_other_calls |= table
+                    .files(&function)
+                    .iter()
+                    .any(|(_, file)| file.ends_with(b".s"));
                 continue;
             }
             name => {
@@ -94,7 +106,9 @@ fn parse(file: File) -> Option<Functions> {
 /// Returns whether a function calls C, other than the standard library does to look up names.
 fn is_foreign_call(name: &[u8]) -> bool {
     let name = str::from_utf8(name).unwrap_or_default();
-    let package = name.split_once("._Cfunc_").or_else(|| name.split_once("._C2func_"));
+    let package = name
+        .split_once("._Cfunc_")
+        .or_else(|| name.split_once("._C2func_"));
     name == "racecall" || package.is_some_and(|(package, _)| !matches!(package, "net" | "os/user"))
 }
 
@@ -133,12 +147,19 @@ const FUNCDATA_INLINE_TREE: usize = 3;
 
 impl<'a> Pclntab<'a> {
     pub fn new(elf: &object::File<'a, &'a ReadCache<File>>) -> Option<Pclntab<'a>> {
-        let section =
-            elf.section_by_name(".gopclntab").or_else(|| elf.section_by_name(".data.rel.ro.gopclntab"))?;
+        let section = elf
+            .section_by_name(".gopclntab")
+            .or_else(|| elf.section_by_name(".data.rel.ro.gopclntab"))?;
         let bytes = section.data().ok()?;
-        let header = |index: usize| Some(usize::from_le_bytes(*bytes.get(8 + 8 * index..)?.first_chunk()?));
+        let header = |index: usize| {
+            Some(usize::from_le_bytes(
+                *bytes.get(8 + 8 * index..)?.first_chunk()?,
+            ))
+        };
         let bounded = |index| header(index).filter(|value| *value <= bytes.len());
-        bytes.first_chunk().filter(|magic| MAGICS.contains(&u32::from_le_bytes(**magic)))?;
+        bytes
+            .first_chunk()
+            .filter(|magic| MAGICS.contains(&u32::from_le_bytes(**magic)))?;
         // The header lacks the start of the text if that needs a relocation.
         let text = match header(2)? {
             0 => elf.section_by_name(".text")?.address(),
@@ -164,24 +185,41 @@ impl<'a> Pclntab<'a> {
     }
 
     fn string(&self, offset: usize) -> Option<&'a [u8]> {
-        CStr::from_bytes_until_nul(self.bytes.get(offset..)?).ok().map(CStr::to_bytes)
+        CStr::from_bytes_until_nul(self.bytes.get(offset..)?)
+            .ok()
+            .map(CStr::to_bytes)
     }
 
     pub fn functions(&self) -> impl Iterator<Item = Function<'a>> {
-        (self.entries..).step_by(8).take(self.count).map_while(|entry| {
-            let record = self.entries + self.word(entry + 4)?;
-            let range = self.text + self.word(entry)? as u64..self.text + self.word(entry + 8)? as u64;
-            Some(Function { name: self.string(self.names + self.word(record + NAME)?)?, range, record })
-        })
+        (self.entries..)
+            .step_by(8)
+            .take(self.count)
+            .map_while(|entry| {
+                let record = self.entries + self.word(entry + 4)?;
+                let range =
+                    self.text + self.word(entry)? as u64..self.text + self.word(entry + 8)? as u64;
+                Some(Function {
+                    name: self.string(self.names + self.word(record + NAME)?)?,
+                    range,
+                    record,
+                })
+            })
     }
 
     /// Returns the source file of each stretch of a function. Inlined code has its own file.
     pub fn files(&self, function: &Function) -> Vec<(Range<u64>, &'a [u8])> {
         let file = |(range, index)| {
             let index = self.word(function.record + UNIT)? + usize::try_from(index).ok()?;
-            Some((range, self.string(self.files + self.word(self.units + 4 * index)?)?))
+            Some((
+                range,
+                self.string(self.files + self.word(self.units + 4 * index)?)?,
+            ))
         };
-        self.decode(function, PCFILE).unwrap_or_default().into_iter().filter_map(file).collect()
+        self.decode(function, PCFILE)
+            .unwrap_or_default()
+            .into_iter()
+            .filter_map(file)
+            .collect()
     }
 
     pub fn lines(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
@@ -192,13 +230,18 @@ impl<'a> Pclntab<'a> {
     pub fn inlined_calls(&self, function: &Function) -> Vec<(Range<u64>, i32)> {
         let has_table = self.word(function.record + PCDATA_COUNT) > Some(PCDATA_INLINE_INDEX);
         let field = self.record_size() + 4 * PCDATA_INLINE_INDEX;
-        has_table.then(|| self.decode(function, field)).flatten().unwrap_or_default()
+        has_table
+            .then(|| self.decode(function, field))
+            .flatten()
+            .unwrap_or_default()
     }
 
     /// Returns the offset of a function's inlined calls from `moduledata.gofunc`.
     pub fn inline_tree(&self, function: &Function) -> Option<usize> {
         let end = function.record + self.record_size();
-        self.bytes.get(end - 1).filter(|count| usize::from(**count) > FUNCDATA_INLINE_TREE)?;
+        self.bytes
+            .get(end - 1)
+            .filter(|count| usize::from(**count) > FUNCDATA_INLINE_TREE)?;
         self.word(end + 4 * (self.word(function.record + PCDATA_COUNT)? + FUNCDATA_INLINE_TREE))
     }
 
@@ -219,7 +262,9 @@ impl<'a> Pclntab<'a> {
 
     /// Decodes pairs of varints: a zigzag-encoded change of the value, and the length of its stretch.
     fn decode(&self, function: &Function, field: usize) -> Option<Vec<(Range<u64>, i32)>> {
-        let offset = self.word(function.record + field).filter(|offset| *offset != 0)?;
+        let offset = self
+            .word(function.record + field)
+            .filter(|offset| *offset != 0)?;
         let mut reader = EndianSlice::new(self.bytes.get(self.values + offset..)?, LittleEndian);
         let (mut address, mut value, mut stretches) = (function.range.start, -1_i32, Vec::new());
         loop {

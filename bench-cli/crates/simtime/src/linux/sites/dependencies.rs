@@ -46,24 +46,39 @@ fn library(function: &str) -> Option<&str> {
     if let Some((name, _)) = function.split_once("::") {
         return Some(name).filter(|name| !RUST_LIBRARY.contains(name) && !name.contains(' '));
     }
-    let (domain, _) = function.split_once('/').filter(|(domain, _)| domain.contains('.'))?;
-    let is_plain = domain.chars().all(|c| c.is_ascii_alphanumeric() || ".-".contains(c));
-    let end = function.match_indices('/').nth(2).map_or(function.len(), |(index, _)| index);
+    let (domain, _) = function
+        .split_once('/')
+        .filter(|(domain, _)| domain.contains('.'))?;
+    let is_plain = domain
+        .chars()
+        .all(|c| c.is_ascii_alphanumeric() || ".-".contains(c));
+    let end = function
+        .match_indices('/')
+        .nth(2)
+        .map_or(function.len(), |(index, _)| index);
     let last = function[..end].rfind('/')?;
     is_plain.then(|| &function[..function[last..end].find('.').map_or(end, |dot| last + dot)])
 }
 
 /// Returns the library that has more code than the functions with sites. `others` are the demangled names and the
 /// sizes of the functions without.
-pub(super) fn main_library(own_size: u64, others: impl Iterator<Item = (String, u64)>) -> Option<String> {
+pub(super) fn main_library(
+    own_size: u64,
+    others: impl Iterator<Item = (String, u64)>,
+) -> Option<String> {
     let mut sizes: BTreeMap<String, u64> = BTreeMap::new();
     for (function, size) in others {
-        if let Some(name) = library(&function).filter(|name| !PLUMBING.iter().any(|part| name.contains(part)))
+        if let Some(name) =
+            library(&function).filter(|name| !PLUMBING.iter().any(|part| name.contains(part)))
         {
             *sizes.entry(name.to_owned()).or_default() += size;
         }
     }
-    sizes.into_iter().max_by_key(|(_, size)| *size).filter(|(_, size)| *size > own_size).map(|(name, _)| name)
+    sizes
+        .into_iter()
+        .max_by_key(|(_, size)| *size)
+        .filter(|(_, size)| *size > own_size)
+        .map(|(name, _)| name)
 }
 
 #[cfg(test)]
@@ -80,8 +95,18 @@ mod tests {
             ("core::fmt::write", 900),
             ("paxos::Acceptor::promise", 110),
         ];
-        let main = |own| main_library(own, functions.iter().map(|(name, size)| (name.to_string(), *size)));
-        assert_eq!([main(100), main(120)], [Some("go.etcd.io/raft/v3".to_owned()), None]);
+        let main = |own| {
+            main_library(
+                own,
+                functions
+                    .iter()
+                    .map(|(name, size)| (name.to_string(), *size)),
+            )
+        };
+        assert_eq!(
+            [main(100), main(120)],
+            [Some("go.etcd.io/raft/v3".to_owned()), None]
+        );
     }
 
     #[test]
@@ -92,6 +117,9 @@ mod tests {
             "/src/open-raft-1.0/src/lib.rs",
             "/src/serde-1.0/src/lib.rs",
         ];
-        assert_eq!(paths.map(|path| is_included(path, &names)), [true, true, false]);
+        assert_eq!(
+            paths.map(|path| is_included(path, &names)),
+            [true, true, false]
+        );
     }
 }

@@ -26,9 +26,14 @@ const FOREIGN: [&str; 9] = [
 /// Reads the debug sections. Compressed ones count as missing.
 pub(super) fn load<'a>(elf: &Elf<'a>) -> Option<Dwarf<Slice<'a>>> {
     let load = |id: SectionId| {
-        let data = elf.section_by_name(id.name()).and_then(|section| section.compressed_data().ok());
+        let data = elf
+            .section_by_name(id.name())
+            .and_then(|section| section.compressed_data().ok());
         let data = data.filter(|data| data.format == CompressionFormat::None);
-        Ok::<_, gimli::Error>(EndianSlice::new(data.map_or(&[][..], |data| data.data), LittleEndian))
+        Ok::<_, gimli::Error>(EndianSlice::new(
+            data.map_or(&[][..], |data| data.data),
+            LittleEndian,
+        ))
     };
     Dwarf::load(load).ok()
 }
@@ -46,24 +51,37 @@ pub(super) fn read(elf: &Elf, included: &[String]) -> Vec<Row> {
     rows
 }
 
-fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, included: &[String], rows: &mut Vec<Row>) {
-    let Some(program) = &unit.line_program else { return };
+fn read_unit<'a>(
+    dwarf: &Dwarf<Slice<'a>>,
+    unit: &Unit<Slice<'a>>,
+    included: &[String],
+    rows: &mut Vec<Row>,
+) {
+    let Some(program) = &unit.line_program else {
+        return;
+    };
     let header = program.header();
     let text = |slice: Slice| String::from_utf8_lossy(slice.slice()).into_owned();
     let own_path = |index: u64| {
         let file = header.file(index)?;
         let mut path = PathBuf::from(unit.comp_dir.map(text).unwrap_or_default());
-        if let Some(directory) = file.directory(header).filter(|_| file.directory_index() != 0) {
+        if let Some(directory) = file
+            .directory(header)
+            .filter(|_| file.directory_index() != 0)
+        {
             path.push(text(dwarf.attr_string(unit, directory).ok()?));
         }
         path.push(text(dwarf.attr_string(unit, file.path_name()).ok()?));
         let path = normalize(&path);
         let name = path.to_string_lossy();
-        let is_included = !name.starts_with("/rustc/") && super::dependencies::is_included(&name, included);
+        let is_included =
+            !name.starts_with("/rustc/") && super::dependencies::is_included(&name, included);
         (is_own(&name) || is_included).then(|| Rc::<Path>::from(path))
     };
     // Indices start at 1 before DWARF 5.
-    let paths: Vec<Option<Rc<Path>>> = (0..=header.file_names().len() as u64).map(own_path).collect();
+    let paths: Vec<Option<Rc<Path>>> = (0..=header.file_names().len() as u64)
+        .map(own_path)
+        .collect();
     if paths.iter().all(Option::is_none) {
         return;
     }
@@ -74,7 +92,8 @@ fn read_unit<'a>(dwarf: &Dwarf<Slice<'a>>, unit: &Unit<Slice<'a>>, included: &[S
     let mut open: Option<(usize, _)> = None;
     while let Ok(Some((_, row))) = machine.next_row() {
         let position = (row.file_index(), row.line());
-        if let Some((index, _)) = open.take_if(|(_, open)| *open != position || row.end_sequence()) {
+        if let Some((index, _)) = open.take_if(|(_, open)| *open != position || row.end_sequence())
+        {
             rows[index].end = row.address();
         }
         if row.end_sequence() {
@@ -114,11 +133,17 @@ fn read_inlined_calls<'a>(
             && !is_discarded
             && let Some(AttributeValue::FileIndex(file)) = entry.attr_value(gimli::DW_AT_call_file)
             && let Some(Some(path)) = paths.get(file as usize)
-            && let Some(line @ 1..) =
-                entry.attr_value(gimli::DW_AT_call_line).and_then(|line| line.udata_value())
+            && let Some(line @ 1..) = entry
+                .attr_value(gimli::DW_AT_call_line)
+                .and_then(|line| line.udata_value())
             && let Some(address) = start()
         {
-            rows.push(Row { address, end: address, path: Rc::clone(path), line: line as u32 });
+            rows.push(Row {
+                address,
+                end: address,
+                path: Rc::clone(path),
+                line: line as u32,
+            });
         }
     }
 }
@@ -126,7 +151,10 @@ fn read_inlined_calls<'a>(
 /// Removes `.` and `..`, so that a header has one path in all units.
 pub(super) fn normalize(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
-    for component in path.components().filter(|component| *component != Component::CurDir) {
+    for component in path
+        .components()
+        .filter(|component| *component != Component::CurDir)
+    {
         if component != Component::ParentDir || !normal.pop() {
             normal.push(component);
         }
@@ -150,7 +178,11 @@ mod tests {
 
     #[test]
     fn toolchains_and_dependencies_are_not_own_code() {
-        for path in ["/home/a/node/src/main.rs", "/usr/src/app/node.c", "src/main.rs"] {
+        for path in [
+            "/home/a/node/src/main.rs",
+            "/usr/src/app/node.c",
+            "src/main.rs",
+        ] {
             assert!(is_own(path), "{path}");
         }
         for path in [

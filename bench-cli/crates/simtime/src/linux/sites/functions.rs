@@ -7,7 +7,9 @@ use super::{Elf, Function};
 
 /// Returns the functions of the symbol table, or else the nameless ones of the unwind table.
 pub(super) fn read(elf: &Elf) -> Vec<Function> {
-    let symbols = elf.symbols().filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.size() > 0);
+    let symbols = elf
+        .symbols()
+        .filter(|symbol| symbol.kind() == SymbolKind::Text && symbol.size() > 0);
     let mut functions: Vec<Function> = symbols
         .map(|symbol| Function {
             name: symbol.name().unwrap_or_default().to_owned(),
@@ -16,7 +18,11 @@ pub(super) fn read(elf: &Elf) -> Vec<Function> {
         .collect();
     functions.sort_by_key(|function| function.range.start);
     functions.dedup_by_key(|function| function.range.start);
-    if functions.is_empty() { from_unwind_table(elf).unwrap_or_default() } else { functions }
+    if functions.is_empty() {
+        from_unwind_table(elf).unwrap_or_default()
+    } else {
+        functions
+    }
 }
 
 fn from_unwind_table(elf: &Elf) -> Option<Vec<Function>> {
@@ -30,8 +36,10 @@ fn from_unwind_table(elf: &Elf) -> Option<Vec<Function>> {
             && let Ok(frame) = partial.parse(EhFrame::cie_from_offset)
             && !frame.is_signal_trampoline()
         {
-            functions
-                .push(Function { name: String::new(), range: frame.initial_address()..frame.end_address() });
+            functions.push(Function {
+                name: String::new(),
+                range: frame.initial_address()..frame.end_address(),
+            });
         }
     }
     Some(functions)
@@ -43,7 +51,10 @@ pub(super) fn demangle(symbol: &str) -> String {
         // The alternate format omits hashes.
         return format!("{name:#}").replace("{{closure}}", "{closure}");
     }
-    let mut rest = symbol.strip_prefix("_Z").unwrap_or_default().trim_start_matches(['N', 'K', 'L']);
+    let mut rest = symbol
+        .strip_prefix("_Z")
+        .unwrap_or_default()
+        .trim_start_matches(['N', 'K', 'L']);
     let mut names = Vec::new();
     while let Some(digits) = rest.find(|next: char| !next.is_ascii_digit())
         && let Ok(length) = rest[..digits].parse()
@@ -52,7 +63,11 @@ pub(super) fn demangle(symbol: &str) -> String {
         names.push(name);
         rest = after;
     }
-    if names.is_empty() { symbol.to_owned() } else { names.join("::") }
+    if names.is_empty() {
+        symbol.to_owned()
+    } else {
+        names.join("::")
+    }
 }
 
 #[cfg(test)]
@@ -62,8 +77,14 @@ mod tests {
     #[test]
     fn names_are_demangled() {
         for (symbol, name) in [
-            ("_ZN4race4main28_$u7b$$u7b$closure$u7d$$u7d$17h0123456789abcdefE", "race::main::{closure}"),
-            ("_ZN4node7next_id17h0123456789abcdefE.llvm.123", "node::next_id"),
+            (
+                "_ZN4race4main28_$u7b$$u7b$closure$u7d$$u7d$17h0123456789abcdefE",
+                "race::main::{closure}",
+            ),
+            (
+                "_ZN4node7next_id17h0123456789abcdefE.llvm.123",
+                "node::next_id",
+            ),
             ("_RNvCs1234_4node7next_id", "node::next_id"),
             ("_RNCNvCs1234_4race4main0B3_", "race::main::{closure#0}"),
             ("_ZN4Node4nextEv", "Node::next"),

@@ -29,7 +29,10 @@ pub struct MapCode {
 
 impl MapCode {
     pub(super) fn add_function(&mut self, name: &str, range: &Range<u64>) {
-        if ["runtime.mapassign", "runtime.mapdelete"].iter().any(|prefix| name.starts_with(prefix)) {
+        if ["runtime.mapassign", "runtime.mapdelete"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
+        {
             self.writers.push(range.start);
         }
         if ["runtime.mapaccess", "runtime.mapiter", "runtime.mapIter"]
@@ -38,9 +41,12 @@ impl MapCode {
         {
             self.readers.push(range.start);
         }
-        let is_hash = ["runtime.", "type", "aeshash"].iter().any(|prefix| name.starts_with(prefix))
+        let is_hash = ["runtime.", "type", "aeshash"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
             && name.contains("hash");
-        if is_hash || name.starts_with("runtime.map") || name.starts_with("internal/runtime/maps.") {
+        if is_hash || name.starts_with("runtime.map") || name.starts_with("internal/runtime/maps.")
+        {
             self.prologue.push(range.clone());
         }
     }
@@ -61,8 +67,13 @@ impl MapCode {
         let mut steps = 0;
         tracee::step_until(tid, || {
             steps += 1;
-            let address = Registers::get(tid)?.instruction_pointer().wrapping_sub(bias);
-            let is_in_prologue = self.prologue.iter().any(|function| function.contains(&address));
+            let address = Registers::get(tid)?
+                .instruction_pointer()
+                .wrapping_sub(bias);
+            let is_in_prologue = self
+                .prologue
+                .iter()
+                .any(|function| function.contains(&address));
             if before.is_none() || !is_in_prologue || steps > MAX_STEPS {
                 return Ok(Some(false));
             }

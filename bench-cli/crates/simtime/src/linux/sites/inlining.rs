@@ -27,15 +27,21 @@ impl<'a> Symbolizer<'a> {
 
     /// Returns the frames at an address, the innermost first.
     fn frames(&self, address: u64) -> Vec<Frame> {
-        let Ok(mut iterator) = self.0.find_frames(address).skip_all_loads() else { return Vec::new() };
+        let Ok(mut iterator) = self.0.find_frames(address).skip_all_loads() else {
+            return Vec::new();
+        };
         let found: Vec<_> = std::iter::from_fn(|| iterator.next().ok()?).collect();
         let frame = |(depth, frame): (usize, &addr2line::Frame<'_, Slice<'a>>)| {
             let location = frame.location.as_ref()?;
-            let name = frame.function.as_ref().and_then(|function| function.raw_name().ok());
+            let name = frame
+                .function
+                .as_ref()
+                .and_then(|function| function.raw_name().ok());
             Some(Frame {
                 path: dwarf::normalize(Path::new(location.file?)),
                 line: location.line?,
-                inlined: (depth + 1 < found.len()).then(|| functions::demangle(&name.unwrap_or_default())),
+                inlined: (depth + 1 < found.len())
+                    .then(|| functions::demangle(&name.unwrap_or_default())),
             })
         };
         found.iter().enumerate().filter_map(frame).collect()
@@ -43,15 +49,20 @@ impl<'a> Symbolizer<'a> {
 
     /// Returns the user's own lines at an address, the innermost first.
     pub fn own_lines(&self, address: u64) -> impl Iterator<Item = (PathBuf, u32)> + use<> {
-        let own =
-            self.frames(address).into_iter().filter(|frame| dwarf::is_own(&frame.path.to_string_lossy()));
+        let own = self
+            .frames(address)
+            .into_iter()
+            .filter(|frame| dwarf::is_own(&frame.path.to_string_lossy()));
         own.map(|frame| (frame.path, frame.line))
     }
 
     /// Returns the function of a line whose code at all `addresses` was inlined into other functions.
     fn inlined_function(&self, path: &Path, line: u32, addresses: &[u64]) -> Option<String> {
         let frames = addresses.iter().filter_map(|address| {
-            let in_file = self.frames(*address).into_iter().filter(|frame| frame.path == path);
+            let in_file = self
+                .frames(*address)
+                .into_iter()
+                .filter(|frame| frame.path == path);
             // If several lines begin at one address, the frames have only the last of them.
             in_file.min_by_key(|frame| frame.line.abs_diff(line))
         });
@@ -69,7 +80,10 @@ impl<'a> Symbolizer<'a> {
         let renamed = sites.iter_mut().filter_map(|(site, addresses)| {
             let (path, line) = site.source.as_ref()?;
             let function = self.inlined_function(path, *line, addresses)?;
-            Some((site.location.clone(), std::mem::replace(&mut site.function, function)))
+            Some((
+                site.location.clone(),
+                std::mem::replace(&mut site.function, function),
+            ))
         });
         renamed.collect()
     }

@@ -33,10 +33,17 @@ const PYTHON_UNLOCK: &str = "PyThread_release_lock";
 const PYTHON_MAINS: [&str; 2] = ["Py_BytesMain", "Py_Main"];
 /// Programs that only start or interpret the user's code, wherever they are installed.
 const LAUNCHERS: [&str; 14] = [
-    "bash", "beam.smp", "bun", "cargo", "deno", "dotnet", "erlexec", "java", "mise", "perl", "ruby", "rustc",
-    "rustup", "uv",
+    "bash", "beam.smp", "bun", "cargo", "deno", "dotnet", "erlexec", "java", "mise", "perl",
+    "ruby", "rustc", "rustup", "uv",
 ];
-const SYSTEM_FOLDERS: [&str; 6] = ["/bin", "/sbin", "/usr/bin", "/usr/sbin", "/usr/lib", "/usr/libexec"];
+const SYSTEM_FOLDERS: [&str; 6] = [
+    "/bin",
+    "/sbin",
+    "/usr/bin",
+    "/usr/sbin",
+    "/usr/lib",
+    "/usr/libexec",
+];
 /// More machine code than this is a runtime such as Node.js, whose name many nodes share.
 const MAX_TEXT_SIZE: u64 = 16 << 20;
 
@@ -97,33 +104,57 @@ impl SiteTable {
         let file = File::open(path).ok()?;
         let metadata = file.metadata().ok()?;
         let path = std::fs::read_link(path).unwrap_or_else(|_| path.to_owned());
-        let version =
-            (path.clone(), metadata.ino(), metadata.ctime(), metadata.ctime_nsec(), included.to_vec());
+        let version = (
+            path.clone(),
+            metadata.ino(),
+            metadata.ctime(),
+            metadata.ctime_nsec(),
+            included.to_vec(),
+        );
         let mut cache = CACHE.lock().unwrap_or_else(PoisonError::into_inner);
-        cache.entry(version).or_insert_with(|| parse(file, &path, included).map(Arc::new)).clone()
+        cache
+            .entry(version)
+            .or_insert_with(|| parse(file, &path, included).map(Arc::new))
+            .clone()
     }
 
     fn new(entry: u64, text: &Text, found: Vec<(Site, Vec<u64>)>) -> SiteTable {
-        let mut table = SiteTable { entry, ..SiteTable::default() };
+        let mut table = SiteTable {
+            entry,
+            ..SiteTable::default()
+        };
         let mut sites = Vec::new();
         for (site, addresses) in found {
             let instructions: Vec<(u64, Original)> = addresses
                 .into_iter()
                 .filter_map(|address| {
-                    let bytes = text.bytes.get(address.checked_sub(text.address)? as usize..)?;
+                    let bytes = text
+                        .bytes
+                        .get(address.checked_sub(text.address)? as usize..)?;
                     Some((address, *bytes.first_chunk()?))
                 })
                 // A program's own breakpoint must reach the program.
                 .filter(|(_, original)| *original != BREAKPOINT)
                 .collect();
             if !instructions.is_empty() {
-                table.by_address.extend(instructions.iter().map(|(address, _)| (*address, sites.len())));
-                table.by_number.entry(number(&site.location)).or_default().push(sites.len());
+                table.by_address.extend(
+                    instructions
+                        .iter()
+                        .map(|(address, _)| (*address, sites.len())),
+                );
+                table
+                    .by_number
+                    .entry(number(&site.location))
+                    .or_default()
+                    .push(sites.len());
                 table.instructions.push(instructions);
                 sites.push(site);
             }
         }
-        SiteTable { sites: sites.into(), ..table }
+        SiteTable {
+            sites: sites.into(),
+            ..table
+        }
     }
 
     pub fn site_at(&self, address: u64) -> Option<usize> {
@@ -132,22 +163,30 @@ impl SiteTable {
 
     /// Returns the user's own line that the code at `address` belongs to, such as `main.go:30`.
     pub fn line_at(&self, address: u64) -> Option<&str> {
-        let (code, line) =
-            self.lines[..self.lines.partition_point(|(code, _)| code.start <= address)].last()?;
+        let (code, line) = self.lines[..self
+            .lines
+            .partition_point(|(code, _)| code.start <= address)]
+            .last()?;
         code.contains(&address).then_some(line)
     }
 
     /// Returns the index of a site. A line may be named by any suffix of its path.
     pub fn find(&self, location: &Location) -> Option<usize> {
         let candidates = self.by_number.get(&number(location))?.iter().copied();
-        candidates.clone().find(|index| self.sites[*index].location == *location).or_else(|| {
-            let (path, _) = location.line()?;
-            candidates.clone().find(|index| {
-                let site = &self.sites[*index];
-                site.location.is_map_write() == location.is_map_write()
-                    && site.source.as_ref().is_some_and(|(full, _)| full.ends_with(path))
+        candidates
+            .clone()
+            .find(|index| self.sites[*index].location == *location)
+            .or_else(|| {
+                let (path, _) = location.line()?;
+                candidates.clone().find(|index| {
+                    let site = &self.sites[*index];
+                    site.location.is_map_write() == location.is_map_write()
+                        && site
+                            .source
+                            .as_ref()
+                            .is_some_and(|(full, _)| full.ends_with(path))
+                })
             })
-        })
     }
 }
 
@@ -165,40 +204,76 @@ fn parse(file: File, path: &Path, included: &[String]) -> Option<SiteTable> {
     let name = name.trim_end_matches(" (deleted)");
     let cache = ReadCache::new(file);
     let elf = object::File::parse(&cache).ok()?;
-    let section = elf.section_by_name(".text").filter(|text| text.size() <= MAX_TEXT_SIZE);
+    let section = elf
+        .section_by_name(".text")
+        .filter(|text| text.size() <= MAX_TEXT_SIZE);
     let section = section.filter(|_| !LAUNCHERS.contains(&name))?;
-    let text = Text { address: section.address(), bytes: section.data().ok()? };
-    let symbol = |name| elf.dynamic_symbols().find(|symbol| symbol.name() == Ok(name));
+    let text = Text {
+        address: section.address(),
+        bytes: section.data().ok()?,
+    };
+    let symbol = |name| {
+        elf.dynamic_symbols()
+            .find(|symbol| symbol.name() == Ok(name))
+    };
     let (mut maps, mut main_library, mut hosts) = (MapCode::default(), None, BTreeMap::new());
     let (mut own_lines, mut map_users) = (Vec::new(), Vec::new());
-    let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition()) {
+    let found = if let Some(unlock) = symbol(PYTHON_UNLOCK).filter(|symbol| symbol.is_definition())
+    {
         let addresses = python::release_methods(&elf).unwrap_or_else(|| vec![unlock.address()]);
         let location = Location(Place::Symbol(PYTHON_UNLOCK.to_owned()));
-        vec![(Site { location, source: None, function: PYTHON_UNLOCK.to_owned() }, addresses)]
+        vec![(
+            Site {
+                location,
+                source: None,
+                function: PYTHON_UNLOCK.to_owned(),
+            },
+            addresses,
+        )]
     } else if PYTHON_MAINS.into_iter().any(|name| symbol(name).is_some()) {
-        return Some(SiteTable { needs_libpython: true, ..SiteTable::default() });
+        return Some(SiteTable {
+            needs_libpython: true,
+            ..SiteTable::default()
+        });
     } else if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {
         return None;
     } else {
         let go = go::read(&elf, included);
         let is_go = go.is_some();
-        let (functions, rows) = go.unwrap_or_else(|| (functions::read(&elf), dwarf::read(&elf, included)));
+        let (functions, rows) =
+            go.unwrap_or_else(|| (functions::read(&elf), dwarf::read(&elf, included)));
         functions
             .iter()
             .filter(|_| is_go)
             .for_each(|Function { name, range }| maps.add_function(name, range));
-        own_lines.extend(rows.iter().filter_map(|Row { address, end, path, line }| {
-            Some((*address..*end, format!("{}:{line}", path.file_name()?.to_string_lossy())))
-        }));
+        own_lines.extend(rows.iter().filter_map(
+            |Row {
+                 address,
+                 end,
+                 path,
+                 line,
+             }| {
+                Some((
+                    *address..*end,
+                    format!("{}:{line}", path.file_name()?.to_string_lossy()),
+                ))
+            },
+        ));
         own_lines.sort_by_key(|(code, _): &(Range<u64>, _)| (code.start, code.end));
         let lines = Lines::new(&functions, rows);
         main_library = lines.main_library();
         let mut sites;
         (sites, map_users) = lines.sites(&text, &maps, included);
         if !is_go && !sites.is_empty() {
-            hosts = Symbolizer::new(&elf).map(|symbolizer| symbolizer.rename(&mut sites)).unwrap_or_default();
+            hosts = Symbolizer::new(&elf)
+                .map(|symbolizer| symbolizer.rename(&mut sites))
+                .unwrap_or_default();
         }
-        if sites.is_empty() && !is_go { atomics(&text, &functions, name) } else { sites }
+        if sites.is_empty() && !is_go {
+            atomics(&text, &functions, name)
+        } else {
+            sites
+        }
     };
     Some(SiteTable {
         maps,
@@ -216,9 +291,20 @@ fn atomics(text: &Text, functions: &[Function], module: &str) -> Vec<(Site, Vec<
     let mut sites = BTreeMap::new();
     for Function { name, range } in functions {
         let instructions = disassembler.instructions(range.clone());
-        for offset in instructions.iter().filter(|found| found.is_atomic).map(|found| found.address) {
-            let location = Location(Place::Offset { module: module.to_owned(), offset });
-            let site = Site { location, source: None, function: functions::demangle(name) };
+        for offset in instructions
+            .iter()
+            .filter(|found| found.is_atomic)
+            .map(|found| found.address)
+        {
+            let location = Location(Place::Offset {
+                module: module.to_owned(),
+                offset,
+            });
+            let site = Site {
+                location,
+                source: None,
+                function: functions::demangle(name),
+            };
             sites.insert(offset, (site, vec![offset]));
         }
     }

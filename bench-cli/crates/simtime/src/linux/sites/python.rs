@@ -18,9 +18,19 @@ const METHOD_WORDS: usize = 4;
 
 /// Returns the addresses of the methods, unless there are none.
 pub(super) fn release_methods(elf: &Elf) -> Option<Vec<u64>> {
-    let (data, strings) = (elf.section_by_name(".data")?, elf.section_by_name(".rodata")?);
-    let mut words: Vec<u64> =
-        data.data().ok()?.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect();
+    let (data, strings) = (
+        elf.section_by_name(".data")?,
+        elf.section_by_name(".rodata")?,
+    );
+    let mut words: Vec<u64> = data
+        .data()
+        .ok()?
+        .as_chunks()
+        .0
+        .iter()
+        .copied()
+        .map(u64::from_le_bytes)
+        .collect();
     for (address, relocation) in elf.dynamic_relocations().into_iter().flatten() {
         if relocation.target() == RelocationTarget::Absolute
             && !relocation.has_implicit_addend()
@@ -35,10 +45,19 @@ pub(super) fn release_methods(elf: &Elf) -> Option<Vec<u64>> {
         CStr::from_bytes_until_nul(bytes).ok().map(CStr::to_bytes)
     };
     let mut methods = BTreeSet::new();
-    for marker in (0..words.len()).filter(|index| name(*index).is_some_and(|name| MARKERS.contains(&name))) {
-        let before = (0..=marker).rev().step_by(METHOD_WORDS).map_while(|index| Some((index, name(index)?)));
-        let after = (marker..).step_by(METHOD_WORDS).map_while(|index| Some((index, name(index)?)));
-        let releases = before.chain(after).filter(|(_, name)| RELEASES.contains(name));
+    for marker in
+        (0..words.len()).filter(|index| name(*index).is_some_and(|name| MARKERS.contains(&name)))
+    {
+        let before = (0..=marker)
+            .rev()
+            .step_by(METHOD_WORDS)
+            .map_while(|index| Some((index, name(index)?)));
+        let after = (marker..)
+            .step_by(METHOD_WORDS)
+            .map_while(|index| Some((index, name(index)?)));
+        let releases = before
+            .chain(after)
+            .filter(|(_, name)| RELEASES.contains(name));
         methods.extend(releases.filter_map(|(index, _)| words.get(index + 1).copied()));
     }
     (!methods.is_empty()).then(|| methods.into_iter().collect())

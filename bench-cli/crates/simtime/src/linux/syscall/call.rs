@@ -54,7 +54,14 @@ impl<'a> Call<'a> {
         {
             call.deadline = Some(deadline);
         }
-        Call { pid: thread.pid, kernel, tid, tracee, registers, is_poll: false }
+        Call {
+            pid: thread.pid,
+            kernel,
+            tid,
+            tracee,
+            registers,
+            is_poll: false,
+        }
     }
 
     pub fn name(&self) -> String {
@@ -92,7 +99,9 @@ impl<'a> Call<'a> {
     /// Executes another system call in the thread. It must not block.
     pub fn inject(&mut self, number: Sysno, arguments: [u64; 6]) -> Result<i64, SyscallError> {
         match self.tracee.inject(self.registers, number, arguments)? {
-            result if (-MAX_ERRNO..0).contains(&result) => Err(Errno::from_raw(-result as i32).into()),
+            result if (-MAX_ERRNO..0).contains(&result) => {
+                Err(Errno::from_raw(-result as i32).into())
+            }
             result => Ok(result),
         }
     }
@@ -100,7 +109,9 @@ impl<'a> Call<'a> {
     /// Executes this call with some arguments replaced, each given with its index.
     pub fn execute_with(&mut self, replaced: &[(usize, u64)]) -> Result<i64, SyscallError> {
         let mut arguments = self.registers.arguments();
-        replaced.iter().for_each(|&(index, value)| arguments[index] = value);
+        replaced
+            .iter()
+            .for_each(|&(index, value)| arguments[index] = value);
         self.inject(self.number(), arguments)
     }
 
@@ -118,9 +129,9 @@ impl<'a> Call<'a> {
     /// Translates a process ID, a thread ID or a negated process group ID for the real kernel.
     pub fn real_id(&self, id: i32) -> Result<i32, SyscallError> {
         match self.kernel.ids.to_real(id) {
-            None if self.kernel.options.machine.has_process(id.wrapping_abs()) => {
-                Err(unsupported(format_args!("calls {} for a process of another node", self.name())))
-            }
+            None if self.kernel.options.machine.has_process(id.wrapping_abs()) => Err(unsupported(
+                format_args!("calls {} for a process of another node", self.name()),
+            )),
             // Pass any other ID on unchanged. It is either a real ID, or the virtual ID of an exited thread,
             // which the real kernel rejects because it is above the highest possible process ID.
             real => Ok(real.unwrap_or(id)),
@@ -143,12 +154,18 @@ impl<'a> Call<'a> {
     }
 
     /// Replaces the thread's signal mask while the call waits, unless `sigmask` is null.
-    pub fn set_sigmask(&mut self, sigmask: Ptr<Sigset>, sigsetsize: u64) -> Result<(), SyscallError> {
+    pub fn set_sigmask(
+        &mut self,
+        sigmask: Ptr<Sigset>,
+        sigsetsize: u64,
+    ) -> Result<(), SyscallError> {
         if !sigmask.is_null() && sigsetsize != size_of::<Sigset>() as u64 {
             return Err(Errno::EINVAL.into());
         }
-        self.pending().sigmask =
-            self.memory().read_optional(sigmask)?.map(|mask| mask & !Sigset::UNBLOCKABLE);
+        self.pending().sigmask = self
+            .memory()
+            .read_optional(sigmask)?
+            .map(|mask| mask & !Sigset::UNBLOCKABLE);
         Ok(())
     }
 
@@ -186,8 +203,13 @@ impl<'a> Call<'a> {
         }
         let (wait, epoch) = (condition(self)?, self.kernel.epoch);
         let pending = self.pending();
-        (pending.is_first_attempt, pending.blocked_at, pending.readiness) = (false, epoch, None);
-        self.kernel.enqueue(self.tid, State::Blocked(wait), retry_at);
+        (
+            pending.is_first_attempt,
+            pending.blocked_at,
+            pending.readiness,
+        ) = (false, epoch, None);
+        self.kernel
+            .enqueue(self.tid, State::Blocked(wait), retry_at);
         Err(SyscallError::Blocked)
     }
 
@@ -200,7 +222,15 @@ impl<'a> Call<'a> {
     }
 
     fn copy_all(&mut self, interests: &[Interest]) -> Result<Vec<Watch>, SyscallError> {
-        interests.iter().map(|&(fd, events)| Ok(Watch { file: self.descriptor(fd)?, events })).collect()
+        interests
+            .iter()
+            .map(|&(fd, events)| {
+                Ok(Watch {
+                    file: self.descriptor(fd)?,
+                    events,
+                })
+            })
+            .collect()
     }
 
     /// Returns whether one of the descriptors is ready, or is not open.
@@ -213,20 +243,34 @@ impl<'a> Call<'a> {
             return self.poll_in_tracee(interests);
         }
         match self.copy_all(interests) {
-            Ok(watches) => Ok(descriptor::ready(watches.iter().map(Watch::request)).contains(&true)),
+            Ok(watches) => {
+                Ok(descriptor::ready(watches.iter().map(Watch::request)).contains(&true))
+            }
             Err(SyscallError::Failed(_)) => Ok(true),
             Err(error) => Err(error),
         }
     }
 
     fn poll_in_tracee(&mut self, interests: &[Interest]) -> Result<bool, SyscallError> {
-        let fds: Vec<Pollfd> =
-            interests.iter().map(|&(fd, events)| Pollfd { fd, events: events.bits(), revents: 0 }).collect();
+        let fds: Vec<Pollfd> = interests
+            .iter()
+            .map(|&(fd, events)| Pollfd {
+                fd,
+                events: events.bits(),
+                revents: 0,
+            })
+            .collect();
         let address = self.tracee.scratch(&fds)?;
-        if self.inject(Sysno::ppoll, [address.0, fds.len() as u64, self.tracee.zeros(), 0, 0, 0])? == 0 {
+        if self.inject(
+            Sysno::ppoll,
+            [address.0, fds.len() as u64, self.tracee.zeros(), 0, 0, 0],
+        )? == 0
+        {
             return Ok(false);
         }
         let fds = self.memory().read_slice(address, fds.len())?;
-        Ok(fds.iter().any(|fd| fd.revents & (fd.events | PollFlags::NVAL.bits()) != 0))
+        Ok(fds
+            .iter()
+            .any(|fd| fd.revents & (fd.events | PollFlags::NVAL.bits()) != 0))
     }
 }

@@ -18,7 +18,10 @@ use crate::platform::procfs;
 /// Calls `action` with the disk and the index of the calling program.
 pub(super) fn with_disk<T>(call: &Call, action: impl FnOnce(&mut Disk, usize) -> T) -> Option<T> {
     let options = &call.kernel.options;
-    options.machine.disk().map(|mut disk| action(&mut disk, options.index))
+    options
+        .machine
+        .disk()
+        .map(|mut disk| action(&mut disk, options.index))
 }
 
 /// Executes the call, and `action` if it succeeds.
@@ -48,18 +51,24 @@ pub(super) fn watch(call: &Call, path: &Path) -> Option<FileId> {
 }
 
 pub(super) fn record(call: &Call, file: FileId, edit: Edit) {
-    with_disk(call, |disk, program| disk.edit(program, file, call.now(), edit));
+    with_disk(call, |disk, program| {
+        disk.edit(program, file, call.now(), edit)
+    });
 }
 
 pub(super) fn read(call: &Call, fd: i32) {
-    with_disk(call, |disk, _| disk.read(|| procfs::descriptor_path(call.tid, fd), false));
+    with_disk(call, |disk, _| {
+        disk.read(|| procfs::descriptor_path(call.tid, fd), false)
+    });
 }
 
 /// Prepares for writes to `fd` that the model does not see, or whose range it does not know.
 pub(super) fn expose(call: &Call, fd: i32) {
     with_disk(call, |disk, program| {
-        let (path, (_, flags)) =
-            (procfs::descriptor_path(call.tid, fd), procfs::position_and_flags(call.tid, fd));
+        let (path, (_, flags)) = (
+            procfs::descriptor_path(call.tid, fd),
+            procfs::position_and_flags(call.tid, fd),
+        );
         if flags & libc::O_ACCMODE != libc::O_RDONLY
             && let Some(file) = disk.watch(program, &path)
         {
@@ -71,13 +80,20 @@ pub(super) fn expose(call: &Call, fd: i32) {
 
 /// Executes a call that changes the file behind `fd`. The model notices by itself if it has missed a change.
 pub(super) fn modify(call: &mut Call, fd: i32) -> SyscallResult {
-    let (path, arguments) = (procfs::descriptor_path(call.tid, fd), call.registers.arguments());
-    let Some(file) = watch(call, &path) else { return Ok(Action::Native) };
+    let (path, arguments) = (
+        procfs::descriptor_path(call.tid, fd),
+        call.registers.arguments(),
+    );
+    let Some(file) = watch(call, &path) else {
+        return Ok(Action::Native);
+    };
     let offset = match call.number() {
         Sysno::ftruncate => return resize(call, file, &path),
         Sysno::write | Sysno::writev => None,
         Sysno::copy_file_range if arguments[3] == 0 => None,
-        Sysno::pwrite64 | Sysno::pwritev | Sysno::pwritev2 => Some(arguments[3]).filter(|at| *at != u64::MAX),
+        Sysno::pwrite64 | Sysno::pwritev | Sysno::pwritev2 => {
+            Some(arguments[3]).filter(|at| *at != u64::MAX)
+        }
         _ => {
             expose(call, fd);
             return Ok(Action::Native);
@@ -85,16 +101,29 @@ pub(super) fn modify(call: &mut Call, fd: i32) -> SyscallResult {
     };
     let count = call.execute()?;
     let (position, flags) = procfs::position_and_flags(call.tid, fd);
-    let call_flags = if call.number() == Sysno::pwritev2 { arguments[5] as i32 } else { 0 };
+    let call_flags = if call.number() == Sysno::pwritev2 {
+        arguments[5] as i32
+    } else {
+        0
+    };
     let appends = flags & libc::O_APPEND != 0 || call_flags & libc::RWF_APPEND != 0;
-    let end = offset.map_or(Some(position), |offset| (!appends).then_some(offset + count as u64));
-    let write =
-        |disk: &mut Disk, program| disk.write(program, (file, &path), (end, count as usize), call.now());
-    let Some(range) = with_disk(call, write).flatten() else { return Ok(Action::Return(count)) };
-    if is_torn(call, |disk| path.metadata().is_ok_and(|file| file.nlink() > 0) && disk.tear(file)) {
+    let end = offset.map_or(Some(position), |offset| {
+        (!appends).then_some(offset + count as u64)
+    });
+    let write = |disk: &mut Disk, program| {
+        disk.write(program, (file, &path), (end, count as usize), call.now())
+    };
+    let Some(range) = with_disk(call, write).flatten() else {
+        return Ok(Action::Return(count));
+    };
+    if is_torn(call, |disk| {
+        path.metadata().is_ok_and(|file| file.nlink() > 0) && disk.tear(file)
+    }) {
         return Ok(Action::Gone);
     }
-    if count > 0 && (flags & libc::O_DSYNC != 0 || call_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0) {
+    if count > 0
+        && (flags & libc::O_DSYNC != 0 || call_flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0)
+    {
         with_disk(call, |disk, program| disk.sync_range(program, file, range));
     }
     Ok(Action::Return(count))
@@ -110,7 +139,9 @@ fn resize(call: &mut Call, file: FileId, path: &Path) -> SyscallResult {
 
 pub fn fallocate(call: &mut Call, fd: i32, mode: i32) -> SyscallResult {
     let path = procfs::descriptor_path(call.tid, fd);
-    let Some(file) = watch(call, &path) else { return Ok(Action::Native) };
+    let Some(file) = watch(call, &path) else {
+        return Ok(Action::Native);
+    };
     if mode & (libc::FALLOC_FL_COLLAPSE_RANGE | libc::FALLOC_FL_INSERT_RANGE) != 0 {
         // These move data atomically, which no set of writes does.
         return on_success(call, |disk, _, _| disk.forget(file));
@@ -130,7 +161,14 @@ pub fn truncate(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
 }
 
 /// Handles an `mmap` with `MAP_SHARED`.
-pub fn mmap(call: &mut Call, _addr: u64, _length: u64, prot: i32, flags: i32, fd: i32) -> SyscallResult {
+pub fn mmap(
+    call: &mut Call,
+    _addr: u64,
+    _length: u64,
+    prot: i32,
+    flags: i32,
+    fd: i32,
+) -> SyscallResult {
     if flags & libc::MAP_ANONYMOUS != 0 {
         return Ok(Action::Native);
     }
@@ -159,11 +197,17 @@ pub fn msync(call: &mut Call, addr: u64, length: u64, flags: i32) -> SyscallResu
         let file = with_disk(call, |disk, _| disk.watch_mapped(mapped)).flatten();
         ranges.extend(file.map(|file| (file, range.start as usize..range.end as usize)));
     }
-    if is_torn(call, |disk| ranges.iter().any(|(file, range)| disk.can_tear(*file, range.clone()))) {
+    if is_torn(call, |disk| {
+        ranges
+            .iter()
+            .any(|(file, range)| disk.can_tear(*file, range.clone()))
+    }) {
         return Ok(Action::Gone);
     }
     on_success(call, |disk, program, _| {
-        ranges.into_iter().for_each(|(file, range)| disk.sync_range(program, file, range));
+        ranges
+            .into_iter()
+            .for_each(|(file, range)| disk.sync_range(program, file, range));
     })
 }
 
@@ -182,8 +226,12 @@ pub fn sync(call: &mut Call) -> SyscallResult {
 }
 
 pub fn syncfs(call: &mut Call, fd: i32) -> SyscallResult {
-    let Ok(file) = procfs::descriptor_path(call.tid, fd).metadata() else { return Ok(Action::Native) };
-    on_success(call, |disk, program, _| disk.sync_device(program, Some(file.dev())))
+    let Ok(file) = procfs::descriptor_path(call.tid, fd).metadata() else {
+        return Ok(Action::Native);
+    };
+    on_success(call, |disk, program, _| {
+        disk.sync_device(program, Some(file.dev()))
+    })
 }
 
 /// Returns the canonical path of a directory entry, if the machine can lose power.
@@ -195,15 +243,23 @@ fn entry(call: &Call, dirfd: i32, pathname: Ptr<u8>) -> Option<PathBuf> {
 
 /// Records a new directory.
 pub(super) fn on_mkdir(call: &Call, dirfd: i32, pathname: Ptr<u8>) {
-    let Some(path) = entry(call, dirfd, pathname) else { return };
+    let Some(path) = entry(call, dirfd, pathname) else {
+        return;
+    };
     // Another program may rely on the directory without a traced call.
     let is_durable = call.kernel.options.machine.program_count() > 1;
-    with_disk(call, |disk, program| disk.link(program, path, is_durable, call.now()));
+    with_disk(call, |disk, program| {
+        disk.link(program, path, is_durable, call.now())
+    });
 }
 
 pub fn symlinkat(call: &mut Call, _target: u64, newdirfd: i32, linkpath: Ptr<u8>) -> SyscallResult {
-    let Some(path) = entry(call, newdirfd, linkpath) else { return Ok(Action::Native) };
-    on_success(call, |disk, program, now| disk.link(program, path, false, now))
+    let Some(path) = entry(call, newdirfd, linkpath) else {
+        return Ok(Action::Native);
+    };
+    on_success(call, |disk, program, now| {
+        disk.link(program, path, false, now)
+    })
 }
 
 pub fn linkat(
@@ -223,10 +279,16 @@ pub fn link(call: &mut Call, oldpath: u64, newpath: Ptr<u8>) -> SyscallResult {
 }
 
 fn remove(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
-    let Some(path) = entry(call, dirfd, pathname) else { return Ok(Action::Native) };
+    let Some(path) = entry(call, dirfd, pathname) else {
+        return Ok(Action::Native);
+    };
     let doomed = with_disk(call, |disk, program| disk.before_unlinking(program, &path)).flatten();
-    let Some(doomed) = doomed else { return Ok(Action::Native) };
-    on_success(call, |disk, program, now| disk.unlink(program, path, doomed, now))
+    let Some(doomed) = doomed else {
+        return Ok(Action::Native);
+    };
+    on_success(call, |disk, program, now| {
+        disk.unlink(program, path, doomed, now)
+    })
 }
 
 pub fn unlinkat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
@@ -257,14 +319,21 @@ pub fn renameat(
     if let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
-    let (Some(from), Some(to)) = (entry(call, olddirfd, oldpath), entry(call, newdirfd, newpath)) else {
+    let (Some(from), Some(to)) = (
+        entry(call, olddirfd, oldpath),
+        entry(call, newdirfd, newpath),
+    ) else {
         return Ok(Action::Native);
     };
     if call.number() == Sysno::renameat2 && flags & libc::RENAME_EXCHANGE != 0 {
-        return on_success(call, |disk, program, now| disk.exchange(program, [from, to], now));
+        return on_success(call, |disk, program, now| {
+            disk.exchange(program, [from, to], now)
+        });
     }
     let replaced = with_disk(call, |disk, program| disk.before_replacing(program, &to)).flatten();
-    on_success(call, |disk, program, now| disk.rename(program, [from, to], replaced, now))
+    on_success(call, |disk, program, now| {
+        disk.rename(program, [from, to], replaced, now)
+    })
 }
 
 #[cfg(target_arch = "x86_64")]

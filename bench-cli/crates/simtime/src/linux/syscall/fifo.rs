@@ -16,7 +16,12 @@ use crate::platform::kernel::thread::Wait;
 
 /// Emulates opening a named pipe. `index` is the position of `flags` among the system call's arguments.
 pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallResult {
-    if !call.kernel.options.machine.claim_file(fifo, call.kernel.options.index) {
+    if !call
+        .kernel
+        .options
+        .machine
+        .claim_file(fifo, call.kernel.options.index)
+    {
         return Err(unsupported("shares a named pipe with another node"));
     }
     let (mode, blocks) = (flags & libc::O_ACCMODE, flags & libc::O_NONBLOCK == 0);
@@ -41,8 +46,12 @@ pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallR
     }
     let file = call.descriptor(fd as i32)?;
     // An empty pipe reads as EOF while it has no writer. POLLHUP means that a writer has come and gone.
-    let is_readable =
-        || descriptor::ready(std::iter::once((file.as_fd(), PollFlags::IN | PollFlags::HUP))) == [true];
+    let is_readable = || {
+        descriptor::ready(std::iter::once((
+            file.as_fd(),
+            PollFlags::IN | PollFlags::HUP,
+        ))) == [true]
+    };
     if mode == libc::O_RDONLY && !is_readable() && rustix::io::read(&file, &mut [0]) == Ok(0) {
         // Count a newly opened read end as activity, so that a writer blocked in `open` tries again.
         call.kernel.epoch += u64::from(call.pending().opened_fd.replace(fd).is_none());
@@ -50,7 +59,9 @@ pub fn open(call: &mut Call, fifo: FileId, index: usize, flags: i32) -> SyscallR
         call.inject(Sysno::close, [fd as u64, 0, 0, 0, 0, 0])?;
         return Ok(interrupted);
     }
-    fcntl_getfl(&file).and_then(|flags| fcntl_setfl(&file, flags - OFlags::NONBLOCK)).map_err(errno)?;
+    fcntl_getfl(&file)
+        .and_then(|flags| fcntl_setfl(&file, flags - OFlags::NONBLOCK))
+        .map_err(errno)?;
     Ok(Action::Return(fd))
 }
 

@@ -31,7 +31,9 @@ const CLOCK_FILES: [&[u8]; 2] = [b"/proc/uptime", b"/dev/rtc"];
 /// [`Program::kill_after`](crate::Program::kill_after). If the limit is used up, kills the program instead of
 /// executing the call.
 pub fn count_output(call: &mut Call) -> SyscallResult {
-    let Some(left) = call.kernel.outputs_left else { return Ok(Action::Native) };
+    let Some(left) = call.kernel.outputs_left else {
+        return Ok(Action::Native);
+    };
     if left == 0 && disk::awaits_tear(call) {
         return Ok(Action::Native);
     }
@@ -45,7 +47,9 @@ pub fn count_output(call: &mut Call) -> SyscallResult {
 
 /// Handles a call that changes the file behind `fd`.
 pub fn modify(call: &mut Call, fd: i32) -> SyscallResult {
-    let Some(file) = procfs::regular_file(call.tid, fd) else { return Ok(Action::Native) };
+    let Some(file) = procfs::regular_file(call.tid, fd) else {
+        return Ok(Action::Native);
+    };
     call.kernel.options.machine.modify_file(file, call.now());
     match count_output(call)? {
         Action::Native => disk::modify(call, fd),
@@ -58,10 +62,17 @@ pub fn copy_file_range(call: &mut Call, _fd_in: i32, _off_in: u64, fd_out: i32) 
 }
 
 fn ensure_exclusive(call: &Call, file: FileId, access: Access) -> Result<(), SyscallError> {
-    if call.kernel.options.machine.use_file(file, call.kernel.options.index, access) {
+    if call
+        .kernel
+        .options
+        .machine
+        .use_file(file, call.kernel.options.index, access)
+    {
         return Ok(());
     }
-    Err(unsupported("shares a file with a program that runs in parallel"))
+    Err(unsupported(
+        "shares a file with a program that runs in parallel",
+    ))
 }
 
 /// Translates the virtual process IDs in a path below `/proc`. Returns `None` if it has none.
@@ -83,8 +94,13 @@ fn real_path(call: &Call, path: &[u8]) -> Result<Option<Vec<u8>>, SyscallError> 
 
 /// Executes the system call with real instead of virtual process IDs in the path at argument `index`.
 fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError> {
-    let path = call.memory().read_path(Ptr::new(call.registers.arguments()[index])).unwrap_or_default();
-    let Some(mut path) = real_path(call, &path)? else { return call.execute() };
+    let path = call
+        .memory()
+        .read_path(Ptr::new(call.registers.arguments()[index]))
+        .unwrap_or_default();
+    let Some(mut path) = real_path(call, &path)? else {
+        return call.execute();
+    };
     path.push(0);
     call.execute_with(&[(index, call.tracee.scratch(&path)?.0)])
 }
@@ -92,9 +108,18 @@ fn execute_with_path(call: &mut Call, index: usize) -> Result<i64, SyscallError>
 /// Handles a system call such as `readlink`, whose argument `INDEX` is a path. If the path is below `/proc`,
 /// replaces its virtual process IDs with real ones.
 pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
-    let path = call.memory().read_path(Ptr::new(call.registers.arguments()[INDEX])).unwrap_or_default();
-    let dirfd = if INDEX == 0 { libc::AT_FDCWD } else { call.registers.arguments()[0] as i32 };
-    disk::with_disk(call, |disk, _| disk.read(|| resolve(call, dirfd, &path), true));
+    let path = call
+        .memory()
+        .read_path(Ptr::new(call.registers.arguments()[INDEX]))
+        .unwrap_or_default();
+    let dirfd = if INDEX == 0 {
+        libc::AT_FDCWD
+    } else {
+        call.registers.arguments()[0] as i32
+    };
+    disk::with_disk(call, |disk, _| {
+        disk.read(|| resolve(call, dirfd, &path), true)
+    });
     match real_path(call, &path)? {
         Some(_) => execute_with_path(call, INDEX).map(Action::Return),
         None => Ok(Action::Native),
@@ -104,7 +129,9 @@ pub fn with_path<const INDEX: usize>(call: &mut Call) -> SyscallResult {
 /// Returns whether a path, like `/proc/self`, may name a different file in the tracer than in the traced
 /// process.
 fn is_virtual(path: &[u8]) -> bool {
-    [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"].iter().any(|prefix| path.starts_with(prefix))
+    [&b"/proc/"[..], b"/sys/", b"/dev/fd/", b"/dev/std"]
+        .iter()
+        .any(|prefix| path.starts_with(prefix))
 }
 
 /// Returns the path by which the tracer reaches a file of the process.
@@ -113,13 +140,20 @@ pub(super) fn resolve(call: &Call, dirfd: i32, path: &[u8]) -> PathBuf {
         libc::AT_FDCWD => format!("/proc/{}/cwd", call.tid).into(),
         _ => procfs::descriptor_path(call.tid, dirfd),
     };
-    if path.is_empty() { directory } else { directory.join(OsStr::from_bytes(path)) }
+    if path.is_empty() {
+        directory
+    } else {
+        directory.join(OsStr::from_bytes(path))
+    }
 }
 
 /// Returns whether a file has changed since the simulation began.
 fn is_new(call: &Call, file: &Metadata) -> bool {
     let changed = i128::from(file.ctime()) * i128::from(SECOND) + i128::from(file.ctime_nsec());
-    call.kernel.options.machine.is_since_boot(changed, real_time())
+    call.kernel
+        .options
+        .machine
+        .is_since_boot(changed, real_time())
 }
 
 /// Records a call for [`Machine::used_paths`](crate::Machine::used_paths), and returns the absolute path. `existing`
@@ -137,8 +171,13 @@ fn record_path(
     } else {
         resolve(call, dirfd, &[]).read_link().ok()?.join(path)
     };
-    let (old, options) = (existing.filter(|file| !is_new(call, file)), &call.kernel.options);
-    options.machine.use_path(path.clone(), old, options.index, intent);
+    let (old, options) = (
+        existing.filter(|file| !is_new(call, file)),
+        &call.kernel.options,
+    );
+    options
+        .machine
+        .use_path(path.clone(), old, options.index, intent);
     Some(path)
 }
 
@@ -148,7 +187,10 @@ pub(super) fn record_read(call: &mut Call, fd: i32) {
         && let Some(file) = procfs::regular_file(call.tid, fd)
         && let Some(path) = call.kernel.unread_files.remove(&file)
     {
-        call.kernel.options.machine.use_path(path, None, call.kernel.options.index, Intent::LOOK);
+        call.kernel
+            .options
+            .machine
+            .use_path(path, None, call.kernel.options.index, Intent::LOOK);
     }
 }
 
@@ -169,7 +211,11 @@ pub fn open(call: &mut Call, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
 
 #[cfg(target_arch = "x86_64")]
 pub fn creat(call: &mut Call, pathname: Ptr<u8>) -> SyscallResult {
-    open(call, pathname, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC)
+    open(
+        call,
+        pathname,
+        libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC,
+    )
 }
 
 pub fn openat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, flags: i32) -> SyscallResult {
@@ -181,16 +227,27 @@ pub fn openat2(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, how: Ptr<u64>) ->
     openat(call, dirfd, pathname, call.memory().read(how)? as i32)
 }
 
-fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), flags: i32) -> SyscallResult {
+fn open_file(
+    call: &mut Call,
+    dirfd: i32,
+    (index, pathname): (usize, Ptr<u8>),
+    flags: i32,
+) -> SyscallResult {
     let path = call.memory().read_path(pathname)?;
     if CLOCK_FILES.contains(&&*path) {
-        return Err(unsupported(format_args!("calls {} for {}", call.name(), path.escape_ascii())));
+        return Err(unsupported(format_args!(
+            "calls {} for {}",
+            call.name(),
+            path.escape_ascii()
+        )));
     }
     if runtimes::is_denied(&path) {
         return Err(Errno::EACCES.into());
     }
     let is_virtual = is_virtual(&path);
-    let existing = (!is_virtual).then(|| std::fs::metadata(resolve(call, dirfd, &path)).ok()).flatten();
+    let existing = (!is_virtual)
+        .then(|| std::fs::metadata(resolve(call, dirfd, &path)).ok())
+        .flatten();
     if let Some(fifo) = existing.as_ref().filter(|file| file.file_type().is_fifo())
         && flags & (libc::O_PATH | libc::O_DIRECTORY) == 0
         && matches!(call.number().name(), "open" | "openat")
@@ -212,7 +269,9 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
         if let Some(file) = existing.filter(Metadata::is_file) {
             ensure_exclusive(call, (file.dev(), file.ino()), Access::Read)?;
             // A private mapping or `sendfile` would read it unseen.
-            disk::with_disk(call, |disk, _| disk.read(|| resolve(call, dirfd, &path), false));
+            disk::with_disk(call, |disk, _| {
+                disk.read(|| resolve(call, dirfd, &path), false)
+            });
         }
         return Ok(Action::Native);
     }
@@ -220,13 +279,19 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
     if truncates && let Action::Gone = count_output(call)? {
         return Ok(Action::Gone);
     }
-    let creates =
-        flags & libc::O_TMPFILE == libc::O_TMPFILE || (flags & libc::O_CREAT != 0 && existing.is_none());
-    let on_disk = if creates || is_virtual { None } else { disk::watch(call, &resolve(call, dirfd, &path)) };
+    let creates = flags & libc::O_TMPFILE == libc::O_TMPFILE
+        || (flags & libc::O_CREAT != 0 && existing.is_none());
+    let on_disk = if creates || is_virtual {
+        None
+    } else {
+        disk::watch(call, &resolve(call, dirfd, &path))
+    };
     let fd = execute_with_path(call, index)?;
     if creates && !is_virtual {
         let opened = procfs::descriptor_path(call.tid, fd as i32);
-        disk::with_disk(call, |disk, program| disk.create(program, &opened, call.now()));
+        disk::with_disk(call, |disk, program| {
+            disk.create(program, &opened, call.now())
+        });
     } else if let Some(file) = on_disk.filter(|_| truncates) {
         disk::record(call, file, Edit::Resize(0));
     }
@@ -235,7 +300,9 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
         disk::expose(call, fd as i32);
     }
     if !is_virtual && let Some(file) = procfs::regular_file(call.tid, fd as i32) {
-        call.kernel.unread_files.extend(unread.map(|path| (file, path)));
+        call.kernel
+            .unread_files
+            .extend(unread.map(|path| (file, path)));
         let machine = &call.kernel.options.machine;
         if creates {
             machine.create_file(file);
@@ -244,7 +311,15 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
             machine.modify_file(file, call.now());
         }
         let is_written = creates || flags & libc::O_ACCMODE != libc::O_RDONLY;
-        ensure_exclusive(call, file, if is_written { Access::Write } else { Access::Read })?;
+        ensure_exclusive(
+            call,
+            file,
+            if is_written {
+                Access::Write
+            } else {
+                Access::Read
+            },
+        )?;
     }
     Ok(Action::Return(fd))
 }
@@ -252,9 +327,16 @@ fn open_file(call: &mut Call, dirfd: i32, (index, pathname): (usize, Ptr<u8>), f
 /// Executes a call that sets the timestamps of a file, and records the simulated time as its modification time.
 pub fn utimensat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult {
     let result = call.execute()?;
-    let path = if pathname.is_null() { Vec::new() } else { call.memory().read_path(pathname)? };
+    let path = if pathname.is_null() {
+        Vec::new()
+    } else {
+        call.memory().read_path(pathname)?
+    };
     if let Ok(metadata) = std::fs::metadata(resolve(call, dirfd, &path)) {
-        call.kernel.options.machine.modify_file((metadata.dev(), metadata.ino()), call.now());
+        call.kernel
+            .options
+            .machine
+            .modify_file((metadata.dev(), metadata.ino()), call.now());
     }
     Ok(Action::Return(result))
 }
@@ -274,10 +356,22 @@ pub fn mkdirat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> SyscallResult 
     let resolved = resolve(call, dirfd, &path);
     // `mkdir -p` tries to create every ancestor. An empty directory that a program tries to create again
     // and again, however, is a lock.
-    let has_entries = resolved.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    let has_entries = resolved
+        .read_dir()
+        .is_ok_and(|mut entries| entries.next().is_some());
     let is_retry = std::mem::replace(&mut call.kernel.last_mkdir, path.clone()) == path;
-    let intent = Intent { looks: is_retry && !has_entries, writes: !has_entries, truncates: false };
-    record_path(call, dirfd, &path, resolved.metadata().ok().as_ref(), intent);
+    let intent = Intent {
+        looks: is_retry && !has_entries,
+        writes: !has_entries,
+        truncates: false,
+    };
+    record_path(
+        call,
+        dirfd,
+        &path,
+        resolved.metadata().ok().as_ref(),
+        intent,
+    );
     let action = utimensat(call, dirfd, pathname)?;
     disk::on_mkdir(call, dirfd, pathname);
     Ok(action)
@@ -290,7 +384,10 @@ fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Tim
     let machine = &call.kernel.options.machine;
     let real = |time: Timespec| i128::from(time.to_nanos().unwrap_or_default());
     let mut is_any = false;
-    for time in times.iter_mut().filter(|time| machine.is_since_boot(real(**time), real_time())) {
+    for time in times
+        .iter_mut()
+        .filter(|time| machine.is_since_boot(real(**time), real_time()))
+    {
         *time = Timespec::from_nanos(
             machine.start_date() + machine.modification_time(file, real(modified), call.now()),
         );
@@ -300,7 +397,10 @@ fn correct_times(call: &Call, file: FileId, modified: Timespec, times: &mut [Tim
 }
 
 fn real_time() -> i128 {
-    std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i128
+    std::time::UNIX_EPOCH
+        .elapsed()
+        .unwrap_or_default()
+        .as_nanos() as i128
 }
 
 fn correct_stat(call: &mut Call, statbuf: Ptr<Stat>) -> SyscallResult {
@@ -324,7 +424,9 @@ fn is_unchanged(call: &mut Call, dirfd: i32, pathname: Ptr<u8>) -> bool {
     } else if file.as_ref().is_none_or(Metadata::is_file) {
         record_path(call, dirfd, &path, file.as_ref(), Intent::LOOK);
         if file.is_some() {
-            disk::with_disk(call, |disk, _| disk.read(|| resolve(call, dirfd, &path), true));
+            disk::with_disk(call, |disk, _| {
+                disk.read(|| resolve(call, dirfd, &path), true)
+            });
         }
     }
     file.is_none_or(|file| !is_new(call, &file))
@@ -348,7 +450,12 @@ pub fn fstat(call: &mut Call, fd: i32, statbuf: Ptr<Stat>) -> SyscallResult {
     correct_stat(call, statbuf)
 }
 
-pub fn fstatat(call: &mut Call, dirfd: i32, pathname: Ptr<u8>, statbuf: Ptr<Stat>) -> SyscallResult {
+pub fn fstatat(
+    call: &mut Call,
+    dirfd: i32,
+    pathname: Ptr<u8>,
+    statbuf: Ptr<Stat>,
+) -> SyscallResult {
     if is_unchanged(call, dirfd, pathname) {
         return Ok(Action::Native);
     }
@@ -408,9 +515,14 @@ fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
 
 /// Fails with `EDEADLK` if the holder of a record lock waits for the caller, directly or through others.
 fn ensure_no_deadlock(call: &mut Call, fd: i32) -> Result<(), SyscallError> {
-    let wanted: Flock = call.memory().read(Ptr::new(call.registers.arguments()[2]))?;
+    let wanted: Flock = call
+        .memory()
+        .read(Ptr::new(call.registers.arguments()[2]))?;
     let conflict = call.tracee.scratch(&[wanted])?;
-    call.inject(Sysno::fcntl, [fd as u64, libc::F_GETLK as u64, conflict.0, 0, 0, 0])?;
+    call.inject(
+        Sysno::fcntl,
+        [fd as u64, libc::F_GETLK as u64, conflict.0, 0, 0, 0],
+    )?;
     let holder = Pid::from_raw(call.memory().read(conflict)?.pid);
     let threads = &call.kernel.threads;
     let awaited = |pid: &Pid| {
@@ -419,7 +531,10 @@ fn ensure_no_deadlock(call: &mut Call, fd: i32) -> Result<(), SyscallError> {
             .filter(|thread| thread.pid == *pid)
             .find_map(|thread| thread.call.as_ref()?.lock_holder)
     };
-    if std::iter::successors(Some(holder), awaited).take(threads.len()).any(|pid| pid == call.pid) {
+    if std::iter::successors(Some(holder), awaited)
+        .take(threads.len())
+        .any(|pid| pid == call.pid)
+    {
         return Err(Errno::EDEADLK.into());
     }
     call.pending().lock_holder = Some(holder);
@@ -436,12 +551,19 @@ pub fn fcntl(call: &mut Call, fd: i32, op: i32, arg: u64) -> SyscallResult {
     }
     match op {
         libc::F_SETLK | libc::F_SETLKW => lock(call, fd, libc::F_SETLK, op == libc::F_SETLKW),
-        libc::F_OFD_SETLK | libc::F_OFD_SETLKW => lock(call, fd, libc::F_OFD_SETLK, op == libc::F_OFD_SETLKW),
+        libc::F_OFD_SETLK | libc::F_OFD_SETLKW => {
+            lock(call, fd, libc::F_OFD_SETLK, op == libc::F_OFD_SETLKW)
+        }
         libc::F_GETLK | libc::F_OFD_GETLK => {
             call.execute()?;
             let lock: Flock = call.memory().read(Ptr::new(arg))?;
-            call.memory()
-                .write(Ptr::new(arg), &Flock { pid: call.kernel.ids.to_virtual(lock.pid), ..lock })?;
+            call.memory().write(
+                Ptr::new(arg),
+                &Flock {
+                    pid: call.kernel.ids.to_virtual(lock.pid),
+                    ..lock
+                },
+            )?;
             Ok(Action::Return(0))
         }
         libc::F_GETFL => match runtimes::extra_status_flags(call, fd) {

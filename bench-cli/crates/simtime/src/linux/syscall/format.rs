@@ -28,7 +28,8 @@ enum Argument {
 fn signature(name: &str) -> &'static [Argument] {
     use Argument::*;
     match name {
-        "getpid" | "getppid" | "gettid" | "sched_yield" | "rt_sigreturn" | "pause" | "fork" | "vfork" => &[],
+        "getpid" | "getppid" | "gettid" | "sched_yield" | "rt_sigreturn" | "pause" | "fork"
+        | "vfork" => &[],
         "close" | "dup" | "exit" | "exit_group" | "fsync" | "fdatasync" | "alarm" => &[Int],
         "dup2" | "kill" | "tkill" | "flock" => &[Int, Int],
         "tgkill" => &[Int, Int, Int],
@@ -65,33 +66,46 @@ fn signature(name: &str) -> &'static [Argument] {
 /// Formats the call that began with these registers. `result` is `None` if it has not returned.
 pub fn call(memory: Memory, registers: Registers, result: Option<i64>) -> String {
     let (name, values) = (call_name(registers.number()), registers.arguments());
-    let arguments = signature(&name).iter().enumerate().map(|(index, argument)| {
-        let value = values[index];
-        let buffer = |length: usize| {
-            Some(bytes(&memory.read_slice(Ptr::new(value), length.min(MAX_BYTES)).ok()?, length))
-        };
-        let text = match argument {
-            Argument::Int => Some((value as i32).to_string()),
-            Argument::Size => Some(value.to_string()),
-            Argument::Hex => None,
-            Argument::Path => memory.read_path(Ptr::new(value)).ok().map(|path| bytes(&path, path.len())),
-            Argument::Input => buffer(values[index + 1] as usize),
-            Argument::Output => result.and_then(|length| buffer(length.try_into().ok()?)),
-            Argument::Time => memory
-                .read(Ptr::<Timespec>::new(value))
-                .ok()
-                .and_then(|time| time.to_nanos().ok())
-                .map(seconds),
-        };
-        text.unwrap_or_else(|| format!("{value:#x}"))
-    });
+    let arguments = signature(&name)
+        .iter()
+        .enumerate()
+        .map(|(index, argument)| {
+            let value = values[index];
+            let buffer = |length: usize| {
+                Some(bytes(
+                    &memory
+                        .read_slice(Ptr::new(value), length.min(MAX_BYTES))
+                        .ok()?,
+                    length,
+                ))
+            };
+            let text = match argument {
+                Argument::Int => Some((value as i32).to_string()),
+                Argument::Size => Some(value.to_string()),
+                Argument::Hex => None,
+                Argument::Path => memory
+                    .read_path(Ptr::new(value))
+                    .ok()
+                    .map(|path| bytes(&path, path.len())),
+                Argument::Input => buffer(values[index + 1] as usize),
+                Argument::Output => result.and_then(|length| buffer(length.try_into().ok()?)),
+                Argument::Time => memory
+                    .read(Ptr::<Timespec>::new(value))
+                    .ok()
+                    .and_then(|time| time.to_nanos().ok())
+                    .map(seconds),
+            };
+            text.unwrap_or_else(|| format!("{value:#x}"))
+        });
     let arguments = arguments.collect::<Vec<_>>().join(", ");
     match result {
         None => format!("{name}({arguments}) ..."),
         Some(code) if RESTART_CODES.contains(&code.wrapping_neg()) => {
             format!("{name}({arguments}) = interrupted")
         }
-        Some(code @ -4095..0) => format!("{name}({arguments}) = {:?}", Errno::from_raw(-code as i32)),
+        Some(code @ -4095..0) => {
+            format!("{name}({arguments}) = {:?}", Errno::from_raw(-code as i32))
+        }
         Some(address @ 0x1_0000_0000..) => format!("{name}({arguments}) = {address:#x}"),
         Some(value) => format!("{name}({arguments}) = {value}"),
     }

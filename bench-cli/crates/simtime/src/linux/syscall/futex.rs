@@ -33,7 +33,12 @@ impl Word {
         let Some((file, offset)) = procfs::shared_mapping(call.tid, self.address.0) else {
             return Ok(FutexKey::Anonymous(call.pid, self.address.0));
         };
-        if !call.kernel.options.machine.claim_file(file, call.kernel.options.index) {
+        if !call
+            .kernel
+            .options
+            .machine
+            .claim_file(file, call.kernel.options.index)
+        {
             return Err(unsupported("shares a futex with another node"));
         }
         Ok(FutexKey::Shared(file, offset))
@@ -51,18 +56,31 @@ pub fn futex(
     val3: u32,
 ) -> SyscallResult {
     let is_private = futex_op & libc::FUTEX_PRIVATE_FLAG != 0;
-    let (word, word2) = (Word { address: uaddr, is_private }, Word { address: uaddr2, is_private });
+    let (word, word2) = (
+        Word {
+            address: uaddr,
+            is_private,
+        },
+        Word {
+            address: uaddr2,
+            is_private,
+        },
+    );
     let (command, val2) = (futex_op & libc::FUTEX_CMD_MASK, timeout.0 as i32);
-    let clock = if futex_op & libc::FUTEX_CLOCK_REALTIME != 0 { Clock::Realtime } else { Clock::Monotonic };
+    let clock = if futex_op & libc::FUTEX_CLOCK_REALTIME != 0 {
+        Clock::Realtime
+    } else {
+        Clock::Monotonic
+    };
     match command {
         libc::FUTEX_WAIT_BITSET => {
             let deadline = deadline(call, timeout, clock, true)?;
             wait(call, word, val, val3, deadline)
         }
         FUTEX_LOCK_PI2 => lock_pi(call, futex_op, timeout, clock),
-        libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CMP_REQUEUE_PI => {
-            Err(unsupported("calls futex to requeue with priority inheritance"))
-        }
+        libc::FUTEX_WAIT_REQUEUE_PI | libc::FUTEX_CMP_REQUEUE_PI => Err(unsupported(
+            "calls futex to requeue with priority inheritance",
+        )),
         _ if clock == Clock::Realtime => Err(Errno::ENOSYS.into()),
         libc::FUTEX_WAIT => {
             let deadline = deadline(call, timeout, clock, false)?;
@@ -106,9 +124,17 @@ fn wait(call: &mut Call, word: Word, value: u32, bitset: u32, deadline: u64) -> 
         if call.memory().read(word.address)? != value {
             return Err(SyscallError::from(Errno::EAGAIN));
         }
-        Ok(Wait::Futex(FutexWait { key, bitset, address: word.address.0, value }))
+        Ok(Wait::Futex(FutexWait {
+            key,
+            bitset,
+            address: word.address.0,
+            value,
+        }))
     };
-    let first = call.is_first_attempt().then(|| enter_queue(call)).transpose()?;
+    let first = call
+        .is_first_attempt()
+        .then(|| enter_queue(call))
+        .transpose()?;
     match call.wait(deadline, |call| first.map_or_else(|| enter_queue(call), Ok))? {
         Wakeup::TimedOut => Err(Errno::ETIMEDOUT.into()),
         Wakeup::Interrupted if deadline == NEVER => Ok(Restart::IfRequested.into()),
@@ -120,7 +146,11 @@ fn wait(call: &mut Call, word: Word, value: u32, bitset: u32, deadline: u64) -> 
 fn waiters(call: &Call, key: FutexKey, bitset: u32) -> Vec<Pid> {
     let threads = call.kernel.threads.iter();
     let mut queue: Vec<_> = threads
-        .filter(|thread| thread.futex().is_some_and(|futex| futex.key == key && futex.bitset & bitset != 0))
+        .filter(|thread| {
+            thread
+                .futex()
+                .is_some_and(|futex| futex.key == key && futex.bitset & bitset != 0)
+        })
         .collect();
     queue.sort_by_key(|thread| thread.sequence);
     queue.iter().map(|thread| thread.tid).collect()
@@ -134,7 +164,9 @@ fn wake(call: &mut Call, word: Word, count: i32, bitset: u32) -> Result<i64, Sys
     let mut woken = waiters(call, key, bitset);
     // Linux wakes one waiter even if `count` is zero or negative.
     woken.truncate(count.max(1) as usize);
-    woken.iter().for_each(|tid| call.kernel.wake(*tid, Resume::Return(0)));
+    woken
+        .iter()
+        .for_each(|tid| call.kernel.wake(*tid, Resume::Return(0)));
     Ok(woken.len() as i64)
 }
 
@@ -146,7 +178,8 @@ fn requeue(
     requeue_count: i32,
     expected: Option<u32>,
 ) -> SyscallResult {
-    let (Ok(wake_count), Ok(requeue_count)) = (usize::try_from(wake_count), usize::try_from(requeue_count))
+    let (Ok(wake_count), Ok(requeue_count)) =
+        (usize::try_from(wake_count), usize::try_from(requeue_count))
     else {
         return Err(Errno::EINVAL.into());
     };
@@ -188,13 +221,23 @@ fn wake_op(
         _ => old >= operand,
     };
     let woken = wake(call, first, count, ANY_BITS)?;
-    Ok(Action::Return(woken + if holds { wake(call, second, count2, ANY_BITS)? } else { 0 }))
+    Ok(Action::Return(
+        woken
+            + if holds {
+                wake(call, second, count2, ANY_BITS)?
+            } else {
+                0
+            },
+    ))
 }
 
 /// Tries to take a priority-inheritance futex whenever another thread has run.
 fn lock_pi(call: &mut Call, futex_op: i32, timeout: Ptr<Timespec>, clock: Clock) -> SyscallResult {
     let deadline = deadline(call, timeout, clock, true)?;
-    let owner = call.memory().read(Ptr::<u32>::new(call.registers.arguments()[0]))? & libc::FUTEX_TID_MASK;
+    let owner = call
+        .memory()
+        .read(Ptr::<u32>::new(call.registers.arguments()[0]))?
+        & libc::FUTEX_TID_MASK;
     if call.kernel.ids.to_real(owner as i32).is_some() {
         return Err(unsupported(
             "calls futex with priority inheritance, on a word that holds the result of gettid",
@@ -202,10 +245,12 @@ fn lock_pi(call: &mut Call, futex_op: i32, timeout: Ptr<Timespec>, clock: Clock)
     }
     let try_lock = futex_op & libc::FUTEX_PRIVATE_FLAG | libc::FUTEX_TRYLOCK_PI;
     match call.execute_with(&[(1, try_lock as u64), (3, 0)]) {
-        Err(SyscallError::Failed(Errno::EAGAIN)) => match call.wait(deadline, |_| Ok(Wait::Activity))? {
-            Wakeup::TimedOut => Err(Errno::ETIMEDOUT.into()),
-            Wakeup::Interrupted => Ok(Restart::Always.into()),
-        },
+        Err(SyscallError::Failed(Errno::EAGAIN)) => {
+            match call.wait(deadline, |_| Ok(Wait::Activity))? {
+                Wakeup::TimedOut => Err(Errno::ETIMEDOUT.into()),
+                Wakeup::Interrupted => Ok(Restart::Always.into()),
+            }
+        }
         result => result.map(Action::Return),
     }
 }

@@ -13,7 +13,8 @@ use syscalls::Sysno;
 
 use super::types::Iovec;
 use super::{
-    Action, Call, Restart, SyscallError, SyscallResult, Wakeup, disk, file, random, signal, unsupported,
+    Action, Call, Restart, SyscallError, SyscallResult, Wakeup, disk, file, random, signal,
+    unsupported,
 };
 use crate::platform::clock::NEVER;
 use crate::platform::descriptor::errno;
@@ -37,7 +38,9 @@ impl Buffers {
     fn read(self, call: &Call) -> nix::Result<Vec<Iovec>> {
         match self {
             Buffers::Single(base, len) => Ok(vec![Iovec { base, len }]),
-            Buffers::Vector(iov, iovcnt @ ..=IOV_MAX) => call.memory().read_slice(iov, iovcnt as usize),
+            Buffers::Vector(iov, iovcnt @ ..=IOV_MAX) => {
+                call.memory().read_slice(iov, iovcnt as usize)
+            }
             Buffers::Vector(..) => Err(Errno::EINVAL),
             Buffers::None => Ok(Vec::new()),
         }
@@ -49,7 +52,10 @@ fn remainder(buffers: &[Iovec], mut transferred: u64) -> Option<Iovec> {
     buffers.iter().find_map(|buffer| {
         let done = transferred.min(buffer.len);
         transferred -= done;
-        (done < buffer.len).then(|| Iovec { base: buffer.base + done, len: buffer.len - done })
+        (done < buffer.len).then(|| Iovec {
+            base: buffer.base + done,
+            len: buffer.len - done,
+        })
     })
 }
 
@@ -66,15 +72,28 @@ impl OpenFile {
     pub fn new(call: &mut Call, fd: i32) -> Result<Option<OpenFile>, SyscallError> {
         let is_on_disk = |stat: &Stat| {
             let kind = FileType::from_raw_mode(stat.st_mode);
-            matches!(kind, FileType::RegularFile | FileType::Directory | FileType::BlockDevice)
+            matches!(
+                kind,
+                FileType::RegularFile | FileType::Directory | FileType::BlockDevice
+            )
         };
         let is_copied = call.process().descriptors.get(fd).is_some();
-        if !is_copied && stat(procfs::descriptor_path(call.tid, fd)).is_ok_and(|stat| is_on_disk(&stat)) {
+        if !is_copied
+            && stat(procfs::descriptor_path(call.tid, fd)).is_ok_and(|stat| is_on_disk(&stat))
+        {
             return Ok(None);
         }
         let copy = call.descriptor(fd)?;
-        let (stat, flags) = (fstat(&copy).map_err(errno)?, fcntl_getfl(&copy).map_err(errno)?);
-        Ok((!is_on_disk(&stat)).then_some(OpenFile { fd, copy, stat, flags }))
+        let (stat, flags) = (
+            fstat(&copy).map_err(errno)?,
+            fcntl_getfl(&copy).map_err(errno)?,
+        );
+        Ok((!is_on_disk(&stat)).then_some(OpenFile {
+            fd,
+            copy,
+            stat,
+            flags,
+        }))
     }
 
     pub fn kind(&self) -> FileType {
@@ -118,7 +137,11 @@ pub fn dup3(call: &mut Call, oldfd: i32, newfd: u32) -> SyscallResult {
 
 /// Translates the flags of `preadv2` and `pwritev2` into those of `recv` and `send`.
 fn to_msg_flags(flags: i32) -> i32 {
-    if flags & libc::RWF_NOWAIT != 0 { libc::MSG_DONTWAIT } else { 0 }
+    if flags & libc::RWF_NOWAIT != 0 {
+        libc::MSG_DONTWAIT
+    } else {
+        0
+    }
 }
 
 pub fn read(call: &mut Call, fd: i32, buf: u64, count: u64) -> SyscallResult {
@@ -133,7 +156,13 @@ pub fn pread64(call: &mut Call, fd: i32, buf: u64, count: u64, offset: i64) -> S
     read_at(call, fd, Buffers::Single(buf, count), offset)
 }
 
-pub fn preadv(call: &mut Call, fd: i32, iov: Ptr<Iovec>, iovcnt: u64, offset: i64) -> SyscallResult {
+pub fn preadv(
+    call: &mut Call,
+    fd: i32,
+    iov: Ptr<Iovec>,
+    iovcnt: u64,
+    offset: i64,
+) -> SyscallResult {
     read_at(call, fd, Buffers::Vector(iov, iovcnt), offset)
 }
 
@@ -157,7 +186,9 @@ pub fn preadv2(
 fn read_at(call: &mut Call, fd: i32, buffers: Buffers, offset: i64) -> SyscallResult {
     disk::read(call, fd);
     file::record_read(call, fd);
-    if offset >= 0 && OpenFile::new(call, fd)?.is_some_and(|file| random::is_random_device(&file.stat)) {
+    if offset >= 0
+        && OpenFile::new(call, fd)?.is_some_and(|file| random::is_random_device(&file.stat))
+    {
         return random::fill(call, &buffers.read(call)?);
     }
     Ok(Action::Native)
@@ -169,7 +200,8 @@ pub fn receive(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sy
     if call.pending().is_reading_pipe && call.is_ready(&interest)? {
         return Ok(Action::Native);
     }
-    let Some(file) = OpenFile::new(call, fd)?.filter(|file| !file.flags.contains(OFlags::WRONLY)) else {
+    let Some(file) = OpenFile::new(call, fd)?.filter(|file| !file.flags.contains(OFlags::WRONLY))
+    else {
         disk::read(call, fd);
         file::record_read(call, fd);
         return Ok(Action::Native);
@@ -225,9 +257,15 @@ pub fn send(call: &mut Call, fd: i32, buffers: Buffers, msg_flags: i32) -> Sysca
     let is_new = call.is_first_attempt() && !call.pending().has_slept;
     if is_new && (0..=2).contains(&fd) {
         // Run the call natively, as if the filter had passed it. If it blocks, the watchdog interrupts it.
-        return if fd == 1 { file::count_output(call) } else { Ok(Action::Native) };
+        return if fd == 1 {
+            file::count_output(call)
+        } else {
+            Ok(Action::Native)
+        };
     }
-    let Some(file) = OpenFile::new(call, fd)? else { return file::modify(call, fd) };
+    let Some(file) = OpenFile::new(call, fd)? else {
+        return file::modify(call, fd);
+    };
     if file.is_nonblocking(msg_flags) {
         return Ok(Action::Native);
     }
@@ -244,17 +282,24 @@ fn transfer(
 ) -> SyscallResult {
     let (is_write, is_socket) = (events == WRITABLE, file.kind() == FileType::Socket);
     let is_stream = || socket_type(&file.copy) == Ok(SocketType::STREAM);
-    let wants_all =
-        is_write || (msg_flags & libc::MSG_WAITALL != 0 && !file.is_nonblocking(msg_flags) && is_stream());
+    let wants_all = is_write
+        || (msg_flags & libc::MSG_WAITALL != 0 && !file.is_nonblocking(msg_flags) && is_stream());
     if wants_all && msg_flags & libc::MSG_PEEK != 0 {
-        return Err(unsupported(format_args!("calls {} with MSG_PEEK and MSG_WAITALL", call.name())));
+        return Err(unsupported(format_args!(
+            "calls {} with MSG_PEEK and MSG_WAITALL",
+            call.name()
+        )));
     }
     loop {
         let transferred = call.pending().transferred;
         let attempt = if transferred == 0 {
             file.without_blocking(|| call.execute())
         } else {
-            let rest = if wants_all { remainder(&buffers.read(call)?, transferred) } else { None };
+            let rest = if wants_all {
+                remainder(&buffers.read(call)?, transferred)
+            } else {
+                None
+            };
             let Some(Iovec { base, len }) = rest else {
                 return finish_transfer(call, file, buffers, transferred);
             };
@@ -263,7 +308,9 @@ fn transfer(
                 (true, false) => Sysno::write,
                 (false, _) => Sysno::recvfrom,
             };
-            file.without_blocking(|| call.inject(number, [file.fd as u64, base, len, msg_flags as u64, 0, 0]))
+            file.without_blocking(|| {
+                call.inject(number, [file.fd as u64, base, len, msg_flags as u64, 0, 0])
+            })
         };
         match attempt {
             Ok(count @ 1..) => {
@@ -271,7 +318,9 @@ fn transfer(
                 call.kernel.epoch += 1;
             }
             Err(SyscallError::Failed(Errno::EAGAIN)) => break,
-            Err(SyscallError::Failed(_)) if transferred > 0 => return Ok(Action::Return(transferred as i64)),
+            Err(SyscallError::Failed(_)) if transferred > 0 => {
+                return Ok(Action::Return(transferred as i64));
+            }
             result => return result.map(|_| Action::Return(transferred as i64)),
         }
     }
@@ -279,7 +328,16 @@ fn transfer(
         call.is_poll = true;
         return Err(Errno::EAGAIN.into());
     }
-    wait_for(call, file, events, if is_write { Timeout::Send } else { Timeout::Recv })
+    wait_for(
+        call,
+        file,
+        events,
+        if is_write {
+            Timeout::Send
+        } else {
+            Timeout::Recv
+        },
+    )
 }
 
 /// Blocks until one of `events` occurs. A signal ends the call, and so does the timeout `option` of a socket.
@@ -290,9 +348,15 @@ pub(super) fn wait_for(
     option: Timeout,
 ) -> SyscallResult {
     let is_socket = file.kind() == FileType::Socket;
-    let timeout = is_socket.then(|| socket_timeout(&file.copy, option).ok()).flatten().flatten();
+    let timeout = is_socket
+        .then(|| socket_timeout(&file.copy, option).ok())
+        .flatten()
+        .flatten();
     let deadline = call.deadline_after(timeout.map(|timeout| timeout.as_nanos() as u64));
-    match (call.wait(deadline, |call| call.watch(&[(file.fd, events)]))?, call.pending().transferred) {
+    match (
+        call.wait(deadline, |call| call.watch(&[(file.fd, events)]))?,
+        call.pending().transferred,
+    ) {
         (_, transferred @ 1..) => Ok(Action::Return(transferred as i64)),
         (Wakeup::TimedOut, _) => Err(Errno::EAGAIN.into()),
         (Wakeup::Interrupted, _) if timeout.is_some() => Ok(Restart::Never.into()),
@@ -300,13 +364,22 @@ pub(super) fn wait_for(
     }
 }
 
-fn finish_transfer(call: &mut Call, file: &OpenFile, buffers: Buffers, transferred: u64) -> SyscallResult {
+fn finish_transfer(
+    call: &mut Call,
+    file: &OpenFile,
+    buffers: Buffers,
+    transferred: u64,
+) -> SyscallResult {
     call.thread().polls.on_progress();
     if call.kernel.has_signalfd
         && procfs::is_anonymous(call.tid, file.fd, "[signalfd]")
         && let Some(first) = buffers.read(call)?.first()
     {
-        signal::on_signalfd_read(call, Ptr::new(first.base), transferred.min(first.len) as usize)?;
+        signal::on_signalfd_read(
+            call,
+            Ptr::new(first.base),
+            transferred.min(first.len) as usize,
+        )?;
     }
     Ok(Action::Return(transferred as i64))
 }

@@ -64,7 +64,10 @@ pub enum Restart {
 
 impl From<Restart> for Action {
     fn from(restart: Restart) -> Action {
-        Action::Interrupt { restart, sigmask: 0 }
+        Action::Interrupt {
+            restart,
+            sigmask: 0,
+        }
     }
 }
 
@@ -130,9 +133,13 @@ fn interrupt(call: Call, restart: Restart, sigmask: u64) -> Result<Next, TraceEr
     // `sigmask` in effect until the signal has been delivered, as the original call would.
     // It ignores its first argument, which must stay: aarch64 may restart the call with this value.
     let first = call.registers.arguments()[0];
-    call.registers.with_call(Sysno::ppoll, [first, 0, call.tracee.zeros(), sigmask, 8, 0]).set(call.tid)?;
+    call.registers
+        .with_call(Sysno::ppoll, [first, 0, call.tracee.zeros(), sigmask, 8, 0])
+        .set(call.tid)?;
     tracee::step_syscall(call.tid)?;
-    call.registers.with_result(-(restart as i64)).set(call.tid)?;
+    call.registers
+        .with_result(-(restart as i64))
+        .set(call.tid)?;
     call.kernel.trace_result(call.tid, -(restart as i64));
     call.kernel.prepare_resume(call.tid, Resume::Continue)
 }

@@ -22,9 +22,17 @@ enum Outcome {
     Ended(Wakeup),
 }
 
-fn wait_for_any(call: &mut Call, interests: &[Interest], deadline: u64) -> Result<Outcome, SyscallError> {
+fn wait_for_any(
+    call: &mut Call,
+    interests: &[Interest],
+    deadline: u64,
+) -> Result<Outcome, SyscallError> {
     let is_first = call.is_first_attempt();
-    let ready = if is_first { Outcome::AlreadyReady } else { Outcome::Ready };
+    let ready = if is_first {
+        Outcome::AlreadyReady
+    } else {
+        Outcome::Ready
+    };
     // Skip the readiness check on the first attempt if possible: most calls block, and the scheduler then
     // polls their file descriptors anyway.
     let must_check = !is_first || call.may_be_interrupted() || call.kernel.has_signalfd;
@@ -56,7 +64,10 @@ impl<const UNIT: u64> Timeout<UNIT> {
             .memory()
             .read_optional(pointer)?
             .map(|time| if UNIT == 1 { time } else { time.normalized() });
-        Ok(Timeout { nanos: time.map(Time::to_nanos).transpose()?, pointer })
+        Ok(Timeout {
+            nanos: time.map(Time::to_nanos).transpose()?,
+            pointer,
+        })
     }
 }
 
@@ -73,20 +84,28 @@ fn complete<const UNIT: u64>(
     let action = match wait_for_any(call, interests, deadline)? {
         Outcome::AlreadyReady => return Ok(Action::Retry),
         Outcome::Ready if timeout.pointer.is_null() => return Ok(Action::Native),
-        Outcome::Ready | Outcome::Ended(Wakeup::TimedOut) => Action::Return(call.execute_with(immediate)?),
-        Outcome::Ended(Wakeup::Interrupted) => {
-            Action::Interrupt { restart: Restart::WithoutHandler, sigmask: sigmask.0 }
+        Outcome::Ready | Outcome::Ended(Wakeup::TimedOut) => {
+            Action::Return(call.execute_with(immediate)?)
         }
+        Outcome::Ended(Wakeup::Interrupted) => Action::Interrupt {
+            restart: Restart::WithoutHandler,
+            sigmask: sigmask.0,
+        },
     };
     // Ignore a failure to write the remaining time, as Linux does if the timeout is in read-only memory.
-    let _ =
-        call.memory().write_optional(timeout.pointer, &Time::from_nanos(deadline.saturating_sub(call.now())));
+    let _ = call.memory().write_optional(
+        timeout.pointer,
+        &Time::from_nanos(deadline.saturating_sub(call.now())),
+    );
     Ok(action)
 }
 
 #[cfg(target_arch = "x86_64")]
 pub fn poll(call: &mut Call, fds: Ptr<Pollfd>, nfds: u32, timeout: i32) -> SyscallResult {
-    let timeout = Timeout { nanos: from_millis(timeout), pointer: Ptr::new(0) };
+    let timeout = Timeout {
+        nanos: from_millis(timeout),
+        pointer: Ptr::new(0),
+    };
     poll_array(call, fds, nfds, timeout, Ptr::new(0), &[(2, 0)])
 }
 
@@ -100,7 +119,14 @@ pub fn ppoll(
 ) -> SyscallResult {
     let timeout = Timeout::read(call, tmo_p)?;
     call.set_sigmask(sigmask, sigsetsize)?;
-    poll_array(call, fds, nfds, timeout, sigmask, &[(2, call.tracee.zeros()), (3, 0)])
+    poll_array(
+        call,
+        fds,
+        nfds,
+        timeout,
+        sigmask,
+        &[(2, call.tracee.zeros()), (3, 0)],
+    )
 }
 
 fn poll_array(
@@ -114,17 +140,33 @@ fn poll_array(
     if timeout.nanos == Some(0) {
         return call.poll_natively();
     }
-    let limit = || getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).min(MAX_DESCRIPTORS.into());
+    let limit = || {
+        getrlimit(Resource::Nofile)
+            .current
+            .unwrap_or(u64::MAX)
+            .min(MAX_DESCRIPTORS.into())
+    };
     if nfds > nix::libc::FD_SETSIZE as u32 && u64::from(nfds) > limit() {
         return Err(Errno::EINVAL.into());
     }
     let entries = call.memory().read_slice(fds, nfds as usize)?;
-    let events = |entry: &Pollfd| PollFlags::from_bits_retain(entry.events) | PollFlags::ERR | PollFlags::HUP;
-    let interests: Vec<Interest> =
-        entries.iter().filter(|entry| entry.fd >= 0).map(|entry| (entry.fd, events(entry))).collect();
+    let events = |entry: &Pollfd| {
+        PollFlags::from_bits_retain(entry.events) | PollFlags::ERR | PollFlags::HUP
+    };
+    let interests: Vec<Interest> = entries
+        .iter()
+        .filter(|entry| entry.fd >= 0)
+        .map(|entry| (entry.fd, events(entry)))
+        .collect();
     let action = complete(call, &interests, timeout, sigmask, immediate)?;
     if let Action::Interrupt { .. } = action {
-        let cleared: Vec<Pollfd> = entries.iter().map(|entry| Pollfd { revents: 0, ..*entry }).collect();
+        let cleared: Vec<Pollfd> = entries
+            .iter()
+            .map(|entry| Pollfd {
+                revents: 0,
+                ..*entry
+            })
+            .collect();
         call.memory().write_slice(fds, &cleared)?;
     }
     Ok(action)
@@ -142,7 +184,13 @@ pub fn select(
     timeout: Ptr<super::types::Timeval>,
 ) -> SyscallResult {
     let timeout = Timeout::read(call, timeout)?;
-    select_sets(call, nfds, [readfds, writefds, exceptfds], timeout, Ptr::new(0))
+    select_sets(
+        call,
+        nfds,
+        [readfds, writefds, exceptfds],
+        timeout,
+        Ptr::new(0),
+    )
 }
 
 /// Emulates `pselect6`. `sigmask` points to a pair: the address of the signal mask, and its size.
@@ -158,7 +206,13 @@ pub fn pselect6(
     let [sigmask, sigsetsize] = call.memory().read_optional(sigmask)?.unwrap_or_default();
     let timeout = Timeout::read(call, timeout)?;
     call.set_sigmask(Ptr::new(sigmask), sigsetsize)?;
-    select_sets(call, nfds, [readfds, writefds, exceptfds], timeout, Ptr::new(sigmask))
+    select_sets(
+        call,
+        nfds,
+        [readfds, writefds, exceptfds],
+        timeout,
+        Ptr::new(sigmask),
+    )
 }
 
 fn select_sets<const UNIT: u64>(
@@ -174,22 +228,47 @@ fn select_sets<const UNIT: u64>(
     let mut nfds = usize::try_from(nfds).map_err(|_| Errno::EINVAL)?;
     if nfds > nix::libc::FD_SETSIZE {
         // Like Linux, ignore the bits beyond the end of the process's file descriptor table.
-        nfds = nfds.min(procfs::descriptors(call.tid).max().map_or(0, |highest| highest as usize + 1));
-    }
-    let events =
-        [PollFlags::IN | PollFlags::HUP | PollFlags::ERR, PollFlags::OUT | PollFlags::ERR, PollFlags::PRI];
-    let mut interests = Vec::new();
-    for (set, events) in sets.into_iter().zip(events).filter(|(set, _)| !set.is_null()) {
-        let words = call.memory().read_slice(set, nfds.div_ceil(64))?;
-        interests.extend(
-            (0..nfds).filter(|fd| words[fd / 64] >> (fd % 64) & 1 != 0).map(|fd| (fd as i32, events)),
+        nfds = nfds.min(
+            procfs::descriptors(call.tid)
+                .max()
+                .map_or(0, |highest| highest as usize + 1),
         );
     }
-    complete(call, &interests, timeout, sigmask, &[(4, call.tracee.zeros()), (5, 0)])
+    let events = [
+        PollFlags::IN | PollFlags::HUP | PollFlags::ERR,
+        PollFlags::OUT | PollFlags::ERR,
+        PollFlags::PRI,
+    ];
+    let mut interests = Vec::new();
+    for (set, events) in sets
+        .into_iter()
+        .zip(events)
+        .filter(|(set, _)| !set.is_null())
+    {
+        let words = call.memory().read_slice(set, nfds.div_ceil(64))?;
+        interests.extend(
+            (0..nfds)
+                .filter(|fd| words[fd / 64] >> (fd % 64) & 1 != 0)
+                .map(|fd| (fd as i32, events)),
+        );
+    }
+    complete(
+        call,
+        &interests,
+        timeout,
+        sigmask,
+        &[(4, call.tracee.zeros()), (5, 0)],
+    )
 }
 
 #[cfg(target_arch = "x86_64")]
-pub fn epoll_wait(call: &mut Call, epfd: i32, _events: u64, maxevents: i32, timeout: i32) -> SyscallResult {
+pub fn epoll_wait(
+    call: &mut Call,
+    epfd: i32,
+    _events: u64,
+    maxevents: i32,
+    timeout: i32,
+) -> SyscallResult {
     wait_for_epoll(call, epfd, maxevents, from_millis(timeout), Ptr::new(0))
 }
 
@@ -235,20 +314,23 @@ fn wait_for_epoll(
     }
     runtimes::on_epoll_wait(call);
     let deadline = call.deadline_after(timeout);
-    Ok(match wait_for_any(call, &[(epfd, PollFlags::IN)], deadline)? {
-        Outcome::AlreadyReady => Action::Retry,
-        Outcome::Ready => Action::Native,
-        Outcome::Ended(Wakeup::TimedOut) => Action::Return(0),
-        Outcome::Ended(Wakeup::Interrupted) => {
-            Action::Interrupt { restart: Restart::Never, sigmask: sigmask.0 }
-        }
-    })
+    Ok(
+        match wait_for_any(call, &[(epfd, PollFlags::IN)], deadline)? {
+            Outcome::AlreadyReady => Action::Retry,
+            Outcome::Ready => Action::Native,
+            Outcome::Ended(Wakeup::TimedOut) => Action::Return(0),
+            Outcome::Ended(Wakeup::Interrupted) => Action::Interrupt {
+                restart: Restart::Never,
+                sigmask: sigmask.0,
+            },
+        },
+    )
 }
 
 /// Returns whether a descriptor is an epoll instance. Cached, since an event loop always passes the same one.
 fn is_epoll(call: &mut Call, epfd: i32) -> bool {
-    let is_epoll =
-        call.thread().last_epoll_fd == Some(epfd) || procfs::is_anonymous(call.tid, epfd, "[eventpoll]");
+    let is_epoll = call.thread().last_epoll_fd == Some(epfd)
+        || procfs::is_anonymous(call.tid, epfd, "[eventpoll]");
     call.thread().last_epoll_fd = is_epoll.then_some(epfd);
     is_epoll
 }

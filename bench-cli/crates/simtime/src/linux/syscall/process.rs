@@ -34,18 +34,24 @@ pub fn getpgid(call: &mut Call, pid: i32) -> SyscallResult {
 }
 
 pub fn setpgid(call: &mut Call, pid: i32, pgid: i32) -> SyscallResult {
-    call.execute_with(&[(0, call.real_id(pid)? as u64), (1, call.real_id(pgid)? as u64)]).map(Action::Return)
+    call.execute_with(&[
+        (0, call.real_id(pid)? as u64),
+        (1, call.real_id(pgid)? as u64),
+    ])
+    .map(Action::Return)
 }
 
 /// Executes a system call after replacing the virtual process ID in its first argument with the real one.
 pub fn with_pid(call: &mut Call, pid: i32) -> SyscallResult {
-    call.execute_with(&[(0, call.real_id(pid)? as u64)]).map(Action::Return)
+    call.execute_with(&[(0, call.real_id(pid)? as u64)])
+        .map(Action::Return)
 }
 
 /// Handles `getpriority`, `ioprio_get` and their setters, translating `who` if it is a virtual process ID. A
 /// user ID is passed on unchanged.
 pub fn with_who(call: &mut Call, _which: i32, who: i32) -> SyscallResult {
-    call.execute_with(&[(1, call.real_id(who)? as u64)]).map(Action::Return)
+    call.execute_with(&[(1, call.real_id(who)? as u64)])
+        .map(Action::Return)
 }
 
 /// Handles `capget` and `capset`, translating the virtual process ID in the header `[version, pid]`.
@@ -64,9 +70,13 @@ pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
     const NAMESPACES: i32 = libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWUSER;
     let flags = flags as i32;
     // The tracer's copies of descriptors belong to a process.
-    let has_other_descriptors = (flags & libc::CLONE_THREAD == 0) != (flags & libc::CLONE_FILES == 0);
+    let has_other_descriptors =
+        (flags & libc::CLONE_THREAD == 0) != (flags & libc::CLONE_FILES == 0);
     if flags & (libc::CLONE_UNTRACED | NAMESPACES) != 0 || has_other_descriptors {
-        return Err(unsupported(format_args!("calls {} with the flags {flags:#x}", call.name())));
+        return Err(unsupported(format_args!(
+            "calls {} with the flags {flags:#x}",
+            call.name()
+        )));
     }
     Ok(Action::Native)
 }
@@ -74,7 +84,9 @@ pub fn clone(call: &mut Call, flags: u64) -> SyscallResult {
 /// Handles `clone3` like `clone`. `cl_args` points to a `struct clone_args`, whose first field holds the
 /// flags.
 pub fn clone3(call: &mut Call, cl_args: Ptr<u64>) -> SyscallResult {
-    call.memory().read(cl_args).map_or(Ok(Action::Native), |flags| clone(call, flags))
+    call.memory()
+        .read(cl_args)
+        .map_or(Ok(Action::Native), |flags| clone(call, flags))
 }
 
 pub fn exit_group(call: &mut Call) -> SyscallResult {
@@ -100,7 +112,10 @@ pub fn wait4(
     options: i32,
     rusage: Ptr<Rusage>,
 ) -> SyscallResult {
-    match call.execute_with(&[(0, call.real_id(pid)? as u64), (2, (options | libc::WNOHANG) as u64)])? {
+    match call.execute_with(&[
+        (0, call.real_id(pid)? as u64),
+        (2, (options | libc::WNOHANG) as u64),
+    ])? {
         0 => wait_for_child(call, options),
         child => {
             time::correct_usage(call, rusage, 0)?;
@@ -119,12 +134,21 @@ pub fn waitid(
 ) -> SyscallResult {
     // Supply a `siginfo` buffer if the program passed none: with `WNOHANG`, only its `si_pid` tells whether a
     // child has changed state.
-    let infop = if infop.is_null() { call.tracee.scratch(&[Siginfo::new(0, 0)])? } else { infop };
-    call.execute_with(&[(1, call.real_id(id)? as u64), (2, infop.0), (3, (options | libc::WNOHANG) as u64)])?;
+    let infop = if infop.is_null() {
+        call.tracee.scratch(&[Siginfo::new(0, 0)])?
+    } else {
+        infop
+    };
+    call.execute_with(&[
+        (1, call.real_id(id)? as u64),
+        (2, infop.0),
+        (3, (options | libc::WNOHANG) as u64),
+    ])?;
     let si_pid = infop.field::<i32>(std::mem::offset_of!(Siginfo, pid) as u64);
     let child = call.memory().read(si_pid)?;
     if child != 0 {
-        call.memory().write(si_pid, &call.kernel.ids.to_virtual(child))?;
+        call.memory()
+            .write(si_pid, &call.kernel.ids.to_virtual(child))?;
         time::correct_usage(call, rusage, 0)?;
         return Ok(Action::Return(0));
     }
@@ -155,7 +179,12 @@ fn affinity_owner<'a>(call: &'a mut Call, pid: i32) -> Result<&'a mut Thread, Sy
     Ok(call.thread())
 }
 
-pub fn sched_getaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u64>) -> SyscallResult {
+pub fn sched_getaffinity(
+    call: &mut Call,
+    pid: i32,
+    cpusetsize: u32,
+    mask: Ptr<u64>,
+) -> SyscallResult {
     if cpusetsize == 0 || !cpusetsize.is_multiple_of(8) {
         return Err(Errno::EINVAL.into());
     }
@@ -164,8 +193,17 @@ pub fn sched_getaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u
     Ok(Action::Return(8))
 }
 
-pub fn sched_setaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u8>) -> SyscallResult {
-    let cpus = if cpusetsize == 0 { 0 } else { u64::from(call.memory().read(mask)?) & ALL_CPUS };
+pub fn sched_setaffinity(
+    call: &mut Call,
+    pid: i32,
+    cpusetsize: u32,
+    mask: Ptr<u8>,
+) -> SyscallResult {
+    let cpus = if cpusetsize == 0 {
+        0
+    } else {
+        u64::from(call.memory().read(mask)?) & ALL_CPUS
+    };
     let thread = affinity_owner(call, pid)?;
     if cpus == 0 {
         return Err(Errno::EINVAL.into());
@@ -176,7 +214,8 @@ pub fn sched_setaffinity(call: &mut Call, pid: i32, cpusetsize: u32, mask: Ptr<u
 }
 
 pub fn getcpu(call: &mut Call, cpu: Ptr<u32>, node: Ptr<u32>) -> SyscallResult {
-    call.memory().write_optional(cpu, &call.thread().affinity.trailing_zeros())?;
+    call.memory()
+        .write_optional(cpu, &call.thread().affinity.trailing_zeros())?;
     call.memory().write_optional(node, &0)?;
     Ok(Action::Return(0))
 }
@@ -190,7 +229,11 @@ pub fn rseq(_: &mut Call) -> SyscallResult {
 /// Fails a system call with `ENOSYS`, as an older kernel would. If the program turns out to have no fallback
 /// and exits, the simulation ends with an error that names the call.
 pub fn refuse(call: &mut Call) -> SyscallResult {
-    call.kernel.refusal = Some(Refusal { call: call.number(), tid: call.tid, is_answering: false });
+    call.kernel.refusal = Some(Refusal {
+        call: call.number(),
+        tid: call.tid,
+        is_answering: false,
+    });
     Err(Errno::ENOSYS.into())
 }
 
@@ -202,12 +245,13 @@ pub fn prctl(call: &mut Call, op: i32, arg2: u64) -> SyscallResult {
         }
         // Unsupported, because the tracer cannot access the memory of an undumpable process.
         libc::PR_SET_DUMPABLE if arg2 == 0 => Err(unsupported("calls prctl to become undumpable")),
-        libc::PR_GET_TSC => {
-            call.memory().write(Ptr::new(arg2), &libc::PR_TSC_ENABLE).map(|()| Ok(Action::Return(0)))?
-        }
-        libc::PR_SET_PTRACER => {
-            call.execute_with(&[(1, i64::from(call.real_id(arg2 as i32)?) as u64)]).map(Action::Return)
-        }
+        libc::PR_GET_TSC => call
+            .memory()
+            .write(Ptr::new(arg2), &libc::PR_TSC_ENABLE)
+            .map(|()| Ok(Action::Return(0)))?,
+        libc::PR_SET_PTRACER => call
+            .execute_with(&[(1, i64::from(call.real_id(arg2 as i32)?) as u64)])
+            .map(Action::Return),
         _ => Ok(Action::Native),
     }
 }

@@ -12,7 +12,10 @@ use crate::platform::memory::Ptr;
 
 /// Executes a call that may have sent a signal to any process.
 fn send_to_processes(call: &mut Call, replaced: &[(usize, u64)]) -> SyscallResult {
-    call.kernel.processes.iter_mut().for_each(|process| process.has_new_signals = true);
+    call.kernel
+        .processes
+        .iter_mut()
+        .for_each(|process| process.has_new_signals = true);
     call.execute_with(replaced).map(Action::Return)
 }
 
@@ -40,14 +43,22 @@ pub fn kill(call: &mut Call, pid: i32, sig: i32) -> SyscallResult {
         call.is_poll = true;
         return call.execute_with(&replaced).map(Action::Return);
     }
-    match call.kernel.find_process(Pid::from_raw(replaced[0].1 as i32)) {
+    match call
+        .kernel
+        .find_process(Pid::from_raw(replaced[0].1 as i32))
+    {
         Some(process) => process.has_new_signals = true,
         None => return send_to_processes(call, &replaced),
     }
     call.execute_with(&replaced).map(Action::Return)
 }
 
-pub fn rt_sigqueueinfo(call: &mut Call, tgid: i32, _sig: i32, _info: Ptr<Siginfo>) -> SyscallResult {
+pub fn rt_sigqueueinfo(
+    call: &mut Call,
+    tgid: i32,
+    _sig: i32,
+    _info: Ptr<Siginfo>,
+) -> SyscallResult {
     send_to_processes(call, &[(0, call.real_id(tgid)? as u64)])
 }
 
@@ -68,7 +79,9 @@ pub fn tgkill(call: &mut Call, tgid: i32, tid: i32, sig: i32) -> SyscallResult {
 
 /// Traced only for SIGSEGV and SIGTRAP, whose dispositions the tracer may have to restore.
 pub fn rt_sigaction(call: &mut Call, signum: i32, act: Ptr<Sigaction>) -> SyscallResult {
-    if let (libc::SIGSEGV | libc::SIGTRAP, Ok(Some(action))) = (signum, call.memory().read_optional(act)) {
+    if let (libc::SIGSEGV | libc::SIGTRAP, Ok(Some(action))) =
+        (signum, call.memory().read_optional(act))
+    {
         let is_lasting =
             action.handler != libc::SIG_DFL as u64 && action.flags as i32 & libc::SA_RESETHAND == 0;
         *call.process().fault_action(signum) = is_lasting.then_some(action);
@@ -88,7 +101,10 @@ pub fn rt_sigsuspend(call: &mut Call, mask: Ptr<Sigset>, sigsetsize: u64) -> Sys
     }
     call.set_sigmask(mask, sigsetsize)?;
     call.wait(NEVER, |_| Ok(Wait::Nothing))?;
-    Ok(Action::Interrupt { restart: Restart::WithoutHandler, sigmask: mask.0 })
+    Ok(Action::Interrupt {
+        restart: Restart::WithoutHandler,
+        sigmask: mask.0,
+    })
 }
 
 pub fn rt_sigtimedwait(
@@ -98,7 +114,11 @@ pub fn rt_sigtimedwait(
     timeout: Ptr<Timespec>,
     _sigsetsize: u64,
 ) -> SyscallResult {
-    let timeout = call.memory().read_optional(timeout)?.map(Timespec::to_nanos).transpose()?;
+    let timeout = call
+        .memory()
+        .read_optional(timeout)?
+        .map(Timespec::to_nanos)
+        .transpose()?;
     let deadline = call.deadline_after(timeout);
     // Fetch the `siginfo` even if the program did not ask for it: the tracer must know whether the signal
     // came from a timer, to reset that timer's overrun count.
@@ -122,17 +142,28 @@ pub fn rt_sigtimedwait(
 /// tracer would show the tracer's signals.
 pub fn signalfd(call: &mut Call) -> SyscallResult {
     call.kernel.has_signalfd = true;
-    call.kernel.unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Descriptors(_))));
+    call.kernel
+        .unblock_all(|thread| matches!(thread.state, State::Blocked(Wait::Descriptors(_))));
     Ok(Action::Native)
 }
 
 /// Puts virtual process IDs and simulated timer overruns into the records that were read from a signalfd.
 pub fn on_signalfd_read(call: &mut Call, buf: Ptr<SignalfdSiginfo>, len: usize) -> nix::Result<()> {
-    let mut records = call.memory().read_slice(buf, len / size_of::<SignalfdSiginfo>())?;
+    let mut records = call
+        .memory()
+        .read_slice(buf, len / size_of::<SignalfdSiginfo>())?;
     for record in &mut records {
         let is_timer = record.code == libc::SI_TIMER;
-        let pid = if is_timer { record.timer_id } else { record.pid };
-        let mut info = Siginfo { pid, uid: record.uid, ..Siginfo::new(record.signo, record.code) };
+        let pid = if is_timer {
+            record.timer_id
+        } else {
+            record.pid
+        };
+        let mut info = Siginfo {
+            pid,
+            uid: record.uid,
+            ..Siginfo::new(record.signo, record.code)
+        };
         call.kernel.on_dequeue(call.pid, &mut info);
         if is_timer {
             record.overrun = info.uid;

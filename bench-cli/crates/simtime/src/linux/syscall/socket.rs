@@ -38,12 +38,26 @@ fn read_address(call: &Call, addr: Ptr<u8>, addrlen: u32) -> nix::Result<Address
     let port = || u16::from_be_bytes([bytes[2], bytes[3]]);
     Ok(match i32::from(u16::from_ne_bytes([bytes[0], bytes[1]])) {
         libc::AF_UNIX if bytes.get(2) == Some(&0) => Address::Unix(bytes[2..].to_vec()),
-        libc::AF_UNIX => Address::Unix(bytes[2..].iter().copied().take_while(|byte| *byte != 0).collect()),
+        libc::AF_UNIX => Address::Unix(
+            bytes[2..]
+                .iter()
+                .copied()
+                .take_while(|byte| *byte != 0)
+                .collect(),
+        ),
         libc::AF_INET if bytes.len() >= 8 => Address::Internet(
-            (Ipv4Addr::from(bytemuck::pod_read_unaligned::<[u8; 4]>(&bytes[4..8])), port()).into(),
+            (
+                Ipv4Addr::from(bytemuck::pod_read_unaligned::<[u8; 4]>(&bytes[4..8])),
+                port(),
+            )
+                .into(),
         ),
         libc::AF_INET6 if bytes.len() >= 24 => Address::Internet(
-            (Ipv6Addr::from(bytemuck::pod_read_unaligned::<[u8; 16]>(&bytes[8..24])), port()).into(),
+            (
+                Ipv6Addr::from(bytemuck::pod_read_unaligned::<[u8; 16]>(&bytes[8..24])),
+                port(),
+            )
+                .into(),
         ),
         libc::AF_UNSPEC | libc::AF_NETLINK | libc::AF_INET | libc::AF_INET6 => Address::Kernel,
         family => Address::Other(family),
@@ -58,7 +72,10 @@ fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), Sysca
         Address::Unix(name) if call.kernel.bound_addresses.contains(&name) => return Ok(()),
         Address::Unix(name) => match name.split_first() {
             Some((0, name)) => format!("@{}", name.escape_ascii()),
-            _ if Path::new(&format!("/proc/{}/cwd", call.tid)).join(OsStr::from_bytes(&name)).exists() => {
+            _ if Path::new(&format!("/proc/{}/cwd", call.tid))
+                .join(OsStr::from_bytes(&name))
+                .exists() =>
+            {
                 name.escape_ascii().to_string()
             }
             // No such socket file exists, so let the real kernel return the error.
@@ -67,7 +84,10 @@ fn ensure_own_peer(call: &Call, addr: Ptr<u8>, addrlen: u32) -> Result<(), Sysca
         Address::Internet(address) => address.to_string(),
         Address::Other(family) => format!("an address of family {family}"),
     };
-    Err(unsupported(format_args!("calls {} to reach {peer}", call.name())))
+    Err(unsupported(format_args!(
+        "calls {} to reach {peer}",
+        call.name()
+    )))
 }
 
 pub fn bind(call: &mut Call, _sockfd: i32, addr: Ptr<u8>, addrlen: u32) -> SyscallResult {
@@ -93,7 +113,12 @@ pub fn recvfrom(call: &mut Call, sockfd: i32, buf: u64, len: u64, flags: i32) ->
 
 pub fn recvmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
     let msg = call.memory().read(msg)?;
-    io::receive(call, sockfd, Buffers::Vector(Ptr::new(msg.iov), msg.iovlen), flags)
+    io::receive(
+        call,
+        sockfd,
+        Buffers::Vector(Ptr::new(msg.iov), msg.iovlen),
+        flags,
+    )
 }
 
 pub fn sendto(
@@ -112,7 +137,12 @@ pub fn sendto(
 pub fn sendmsg(call: &mut Call, sockfd: i32, msg: Ptr<Msghdr>, flags: i32) -> SyscallResult {
     let msg = call.memory().read(msg)?;
     ensure_own_peer(call, Ptr::new(msg.name), msg.namelen)?;
-    io::send(call, sockfd, Buffers::Vector(Ptr::new(msg.iov), msg.iovlen), flags)
+    io::send(
+        call,
+        sockfd,
+        Buffers::Vector(Ptr::new(msg.iov), msg.iovlen),
+        flags,
+    )
 }
 
 /// Handles `getsockopt`. For `SO_PEERCRED`, replaces the peer's real process ID with its virtual one.
@@ -129,7 +159,10 @@ pub fn getsockopt(
     }
     call.execute()?;
     if call.memory().read(optlen)? >= 4 {
-        call.memory().write(optval, &call.kernel.ids.to_virtual(call.memory().read(optval)?))?;
+        call.memory().write(
+            optval,
+            &call.kernel.ids.to_virtual(call.memory().read(optval)?),
+        )?;
     }
     Ok(Action::Return(0))
 }

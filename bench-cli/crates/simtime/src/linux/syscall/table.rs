@@ -6,8 +6,8 @@ use nix::libc;
 use syscalls::Sysno::{self, *};
 
 use super::{
-    Call, SyscallResult, disk, file, futex, io, poll, process, random, signal, socket, splice, time, timer,
-    unsupported,
+    Call, SyscallResult, disk, file, futex, io, poll, process, random, signal, socket, splice,
+    time, timer, unsupported,
 };
 use crate::platform::memory::Ptr;
 
@@ -46,7 +46,11 @@ enum Entry {
 struct Table(Vec<Entry>);
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
-    let mut table = Table((0..=Sysno::last().id()).map(|_| Entry::Unsupported).collect());
+    let mut table = Table(
+        (0..=Sysno::last().id())
+            .map(|_| Entry::Unsupported)
+            .collect(),
+    );
     table.add_common();
     #[cfg(target_arch = "x86_64")]
     table.add_legacy();
@@ -56,31 +60,55 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
 /// Lets writes to the standard streams run untraced, since they are frequent; the watchdog detects those that
 /// block. If outputs are counted, only writes to stderr run untraced.
 fn standard_output(profile: Profile) -> Pass {
-    if profile.counts_outputs { Pass::IfEqual(0, 2) } else { Pass::IfBelow(0, 3) }
+    if profile.counts_outputs {
+        Pass::IfEqual(0, 2)
+    } else {
+        Pass::IfBelow(0, 3)
+    }
 }
 
 fn unless_counted(profile: Profile) -> Pass {
-    if profile.counts_outputs { Pass::Never } else { unless_tracked(profile) }
+    if profile.counts_outputs {
+        Pass::Never
+    } else {
+        unless_tracked(profile)
+    }
 }
 
 fn unless_tracked(profile: Profile) -> Pass {
-    if profile.tracks_disk { Pass::Never } else { Pass::Always }
+    if profile.tracks_disk {
+        Pass::Never
+    } else {
+        Pass::Always
+    }
 }
 
 fn private_mapping(profile: Profile) -> Pass {
-    if profile.tracks_disk { Pass::UnlessSet(3, libc::MAP_SHARED as u32) } else { Pass::Always }
+    if profile.tracks_disk {
+        Pass::UnlessSet(3, libc::MAP_SHARED as u32)
+    } else {
+        Pass::Always
+    }
 }
 
 /// Lets a Go program read stdin untraced, since its stdin is made non-blocking; see
 /// [`runtimes`](crate::platform::runtimes).
 fn go_stdin(profile: Profile) -> Pass {
-    if profile.is_go { Pass::IfEqual(0, 0) } else { Pass::Never }
+    if profile.is_go {
+        Pass::IfEqual(0, 0)
+    } else {
+        Pass::Never
+    }
 }
 
 /// Lets a Go program's `epoll_wait` run untraced if its timeout is zero. Go's scheduler reads the clock
 /// between such calls, which is enough to advance simulated time.
 fn go_netpoll(profile: Profile) -> Pass {
-    if profile.is_go { Pass::IfEqual(3, 0) } else { Pass::Never }
+    if profile.is_go {
+        Pass::IfEqual(3, 0)
+    } else {
+        Pass::Never
+    }
 }
 
 fn own_process(_: Profile) -> Pass {
@@ -270,7 +298,9 @@ impl Table {
     }
 
     fn pass(&mut self, calls: &[Sysno]) {
-        calls.iter().for_each(|call| self.insert(*call, Entry::Passed));
+        calls
+            .iter()
+            .for_each(|call| self.insert(*call, Entry::Passed));
     }
 
     fn emulate<A>(&mut self, calls: &[Sysno], handler: impl IntoHandler<A>) {
@@ -283,12 +313,17 @@ impl Table {
         handler: impl IntoHandler<A>,
         pass: fn(Profile) -> Pass,
     ) {
-        calls.iter().for_each(|call| self.insert(*call, Entry::Emulated(handler.into_handler(), pass)));
+        calls
+            .iter()
+            .for_each(|call| self.insert(*call, Entry::Emulated(handler.into_handler(), pass)));
     }
 
     fn insert(&mut self, call: Sysno, entry: Entry) {
         let previous = std::mem::replace(&mut self.0[call.id() as usize], entry);
-        debug_assert!(matches!(previous, Entry::Unsupported), "{call} is listed twice");
+        debug_assert!(
+            matches!(previous, Entry::Unsupported),
+            "{call} is listed twice"
+        );
     }
 }
 
@@ -303,7 +338,10 @@ pub fn pass_rules(profile: Profile) -> impl Iterator<Item = Pass> {
 
 /// Returns whether a call's handler can continue it after it has blocked in the real kernel.
 pub fn can_take_over(number: i64) -> bool {
-    matches!(Sysno::new(number as usize), Some(read | write | writev | sendto | sendmsg))
+    matches!(
+        Sysno::new(number as usize),
+        Some(read | write | writev | sendto | sendmsg)
+    )
 }
 
 pub(super) fn dispatch(call: &mut Call) -> SyscallResult {

@@ -34,7 +34,11 @@ pub fn clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
         libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
             // These clocks exist only on machines with a real-time clock, so ask the real kernel.
             nix::time::clock_getres(nix::time::ClockId::from_raw(clockid))?;
-            if clockid == libc::CLOCK_REALTIME_ALARM { Clock::Realtime } else { Clock::Monotonic }
+            if clockid == libc::CLOCK_REALTIME_ALARM {
+                Clock::Realtime
+            } else {
+                Clock::Monotonic
+            }
         }
         ..0 if clockid & CLOCKFD != CLOCKFD => cpu_clock(call, clockid)?,
         _ => return Err(Errno::EINVAL.into()),
@@ -50,10 +54,12 @@ fn cpu_clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError> {
     match call.kernel.find_thread(id).map(|thread| thread.pid) {
         Some(pid) if is_thread && pid == call.pid => Ok(Clock::ThreadCpu(id)),
         Some(pid) if !is_thread && (pid == id || id == call.tid) => Ok(Clock::ProcessCpu(pid)),
-        None if !is_thread && nix::time::clock_getcpuclockid(id).is_ok() => Err(unsupported(format_args!(
-            "calls {} for the CPU time of a process outside the run",
-            call.name()
-        ))),
+        None if !is_thread && nix::time::clock_getcpuclockid(id).is_ok() => {
+            Err(unsupported(format_args!(
+                "calls {} for the CPU time of a process outside the run",
+                call.name()
+            )))
+        }
         _ => Err(Errno::EINVAL.into()),
     }
 }
@@ -64,20 +70,30 @@ pub fn timer_clock(call: &mut Call, clockid: i32) -> Result<Clock, SyscallError>
         libc::CLOCK_MONOTONIC_RAW | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_MONOTONIC_COARSE => {
             Err(Errno::EOPNOTSUPP.into())
         }
-        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => {
-            Err(unsupported(format_args!("calls {} with an alarm clock", call.name())))
-        }
+        libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => Err(unsupported(format_args!(
+            "calls {} with an alarm clock",
+            call.name()
+        ))),
         _ => clock(call, clockid),
     }
 }
 
 /// Converts a relative or absolute time of a clock into simulated time.
-pub fn expiration(call: &mut Call, clock: Clock, time: u64, is_absolute: bool) -> Result<u64, SyscallError> {
+pub fn expiration(
+    call: &mut Call,
+    clock: Clock,
+    time: u64,
+    is_absolute: bool,
+) -> Result<u64, SyscallError> {
     let offset = clock
         .offset(&call.kernel.clock)
         .ok_or_else(|| unsupported(format_args!("calls {} with a CPU-time clock", call.name())))?;
     call.pending().follows_wall_clock = is_absolute && clock == Clock::Realtime;
-    Ok(if is_absolute { time.saturating_sub(offset) } else { call.now().saturating_add(time) })
+    Ok(if is_absolute {
+        time.saturating_sub(offset)
+    } else {
+        call.now().saturating_add(time)
+    })
 }
 
 /// Reads a clock in nanoseconds. A loop around the call is a busy wait, so it counts as a poll.
@@ -88,13 +104,16 @@ fn read(call: &mut Call, clock: Clock) -> u64 {
     match clock {
         Clock::ProcessCpu(pid) => call.kernel.process(pid).cpu_time,
         Clock::ThreadCpu(tid) => call.kernel.thread(tid).cpu_time,
-        Clock::Realtime | Clock::Monotonic => now + clock.offset(&call.kernel.clock).unwrap_or_default(),
+        Clock::Realtime | Clock::Monotonic => {
+            now + clock.offset(&call.kernel.clock).unwrap_or_default()
+        }
     }
 }
 
 pub fn clock_gettime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> SyscallResult {
     let clock = clock(call, clockid)?;
-    call.memory().write(tp, &Timespec::from_nanos(read(call, clock)))?;
+    call.memory()
+        .write(tp, &Timespec::from_nanos(read(call, clock)))?;
     Ok(Action::Return(0))
 }
 
@@ -108,7 +127,8 @@ pub fn clock_getres(call: &mut Call, clockid: i32) -> SyscallResult {
 }
 
 pub fn gettimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {
-    call.memory().write_optional(tv, &Timeval::from_nanos(read(call, Clock::Realtime)))?;
+    call.memory()
+        .write_optional(tv, &Timeval::from_nanos(read(call, Clock::Realtime)))?;
     call.memory().write_optional(tz, &[0, 0])?;
     Ok(Action::Return(0))
 }
@@ -146,14 +166,26 @@ pub fn getrusage(call: &mut Call, who: i32, usage: Ptr<Rusage>) -> SyscallResult
 
 /// Replaces the times of a `struct rusage`, and clears the counters that depend on the machine's load.
 pub fn correct_usage(call: &Call, usage: Ptr<Rusage>, cpu_time: u64) -> nix::Result<()> {
-    let Some(Rusage { maxrss, .. }) = call.memory().read_optional(usage)? else { return Ok(()) };
-    call.memory().write(usage, &Rusage { utime: Timeval::from_nanos(cpu_time), maxrss, ..Rusage::zeroed() })
+    let Some(Rusage { maxrss, .. }) = call.memory().read_optional(usage)? else {
+        return Ok(());
+    };
+    call.memory().write(
+        usage,
+        &Rusage {
+            utime: Timeval::from_nanos(cpu_time),
+            maxrss,
+            ..Rusage::zeroed()
+        },
+    )
 }
 
 /// Handles `sysinfo`. Overwrites its first four fields with the simulated uptime and load averages of zero.
 pub fn sysinfo(call: &mut Call, info: Ptr<[u64; 4]>) -> SyscallResult {
     call.execute()?;
-    call.memory().write(info, &[(MONOTONIC_OFFSET + call.now()).div_ceil(SECOND), 0, 0, 0])?;
+    call.memory().write(
+        info,
+        &[(MONOTONIC_OFFSET + call.now()).div_ceil(SECOND), 0, 0, 0],
+    )?;
     Ok(Action::Return(0))
 }
 
@@ -172,7 +204,10 @@ pub fn clock_settime(call: &mut Call, clockid: i32, tp: Ptr<Timespec>) -> Syscal
 
 /// Validates the arguments, and then fails with `EPERM` to protect the host's clock, like [`clock_settime`].
 pub fn settimeofday(call: &mut Call, tv: Ptr<Timeval>, tz: Ptr<[i32; 2]>) -> SyscallResult {
-    call.memory().read_optional(tv)?.map(Timeval::to_nanos).transpose()?;
+    call.memory()
+        .read_optional(tv)?
+        .map(Timeval::to_nanos)
+        .transpose()?;
     call.memory().read_optional(tz)?;
     Err(Errno::EPERM.into())
 }
@@ -193,7 +228,13 @@ pub fn clock_adjtime(call: &mut Call, clockid: i32, buf: Ptr<Timex>) -> SyscallR
     }
     let state = call.execute()?;
     let time = Timeval::from_nanos(read(call, Clock::Realtime));
-    call.memory().write(buf, &Timex { time, ..call.memory().read(buf)? })?;
+    call.memory().write(
+        buf,
+        &Timex {
+            time,
+            ..call.memory().read(buf)?
+        },
+    )?;
     Ok(Action::Return(state))
 }
 
@@ -225,7 +266,8 @@ pub fn clock_nanosleep(
         return Ok(Action::Return(0));
     }
     if !is_absolute {
-        call.memory().write_optional(remain, &Timespec::from_nanos(deadline - call.now()))?;
+        call.memory()
+            .write_optional(remain, &Timespec::from_nanos(deadline - call.now()))?;
     }
     Ok(Restart::WithoutHandler.into())
 }

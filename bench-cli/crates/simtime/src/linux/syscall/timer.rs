@@ -26,14 +26,26 @@ fn set(
     is_absolute: bool,
 ) -> Result<[u64; 2], SyscallError> {
     let clock = call.kernel.timers[index].clock;
-    let expires = if value == 0 { NEVER } else { time::expiration(call, clock, value, is_absolute)? };
+    let expires = if value == 0 {
+        NEVER
+    } else {
+        time::expiration(call, clock, value, is_absolute)?
+    };
     let old = get(call, index);
     let timer = &mut call.kernel.timers[index];
-    (timer.expires, timer.interval, timer.missed, timer.deferred_until) = (expires, interval, 0, 0);
+    (
+        timer.expires,
+        timer.interval,
+        timer.missed,
+        timer.deferred_until,
+    ) = (expires, interval, 0, 0);
     timer.follows_wall_clock = is_absolute && clock == Clock::Realtime;
     // If a periodic timer's absolute start lies before simulated time 0, count the expirations up to time 0
     // as missed, and schedule the next one in the same phase.
-    let before_start = clock.offset(&call.kernel.clock).unwrap_or_default().saturating_sub(value);
+    let before_start = clock
+        .offset(&call.kernel.clock)
+        .unwrap_or_default()
+        .saturating_sub(value);
     if is_absolute && value != 0 && interval != 0 && before_start != 0 {
         let periods = before_start.div_ceil(interval);
         timer.expires = periods * interval - before_start;
@@ -61,8 +73,9 @@ fn without_idle_interval([interval, value]: [u64; 2]) -> [u64; 2] {
 fn real_itimer(call: &mut Call) -> usize {
     call.kernel.expire_timers();
     let (pid, timers) = (call.pid, &mut call.kernel.timers);
-    let existing =
-        timers.iter().position(|timer| timer.pid == pid && matches!(timer.notification, Notification::Alarm));
+    let existing = timers
+        .iter()
+        .position(|timer| timer.pid == pid && matches!(timer.notification, Notification::Alarm));
     existing.unwrap_or_else(|| {
         timers.push(Timer::new(pid, Clock::Monotonic, Notification::Alarm));
         timers.len() - 1
@@ -87,7 +100,8 @@ pub fn getitimer(call: &mut Call, which: i32, curr_value: Ptr<Itimerval>) -> Sys
         return Ok(Action::Native);
     }
     let index = real_itimer(call);
-    call.memory().write(curr_value, &to_itimerval(get(call, index)))?;
+    call.memory()
+        .write(curr_value, &to_itimerval(get(call, index)))?;
     Ok(Action::Return(0))
 }
 
@@ -108,21 +122,38 @@ pub fn setitimer(
     }
     let index = real_itimer(call);
     let old = set(call, index, setting, false)?;
-    call.memory().write_optional(old_value, &to_itimerval(old))?;
+    call.memory()
+        .write_optional(old_value, &to_itimerval(old))?;
     Ok(Action::Return(0))
 }
 
-pub fn timer_create(call: &mut Call, clockid: i32, sevp: Ptr<Sigevent>, timerid: Ptr<i32>) -> SyscallResult {
+pub fn timer_create(
+    call: &mut Call,
+    clockid: i32,
+    sevp: Ptr<Sigevent>,
+    timerid: Ptr<i32>,
+) -> SyscallResult {
     let id = call.process().next_timer_id;
-    let default =
-        Sigevent { value: id as u64, signo: libc::SIGALRM, notify: libc::SIGEV_SIGNAL, ..Sigevent::zeroed() };
+    let default = Sigevent {
+        value: id as u64,
+        signo: libc::SIGALRM,
+        notify: libc::SIGEV_SIGNAL,
+        ..Sigevent::zeroed()
+    };
     let event = call.memory().read_optional(sevp)?.unwrap_or(default);
     let clock = time::timer_clock(call, clockid)?;
     let thread = match event.notify {
         libc::SIGEV_NONE | libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => None,
         libc::SIGEV_THREAD_ID => {
-            let thread = call.kernel.find_thread(Pid::from_raw(call.real_id(event.thread_id)?));
-            Some(thread.filter(|thread| thread.pid == call.pid).ok_or(Errno::EINVAL)?.tid)
+            let thread = call
+                .kernel
+                .find_thread(Pid::from_raw(call.real_id(event.thread_id)?));
+            Some(
+                thread
+                    .filter(|thread| thread.pid == call.pid)
+                    .ok_or(Errno::EINVAL)?
+                    .tid,
+            )
         }
         _ => return Err(Errno::EINVAL.into()),
     };
@@ -132,14 +163,25 @@ pub fn timer_create(call: &mut Call, clockid: i32, sevp: Ptr<Sigevent>, timerid:
     }
     call.memory().write(timerid, &id)?;
     call.process().next_timer_id = id.wrapping_add(1) & i32::MAX;
-    let posix = PosixTimer { id, signal, value: event.value, thread, pending_overrun: None, last_overrun: 0 };
-    call.kernel.timers.push(Timer::new(call.pid, clock, Notification::Posix(posix)));
+    let posix = PosixTimer {
+        id,
+        signal,
+        value: event.value,
+        thread,
+        pending_overrun: None,
+        last_overrun: 0,
+    };
+    call.kernel
+        .timers
+        .push(Timer::new(call.pid, clock, Notification::Posix(posix)));
     Ok(Action::Return(0))
 }
 
 fn posix_timer<'a>(call: &'a mut Call, timerid: i32) -> nix::Result<(usize, &'a mut PosixTimer)> {
     call.kernel.expire_timers();
-    call.kernel.posix_timer(call.pid, timerid).ok_or(Errno::EINVAL)
+    call.kernel
+        .posix_timer(call.pid, timerid)
+        .ok_or(Errno::EINVAL)
 }
 
 pub fn timer_settime(
@@ -156,19 +198,23 @@ pub fn timer_settime(
     let (index, posix) = posix_timer(call, timerid)?;
     (posix.pending_overrun, posix.last_overrun) = (posix.pending_overrun.map(|_| 0), 0);
     let old = set(call, index, setting, flags & libc::TIMER_ABSTIME != 0)?;
-    call.memory().write_optional(old_value, &old.map(Timespec::from_nanos))?;
+    call.memory()
+        .write_optional(old_value, &old.map(Timespec::from_nanos))?;
     Ok(Action::Return(0))
 }
 
 pub fn timer_gettime(call: &mut Call, timerid: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
     let (index, _) = posix_timer(call, timerid)?;
-    call.memory().write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
+    call.memory()
+        .write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
     call.is_poll = true;
     Ok(Action::Return(0))
 }
 
 pub fn timer_getoverrun(call: &mut Call, timerid: i32) -> SyscallResult {
-    Ok(Action::Return(posix_timer(call, timerid)?.1.last_overrun.into()))
+    Ok(Action::Return(
+        posix_timer(call, timerid)?.1.last_overrun.into(),
+    ))
 }
 
 pub fn timer_delete(call: &mut Call, timerid: i32) -> SyscallResult {
@@ -208,13 +254,15 @@ pub fn timerfd_settime(
     // Setting a timer clears its count of expirations.
     take_ticks(&file);
     let old = set(call, index, setting, flags & libc::TFD_TIMER_ABSTIME != 0)?;
-    call.memory().write_optional(old_value, &old.map(Timespec::from_nanos))?;
+    call.memory()
+        .write_optional(old_value, &old.map(Timespec::from_nanos))?;
     Ok(Action::Return(0))
 }
 
 pub fn timerfd_gettime(call: &mut Call, fd: i32, curr_value: Ptr<Itimerspec>) -> SyscallResult {
     let (index, _) = timerfd(call, fd)?;
-    call.memory().write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
+    call.memory()
+        .write(curr_value, &get(call, index).map(Timespec::from_nanos))?;
     call.is_poll = true;
     Ok(Action::Return(0))
 }

@@ -32,9 +32,10 @@ impl<const UNIT: u64> Time<UNIT> {
     /// `ktime_t`, the result saturates at 292 years.
     pub fn to_nanos(self) -> nix::Result<u64> {
         match self.0.map(u64::try_from) {
-            [Ok(seconds), Ok(fraction)] if fraction < SECOND / UNIT => {
-                Ok(seconds.saturating_mul(SECOND).saturating_add(fraction * UNIT).min(i64::MAX as u64))
-            }
+            [Ok(seconds), Ok(fraction)] if fraction < SECOND / UNIT => Ok(seconds
+                .saturating_mul(SECOND)
+                .saturating_add(fraction * UNIT)
+                .min(i64::MAX as u64)),
             _ => Err(Errno::EINVAL),
         }
     }
@@ -42,7 +43,10 @@ impl<const UNIT: u64> Time<UNIT> {
     /// Moves whole seconds out of the fraction.
     pub fn normalized(self) -> Self {
         let ([seconds, fraction], per_second) = (self.0, (SECOND / UNIT) as i64);
-        Time([seconds.saturating_add(fraction / per_second), fraction % per_second])
+        Time([
+            seconds.saturating_add(fraction / per_second),
+            fraction % per_second,
+        ])
     }
 }
 
@@ -131,7 +135,11 @@ pub struct Siginfo {
 
 impl Siginfo {
     pub fn new(signo: i32, code: i32) -> Siginfo {
-        Siginfo { signo, code, ..Siginfo::zeroed() }
+        Siginfo {
+            signo,
+            code,
+            ..Siginfo::zeroed()
+        }
     }
 }
 
@@ -271,23 +279,38 @@ mod tests {
     #[test]
     fn layouts_match_the_c_library() {
         assert_eq!(size_of::<Sigevent>(), size_of::<libc::sigevent>());
-        assert_eq!(size_of::<SignalfdSiginfo>(), size_of::<libc::signalfd_siginfo>());
+        assert_eq!(
+            size_of::<SignalfdSiginfo>(),
+            size_of::<libc::signalfd_siginfo>()
+        );
         assert_eq!(size_of::<Msghdr>(), size_of::<libc::msghdr>());
         assert_eq!(size_of::<Rusage>(), size_of::<libc::rusage>());
-        assert_eq!(offset_of!(SignalfdSiginfo, overrun), offset_of!(libc::signalfd_siginfo, ssi_overrun));
+        assert_eq!(
+            offset_of!(SignalfdSiginfo, overrun),
+            offset_of!(libc::signalfd_siginfo, ssi_overrun)
+        );
         assert_eq!(offset_of!(Timex, time), offset_of!(libc::timex, time));
         assert_eq!(offset_of!(Flock, pid), offset_of!(libc::flock, l_pid));
         assert_eq!(offset_of!(Stat, times), offset_of!(libc::stat, st_atime));
         assert_eq!(offset_of!(Statx, times), offset_of!(libc::statx, stx_atime));
-        assert_eq!(offset_of!(Statx, dev), offset_of!(libc::statx, stx_dev_major));
+        assert_eq!(
+            offset_of!(Statx, dev),
+            offset_of!(libc::statx, stx_dev_major)
+        );
     }
 
     #[test]
     fn times_are_validated_and_saturate() {
-        assert_eq!(Timeval::from_nanos(2_000_003_999).to_nanos(), Ok(2_000_003_000));
+        assert_eq!(
+            Timeval::from_nanos(2_000_003_999).to_nanos(),
+            Ok(2_000_003_000)
+        );
         assert_eq!(Time::<1>([i64::MAX, 5]).to_nanos(), Ok(i64::MAX as u64));
         assert_eq!(Time::<1_000>([0, 1_000_000]).to_nanos(), Err(Errno::EINVAL));
-        assert_eq!(Time::<1_000>([0, 1_000_000]).normalized().to_nanos(), Ok(SECOND));
+        assert_eq!(
+            Time::<1_000>([0, 1_000_000]).normalized().to_nanos(),
+            Ok(SECOND)
+        );
         assert_eq!(Time::<1>([-1, 0]).to_nanos(), Err(Errno::EINVAL));
     }
 }

@@ -31,7 +31,10 @@ impl Payload for Json {
     fn reply(self) -> Reply {
         match self["code"].as_i64() {
             None => Reply::Body(self.body()),
-            code => Reply::Error { code, text: crate::edn::Value::Nil },
+            code => Reply::Error {
+                code,
+                text: crate::edn::Value::Nil,
+            },
         }
     }
 
@@ -103,7 +106,15 @@ impl Store {
         match step[0].as_str().unwrap() {
             "r" => step[2] = value.clone(),
             "w" => *value = step[2].clone(),
-            _ => *value = value.as_array().into_iter().flatten().chain([&step[2]]).cloned().collect(),
+            _ => {
+                *value = value
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .chain([&step[2]])
+                    .cloned()
+                    .collect()
+            }
         }
         step
     }
@@ -152,7 +163,10 @@ impl Cluster {
         let mut now = Time::ZERO;
         while !cluster.run.is_over() {
             now = now.max(cluster.run.next_deadline());
-            assert!(now < Time::NEVER, "a run that is not over waits for something");
+            assert!(
+                now < Time::NEVER,
+                "a run that is not over waits for something"
+            );
             cluster.step(now);
         }
         cluster
@@ -176,7 +190,10 @@ impl Cluster {
             match action {
                 ProcessAction::Kill => {}
                 ProcessAction::Start => {
-                    *process = Process { start: process.start + 1, ..Process::default() };
+                    *process = Process {
+                        start: process.start + 1,
+                        ..Process::default()
+                    };
                     self.run.handle_started(now, node);
                 }
                 ProcessAction::Pause => process.unread = Some(Vec::new()),
@@ -199,17 +216,26 @@ impl Cluster {
         if let Some(unread) = &mut self.processes[delivery.dest.index()].unread {
             return unread.push(delivery);
         }
-        let Delivery { src, dest: me, payload, .. } = delivery;
+        let Delivery {
+            src,
+            dest: me,
+            payload,
+            ..
+        } = delivery;
         match src {
             Address::Node(_) => {
-                return self.gossip.push((self.end, me.0, payload["value"].as_u64().unwrap()));
+                return self
+                    .gossip
+                    .push((self.end, me.0, payload["value"].as_u64().unwrap()));
             }
             Address::Service(_) => return self.served.push(self.end),
             Address::Client(_) => {}
         }
         let mut outputs = Vec::new();
         if payload["type"] == "broadcast" {
-            let others = (0..self.processes.len() as u32).map(NodeId).filter(|other| *other != me);
+            let others = (0..self.processes.len() as u32)
+                .map(NodeId)
+                .filter(|other| *other != me);
             let is_odd = payload["message"].as_u64().unwrap() % 2 == 1;
             let gossip = json!({"type": "gossip", "value": payload["message"], "is_odd": is_odd});
             outputs.extend(others.map(|other| (Address::Node(other), gossip.clone())));
@@ -217,7 +243,9 @@ impl Cluster {
         }
         outputs.push((src, self.store.answer(self.workload, &payload)));
         for (dest, body) in outputs {
-            self.run.handle_message(now, Address::Node(me), dest, body).unwrap();
+            self.run
+                .handle_message(now, Address::Node(me), dest, body)
+                .unwrap();
             let process = &mut self.processes[me.index()];
             process.outputs += 1;
             if self.run.crash_point(me, process.start) == Some(process.outputs) {

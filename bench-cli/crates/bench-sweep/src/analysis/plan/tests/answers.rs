@@ -12,7 +12,10 @@ use crate::spec::RunSpec;
 /// Returns the final answer, and the number of runs beside the listed ones.
 fn follow(own_ms: u64, seed: u64, measure: Measure<'_>) -> (Option<u64>, usize) {
     let sweep = Sweep::with_timer(own_ms, seed).finished(measure);
-    (sweep.answer_ms(), sweep.run_count() - sweep.attempts.grid().len())
+    (
+        sweep.answer_ms(),
+        sweep.run_count() - sweep.attempts.grid().len(),
+    )
 }
 
 /// Asserts how often the answer passes fresh runs, and what it costs beside the longest timeout at which 95 % pass.
@@ -30,11 +33,17 @@ fn assert_answers_pass(seeds: u64, skips_rest: bool) {
             let timeout = sweep.answer_ms().unwrap();
             let mut fresh = at_timeouts(&sweep.question.spec, &[timeout], FRESH);
             fresh.seed += 500;
-            let fresh = fresh.runs().unwrap().into_iter().map(|run| in_groups(run, noise, fast));
+            let fresh = fresh
+                .runs()
+                .unwrap()
+                .into_iter()
+                .map(|run| in_groups(run, noise, fast));
             passed += fresh.filter(|run| LIMITS.are_met_by(run)).count();
             let attempts = sweep.attempts.attempts();
-            let long_cuts =
-                attempts.iter().filter(|attempt| Cuts::of(&attempt.record.run) == Cuts::Long).count();
+            let long_cuts = attempts
+                .iter()
+                .filter(|attempt| Cuts::of(&attempt.record.run) == Cuts::Long)
+                .count();
             runs.push((sweep.run_count() - sweep.attempts.grid().len() - long_cuts) as f64);
             regret.push((go_node(timeout as f64).0 / best - 1.0) * 100.0);
         }
@@ -79,11 +88,20 @@ fn the_line_is_followed_beyond_both_ends_of_the_grid_and_into_a_narrow_window() 
         (|ms| (7000.0 / ms, 2.2 * ms), 380..=430),
     ];
     for (model, expected) in cases {
-        let answers: Vec<_> =
-            (1..=15).map(|seed| follow(120, seed, &|run| measure(run, model, 0.01))).collect();
-        let timeout = spread(answers.iter().map(|(timeout, _)| timeout.unwrap() as f64).collect())[1];
+        let answers: Vec<_> = (1..=15)
+            .map(|seed| follow(120, seed, &|run| measure(run, model, 0.01)))
+            .collect();
+        let timeout = spread(
+            answers
+                .iter()
+                .map(|(timeout, _)| timeout.unwrap() as f64)
+                .collect(),
+        )[1];
         let runs = spread(answers.iter().map(|(_, runs)| *runs as f64).collect())[1];
-        assert!(expected.contains(&(timeout as u64)) && runs < 15.0, "{answers:?}");
+        assert!(
+            expected.contains(&(timeout as u64)) && runs < 15.0,
+            "{answers:?}"
+        );
     }
 }
 
@@ -111,17 +129,30 @@ fn noisy_messages_do_not_shorten_the_timeout_of_the_source() {
 
 #[test]
 fn no_timeout_is_checked_that_has_too_many_messages() {
-    let sweep =
-        Sweep::with_timer(120, 1).finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
-    assert!(sweep.answer_ms().is_none() && sweep.attempts.checks.is_empty(), "{:?}", sweep.waves);
+    let sweep = Sweep::with_timer(120, 1)
+        .finished(&|run| measure(run, |ms| (500.0 / ms, 1010.0 + 2.0 * ms), 0.01));
+    assert!(
+        sweep.answer_ms().is_none() && sweep.attempts.checks.is_empty(),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 /// Under Maelstrom, a short run is expected to read too many messages. Those of this node grow with the run instead.
 #[test]
 fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
-    let sweep = Sweep::new(Some(100), 1, bench_runner::options::engine::EngineKind::Maelstrom)
-        .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
-    let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
+    let sweep = Sweep::new(
+        Some(100),
+        1,
+        bench_runner::options::engine::EngineKind::Maelstrom,
+    )
+    .finished(&|run| measure(run, |ms| (4300.0 / ms, 4.8 * ms), 0.003));
+    let checked: Vec<u64> = sweep
+        .attempts
+        .checks
+        .iter()
+        .map(|check| check.timeout_ms())
+        .collect();
     assert!(!checked.is_empty() && checked.is_sorted(), "{checked:?}");
 }
 
@@ -129,10 +160,23 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
 fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_messages() {
     let sweep = Sweep::with_timer(100, 1).finished(&|run| {
         // Most messages are retries in the recovery, so a longer run seems to need fewer for each operation.
-        let tally = Tally { messages: 1000, messages_before_recovery: 100, ..Tally::default() };
+        let tally = Tally {
+            messages: 1000,
+            messages_before_recovery: 100,
+            ..Tally::default()
+        };
         measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003)
             .with(|record| Distribution::set_tally(&mut record.measured.distribution, Some(tally)))
     });
-    let checked: Vec<u64> = sweep.attempts.checks.iter().map(|check| check.timeout_ms()).collect();
-    assert!(!checked.is_empty() && !checked.contains(&100), "{checked:?} {:?}", sweep.waves);
+    let checked: Vec<u64> = sweep
+        .attempts
+        .checks
+        .iter()
+        .map(|check| check.timeout_ms())
+        .collect();
+    assert!(
+        !checked.is_empty() && !checked.contains(&100),
+        "{checked:?} {:?}",
+        sweep.waves
+    );
 }

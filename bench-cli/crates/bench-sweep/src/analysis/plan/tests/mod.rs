@@ -23,7 +23,17 @@ fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
 const CUTS_AND_ROW: &str = "1 Partitions + 1 Partitions + 1 Grid";
 
 fn unbatched(run: RunSpec) -> RunRecord {
-    measure(run, |ms| if ms == 0.0 { (56.0, 450.0) } else { (3000.0 / (ms + 50.0), 450.0 + 2.5 * ms) }, 0.003)
+    measure(
+        run,
+        |ms| {
+            if ms == 0.0 {
+                (56.0, 450.0)
+            } else {
+                (3000.0 / (ms + 50.0), 450.0 + 2.5 * ms)
+            }
+        },
+        0.003,
+    )
 }
 
 #[test]
@@ -31,16 +41,31 @@ fn the_answer_comes_before_the_listed_values() {
     let sweep = Sweep::with_timer(120, 1).finished(&quiet(go_node));
     assert_eq!(
         sweep.waves,
-        ["1 Probe", "2 Probe", "4 Check + 1 Partitions + 1 Partitions + 1 Grid", "20 Grid"]
+        [
+            "1 Probe",
+            "2 Probe",
+            "4 Check + 1 Partitions + 1 Partitions + 1 Grid",
+            "20 Grid"
+        ]
     );
     assert_eq!(sweep.first_answer, Some((10, sweep.answer_ms())));
-    assert!((620..=660).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
+    assert!(
+        (620..=660).contains(&sweep.answer_ms().unwrap()),
+        "{:?}",
+        sweep.answer_ms()
+    );
 }
 
 #[test]
 fn under_maelstrom_the_answer_takes_at_most_ten_runs() {
     let sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom).finished(&quiet(go_node));
-    assert!(sweep.first_answer.is_some_and(|(runs, ms)| runs <= 10 && ms.is_some()), "{:?}", sweep.waves);
+    assert!(
+        sweep
+            .first_answer
+            .is_some_and(|(runs, ms)| runs <= 10 && ms.is_some()),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
@@ -48,7 +73,10 @@ fn the_listed_values_can_be_skipped_and_made_later() {
     let mut sweep = Sweep::with_timer(120, 1);
     sweep.question.freedom.skips_rest = true;
     let mut sweep = sweep.finished(&quiet(go_node));
-    assert_eq!((sweep.run_count(), sweep.abridged), (10, Some(Abridged::OnRequest)));
+    assert_eq!(
+        (sweep.run_count(), sweep.abridged),
+        (10, Some(Abridged::OnRequest))
+    );
     sweep.question.freedom.skips_rest = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
 }
@@ -65,12 +93,25 @@ fn given_timeouts_keep_their_full_product_and_come_first() {
 fn a_forecast_repeats_no_run_that_has_lost() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&unbatched);
     let probe = "1 Probe with a batcher";
-    let check = "4 Check with a batcher + 1 Partitions with a batcher + 1 Partitions with a batcher";
+    let check =
+        "4 Check with a batcher + 1 Partitions with a batcher + 1 Partitions with a batcher";
     assert_eq!(
         sweep.waves,
-        ["1 Probe", CUTS_AND_ROW, probe, probe, check, "2 Grid", "6 Grid with a batcher"]
+        [
+            "1 Probe",
+            CUTS_AND_ROW,
+            probe,
+            probe,
+            check,
+            "2 Grid",
+            "6 Grid with a batcher"
+        ]
     );
-    assert!((180..=200).contains(&sweep.answer_ms().unwrap()), "{:?}", sweep.answer_ms());
+    assert!(
+        (180..=200).contains(&sweep.answer_ms().unwrap()),
+        "{:?}",
+        sweep.answer_ms()
+    );
 }
 
 #[test]
@@ -79,13 +120,18 @@ fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written
         let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
             unbatched(run).with(|record| {
                 record.metrics_mut().msgs_per_op = Some(messages);
-                let causes = Causes(vec![Explanation { habit, percent: 80, text: String::new() }]);
+                let causes = Causes(vec![Explanation {
+                    habit,
+                    percent: 80,
+                    text: String::new(),
+                }]);
                 Distribution::set_causes(&mut record.measured.distribution, causes);
             })
         });
         let mut waves = sweep.waves.iter().filter(|wave| *wave != "1 Partitions");
         assert!(
-            waves.all(|wave| ["1 Probe", CUTS_AND_ROW, "1 Grid", "2 Grid"].contains(&wave.as_str())),
+            waves
+                .all(|wave| ["1 Probe", CUTS_AND_ROW, "1 Grid", "2 Grid"].contains(&wave.as_str())),
             "{habit:?}"
         );
         assert_eq!(sweep.attempts.grid().len(), 3);
@@ -96,18 +142,30 @@ fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written
 fn a_node_that_fails_every_fresh_run_gets_two_checks() {
     let fails = |run: RunSpec| {
         let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
-        if is_fresh { with_lost_values(unbatched(run)) } else { unbatched(run) }
+        if is_fresh {
+            with_lost_values(unbatched(run))
+        } else {
+            unbatched(run)
+        }
     };
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&fails);
     assert_eq!(sweep.attempts.forecasts[0].checks.len(), 2);
-    assert!(sweep.attempts.forecasts[0].grid().is_empty(), "{:?}", sweep.waves);
+    assert!(
+        sweep.attempts.forecasts[0].grid().is_empty(),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 /// Forecasts [`unbatched`], whose whole runs behind a batcher are those of `whole_run`.
 fn forecast_with_whole_runs(whole_run: rows::Measure<'_>) -> Sweep {
     let measure = |run: RunSpec| {
         let is_fresh = run.has_batcher() && run.settings.time_limit.as_secs() == 20;
-        if is_fresh { whole_run(run) } else { unbatched(run) }
+        if is_fresh {
+            whole_run(run)
+        } else {
+            unbatched(run)
+        }
     };
     let mut sweep = Sweep::new(None, 1, EngineKind::Simulated);
     // As in a real sweep, a check that misses ends before its runs with partitions.
@@ -129,15 +187,32 @@ fn starving(run: RunSpec) -> RunRecord {
 fn a_node_that_starves_behind_the_batcher_gets_two_checks_and_nothing_more() {
     let sweep = forecast_with_whole_runs(&starving);
     let forecast = &sweep.attempts.forecasts[0];
-    assert_eq!((forecast.checks.len(), sweep.answer_ms()), (2, None), "{:?}", sweep.waves);
-    assert!(forecast.grid().is_empty() && !forecast.has_run_with_partitions(), "{:?}", sweep.waves);
+    assert_eq!(
+        (forecast.checks.len(), sweep.answer_ms()),
+        (2, None),
+        "{:?}",
+        sweep.waves
+    );
+    assert!(
+        forecast.grid().is_empty() && !forecast.has_run_with_partitions(),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
 fn a_node_that_is_only_slower_in_whole_runs_still_gets_a_forecast() {
     let sweep = forecast_with_whole_runs(&quiet(|ms| (3000.0 / (ms + 50.0), 550.0 + 2.5 * ms)));
-    assert!(sweep.attempts.forecasts[0].checks.len() > 1, "{:?}", sweep.waves);
-    assert!(sweep.answer_ms().is_some_and(|ms| ms < 180), "{:?}", sweep.waves);
+    assert!(
+        sweep.attempts.forecasts[0].checks.len() > 1,
+        "{:?}",
+        sweep.waves
+    );
+    assert!(
+        sweep.answer_ms().is_some_and(|ms| ms < 180),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
@@ -148,8 +223,12 @@ fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
 
 #[test]
 fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
-    let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| with_lost_values(unbatched(run)));
-    assert_eq!((sweep.run_count(), sweep.abridged), (2, Some(Abridged::Fails)));
+    let sweep = Sweep::new(None, 1, EngineKind::Simulated)
+        .finished(&|run| with_lost_values(unbatched(run)));
+    assert_eq!(
+        (sweep.run_count(), sweep.abridged),
+        (2, Some(Abridged::Fails))
+    );
 }
 
 #[test]
@@ -158,10 +237,18 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
         assert_eq!(run.settings.recovery.as_secs(), 10);
         let is_look = run.settings.time_limit.as_secs() == 3;
         let record = quiet(go_node)(run);
-        if is_look { with_lost_values(record) } else { record }
+        if is_look {
+            with_lost_values(record)
+        } else {
+            record
+        }
     });
-    let purposes: Vec<Purpose> =
-        sweep.attempts.failures().iter().map(|failure| failure.attempt.purpose).collect();
+    let purposes: Vec<Purpose> = sweep
+        .attempts
+        .failures()
+        .iter()
+        .map(|failure| failure.attempt.purpose)
+        .collect();
     assert_eq!(purposes, [Purpose::Probe]);
 }
 
@@ -170,11 +257,20 @@ fn a_queue_that_overflows_only_in_whole_runs_still_gets_an_answer() {
     let mut sweep = Sweep::with_timer(50, 1);
     sweep.question.freedom.skips_rest = true;
     let sweep = sweep.finished(&|run| {
-        let overflows = run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
+        let overflows =
+            run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
         let record = quiet(go_node)(run);
-        if overflows { with_lost_values(record) } else { record }
+        if overflows {
+            with_lost_values(record)
+        } else {
+            record
+        }
     });
-    assert!(sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)), "{:?}", sweep.waves);
+    assert!(
+        sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)),
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
@@ -185,9 +281,15 @@ fn a_later_run_that_loses_values_withdraws_the_answer() {
     }
     let answer = sweep.answer_ms();
     let fresh = sweep.attempts.checks[0].runs[0].clone();
-    sweep.attempts.add(Purpose::Confirm, [with_lost_values(fresh)]);
+    sweep
+        .attempts
+        .add(Purpose::Confirm, [with_lost_values(fresh)]);
     let sweep = sweep.finished(&quiet(go_node));
-    assert!(sweep.answer_ms().is_some() && sweep.answer_ms() < answer, "{:?}", sweep.answer_ms());
+    assert!(
+        sweep.answer_ms().is_some() && sweep.answer_ms() < answer,
+        "{:?}",
+        sweep.answer_ms()
+    );
 }
 
 #[test]
@@ -197,8 +299,17 @@ fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
         None => measure(run, |ms| (45.0 + 5000.0 / ms, 450.0), 0.003),
     };
     let sweep = Sweep::with_timer(100, 1).finished(&retries);
-    assert_eq!(sweep.abridged, Some(Abridged::NoBatchTimeout), "{:?}", sweep.waves);
-    assert!(sweep.answer_ms().is_some() && sweep.run_count() <= 26, "{:?}", sweep.waves);
+    assert_eq!(
+        sweep.abridged,
+        Some(Abridged::NoBatchTimeout),
+        "{:?}",
+        sweep.waves
+    );
+    assert!(
+        sweep.answer_ms().is_some() && sweep.run_count() <= 26,
+        "{:?}",
+        sweep.waves
+    );
 }
 
 #[test]
@@ -208,7 +319,10 @@ fn a_long_retry_timer_is_only_measured_as_it_is_written() {
         None => measure(run, |ms| (24.0 + 4800.0 / ms, 80.0), 0.003),
     };
     let sweep = Sweep::with_timer(1000, 1).finished(&retries);
-    assert_eq!((sweep.abridged, sweep.attempts.grid().len()), (Some(Abridged::NoBatchTimeout), 3));
+    assert_eq!(
+        (sweep.abridged, sweep.attempts.grid().len()),
+        (Some(Abridged::NoBatchTimeout), 3)
+    );
 }
 
 #[test]
@@ -218,7 +332,11 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
             return unbatched(run);
         }
         measure(run, |ms| (45.0, 300.0 + 2.0 * ms), 0.003).with(|record| {
-            let cause = Explanation { habit: Habit::SendsOneByOne, percent: 80, text: String::new() };
+            let cause = Explanation {
+                habit: Habit::SendsOneByOne,
+                percent: 80,
+                text: String::new(),
+            };
             Distribution::set_causes(&mut record.measured.distribution, Causes(vec![cause]));
         })
     };
@@ -226,14 +344,23 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
         let mut sweep = Sweep::with_timer(own_ms, 1);
         sweep.question.freedom.of_timeouts = is_open;
         let sweep = sweep.finished(&one_by_one);
-        assert!(sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(), "{:?}", sweep.waves);
+        assert!(
+            sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(),
+            "{:?}",
+            sweep.waves
+        );
     }
 }
 
 #[test]
 fn a_timer_that_delays_nothing_is_followed_while_messages_fall() {
     let sweep = Sweep::with_timer(100, 1).finished(&quiet(|ms| (12.0 + 12_000.0 / ms, 450.0)));
-    assert!(sweep.answer_ms() > Some(1500), "{:?} {:?}", sweep.answer_ms(), sweep.waves);
+    assert!(
+        sweep.answer_ms() > Some(1500),
+        "{:?} {:?}",
+        sweep.answer_ms(),
+        sweep.waves
+    );
 }
 
 #[test]
@@ -247,7 +374,10 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
             let next = plan(&stopped.question, &stopped.attempts).unwrap();
             assert_eq!(next.wave.is_some(), !next.missing.is_empty());
         }
-        assert_eq!((stopped.answer_ms(), stopped.run_count()), (whole.answer_ms(), whole.run_count()));
+        assert_eq!(
+            (stopped.answer_ms(), stopped.run_count()),
+            (whole.answer_ms(), whole.run_count())
+        );
     }
 }
 
@@ -256,6 +386,14 @@ fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
     let sweep = Sweep::with_timer(120, 1);
     let first = plan(&sweep.question, &sweep.attempts).unwrap();
     let made = sweep.finished(&quiet(go_node)).run_count();
-    assert!((made / 2..made * 2).contains(&first.runs_after), "{} of {made}", first.runs_after);
-    assert!(matches!(first.missing[..], [Missing::Search, Missing::Listed(_)]), "{:?}", first.missing);
+    assert!(
+        (made / 2..made * 2).contains(&first.runs_after),
+        "{} of {made}",
+        first.runs_after
+    );
+    assert!(
+        matches!(first.missing[..], [Missing::Search, Missing::Listed(_)]),
+        "{:?}",
+        first.missing
+    );
 }

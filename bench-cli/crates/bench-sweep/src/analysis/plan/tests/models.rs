@@ -21,7 +21,8 @@ pub(crate) fn normal(seed: u64) -> f64 {
     let uniform = |index: u64| {
         let bits = (seed * 12 + index).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        ((bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb) >> 11) as f64 / (1_u64 << 53) as f64
+        ((bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb) >> 11) as f64
+            / (1_u64 << 53) as f64
     };
     (0..12).map(uniform).sum::<f64>() - 6.0
 }
@@ -38,10 +39,16 @@ pub(crate) fn measure(run: RunSpec, model: Model, noise: f64) -> RunRecord {
     };
     let noise = noise * (20.0 / seconds).sqrt();
     let seed = run.seed.unwrap_or(u64::from(run.repetition)) % (1 << 40);
-    let median = Duration::from_millis((median * of_median * (1.0 + noise * normal(2 * seed))) as u64);
+    let median =
+        Duration::from_millis((median * of_median * (1.0 + noise * normal(2 * seed))) as u64);
     let max = median.mul_f64(1.45);
-    RunRecord { run, ..example(100, 1) }.with(|record| {
-        record.metrics_mut().msgs_per_op = Some(messages * of_messages * (1.0 + 0.01 * normal(2 * seed + 1)));
+    RunRecord {
+        run,
+        ..example(100, 1)
+    }
+    .with(|record| {
+        record.metrics_mut().msgs_per_op =
+            Some(messages * of_messages * (1.0 + 0.01 * normal(2 * seed + 1)));
         record.stable_mut().p50 = median;
         record.stable_mut().max = max;
     })
@@ -57,13 +64,29 @@ pub(crate) fn with_lost_values(record: RunRecord) -> RunRecord {
 /// Measures [`go_node`], except that `percent` of the runs are a third faster.
 pub(crate) fn in_groups(run: RunSpec, noise: f64, percent: u64) -> RunRecord {
     let is_fast = normal(run.seed.unwrap() + 7).to_bits() % 101 < percent;
-    measure(run, if is_fast { |ms| (go_node(ms).0, go_node(ms).1 * 0.68) } else { go_node }, noise)
+    measure(
+        run,
+        if is_fast {
+            |ms| (go_node(ms).0, go_node(ms).1 * 0.68)
+        } else {
+            go_node
+        },
+        noise,
+    )
 }
 
 /// Measures [`go_node`], except that one run in twelve is a fifth slower.
 pub(crate) fn with_outliers(run: RunSpec) -> RunRecord {
     let is_slow = normal(run.seed.unwrap() + 7).to_bits() % 101 < 8;
-    measure(run, if is_slow { |ms| (go_node(ms).0, go_node(ms).1 * 1.2) } else { go_node }, 0.01)
+    measure(
+        run,
+        if is_slow {
+            |ms| (go_node(ms).0, go_node(ms).1 * 1.2)
+        } else {
+            go_node
+        },
+        0.01,
+    )
 }
 
 /// Returns the minimum, median, 90th percentile and maximum.

@@ -36,30 +36,58 @@ impl Sweep {
     }
 
     pub fn new(own_ms: Option<u64>, seed: u64, engine: EngineKind) -> Sweep {
-        let mut file = SpecFile { limits: vec![LIMITS], ..SpecFile::default() };
-        let mut timeouts: Vec<u64> =
-            DEFAULT_BATCH_TIMEOUTS.split(',').map(|ms| ms.parse().unwrap()).chain(own_ms).collect();
+        let mut file = SpecFile {
+            limits: vec![LIMITS],
+            ..SpecFile::default()
+        };
+        let mut timeouts: Vec<u64> = DEFAULT_BATCH_TIMEOUTS
+            .split(',')
+            .map(|ms| ms.parse().unwrap())
+            .chain(own_ms)
+            .collect();
         timeouts.sort_unstable();
         timeouts.dedup();
         let timeouts: Vec<String> = timeouts.iter().map(u64::to_string).collect();
-        let list = if own_ms.is_some() { timeouts.join(",") } else { "none".to_owned() };
-        file.parameters.insert(BATCH_TIMEOUT.to_owned(), ValueList(list));
+        let list = if own_ms.is_some() {
+            timeouts.join(",")
+        } else {
+            "none".to_owned()
+        };
+        file.parameters
+            .insert(BATCH_TIMEOUT.to_owned(), ValueList(list));
         file.node.bin = Some("/bin/cat".into());
-        file.node.env.extend(own_ms.map(|_| "FLUSH_MS={batch_timeout_ms}".parse().unwrap()));
+        file.node
+            .env
+            .extend(own_ms.map(|_| "FLUSH_MS={batch_timeout_ms}".parse().unwrap()));
         let spec = file.resolve(engine, seed).unwrap();
-        let written = own_ms.map(|ms| (BATCH_TIMEOUT.to_owned(), Value::Duration(Duration::from_millis(ms))));
+        let written = own_ms.map(|ms| {
+            (
+                BATCH_TIMEOUT.to_owned(),
+                Value::Duration(Duration::from_millis(ms)),
+            )
+        });
         let mut attempts = SweepRuns::default();
         attempts.written = Vec::from_iter(written);
         attempts.spec = Some(spec.clone());
-        attempts.patch_base = own_ms.map(|_| PatchBase { source: ".".into(), sweep: "out".into() });
-        let mut batched = spec.behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned())).unwrap();
+        attempts.patch_base = own_ms.map(|_| PatchBase {
+            source: ".".into(),
+            sweep: "out".into(),
+        });
+        let mut batched = spec
+            .behind_batcher(&ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()))
+            .unwrap();
         if own_ms.is_some() {
             *batched.env.last_mut().unwrap() = "FLUSH={timer}".parse().unwrap();
         }
         let question = Question {
             is_listed: true,
             limits: vec![LIMITS],
-            freedom: Freedom { of_timeouts: true, of_runs: true, of_topology: false, skips_rest: false },
+            freedom: Freedom {
+                of_timeouts: true,
+                of_runs: true,
+                of_topology: false,
+                skips_rest: false,
+            },
             written: attempts.written.clone(),
             can_search: true,
             batched: Some(batched),
@@ -67,7 +95,13 @@ impl Sweep {
             earlier_answer_ms: None,
             spec,
         };
-        Sweep { question, attempts, waves: Vec::new(), first_answer: None, abridged: None }
+        Sweep {
+            question,
+            attempts,
+            waves: Vec::new(),
+            first_answer: None,
+            abridged: None,
+        }
     }
 
     pub fn finished(mut self, measure: Measure<'_>) -> Sweep {
@@ -79,9 +113,16 @@ impl Sweep {
 
     /// Makes at most `max_runs` of the next wave. Returns whether there was one.
     pub fn step(&mut self, max_runs: usize, measure: Measure<'_>) -> bool {
-        let Agenda { wave, revisions, is_answered, abridged, .. } =
-            plan(&self.question, &self.attempts).unwrap();
-        revisions.iter().for_each(|revision| self.attempts.revise(revision));
+        let Agenda {
+            wave,
+            revisions,
+            is_answered,
+            abridged,
+            ..
+        } = plan(&self.question, &self.attempts).unwrap();
+        revisions
+            .iter()
+            .for_each(|revision| self.attempts.revise(revision));
         self.abridged = abridged;
         if is_answered && self.first_answer.is_none() {
             self.first_answer = Some((self.run_count(), self.answer_ms()));
@@ -97,7 +138,14 @@ impl Sweep {
 
     fn store(&mut self, batch: &Batch, record: RunRecord) {
         let full = Length::of(&self.question.spec.first_run().unwrap().settings);
-        let owner = if batch.is_short() { Design { tree4: false, ..batch.design } } else { batch.design };
+        let owner = if batch.is_short() {
+            Design {
+                tree4: false,
+                ..batch.design
+            }
+        } else {
+            batch.design
+        };
         let runs = of_design(&mut self.attempts, owner);
         match batch.purpose {
             Purpose::Probe => runs.add_probe(record, batch.design, full, None),
@@ -108,8 +156,13 @@ impl Sweep {
             Purpose::Check => {
                 let folder = batch.folder.strip_prefix(batch.design.folder()).unwrap();
                 let earlier = runs.checks.pop_if(|check| check.folder == folder);
-                let records = earlier.into_iter().flat_map(|check| check.runs).chain([record]).collect();
-                runs.checks.push(Check::new(folder.to_owned(), batch.spec.clone(), records));
+                let records = earlier
+                    .into_iter()
+                    .flat_map(|check| check.runs)
+                    .chain([record])
+                    .collect();
+                runs.checks
+                    .push(Check::new(folder.to_owned(), batch.spec.clone(), records));
             }
             purpose => runs.add(purpose, [record]),
         }
@@ -132,16 +185,29 @@ fn of_design(sweep: &mut SweepRuns, design: Design) -> &mut SweepRuns {
     if sweep.design == design {
         return sweep;
     }
-    let child = if design.batcher && !sweep.design.batcher { Design::BATCHER } else { design };
-    let index = sweep.forecasts.iter().position(|forecast| forecast.design == child).unwrap_or_else(|| {
-        let mut forecast = SweepRuns::default();
-        forecast.design = child;
-        sweep.forecasts.push(forecast);
-        sweep.forecasts.len() - 1
-    });
+    let child = if design.batcher && !sweep.design.batcher {
+        Design::BATCHER
+    } else {
+        design
+    };
+    let index = sweep
+        .forecasts
+        .iter()
+        .position(|forecast| forecast.design == child)
+        .unwrap_or_else(|| {
+            let mut forecast = SweepRuns::default();
+            forecast.design = child;
+            sweep.forecasts.push(forecast);
+            sweep.forecasts.len() - 1
+        });
     of_design(&mut sweep.forecasts[index], design)
 }
 
 fn in_words(batch: &Batch) -> String {
-    format!("{} {:?}{}", batch.runs.len(), batch.purpose, batch.design.suffix())
+    format!(
+        "{} {:?}{}",
+        batch.runs.len(),
+        batch.purpose,
+        batch.design.suffix()
+    )
 }

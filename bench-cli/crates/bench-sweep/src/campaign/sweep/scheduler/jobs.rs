@@ -25,7 +25,10 @@ pub struct Jobs {
 impl Jobs {
     /// Creates a fixed limit on parallel runs, which is not adjusted to the nodes' CPU usage.
     pub const fn fixed(jobs: NonZeroUsize) -> Jobs {
-        Jobs { most: jobs, now: Some(jobs) }
+        Jobs {
+            most: jobs,
+            now: Some(jobs),
+        }
     }
 
     /// Estimates how long it takes to execute `runs` runs, if a single run takes the time `each`.

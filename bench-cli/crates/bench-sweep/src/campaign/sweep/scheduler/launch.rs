@@ -42,7 +42,8 @@ pub(super) fn prepare(
     }
     if let (Some(messages), Backend::Runner(_)) = (job.max_messages, run.backend()) {
         let file = directory.join(budget::FILE);
-        fs::write(&file, messages.to_string()).with_context(|| format!("cannot write {}", file.display()))?;
+        fs::write(&file, messages.to_string())
+            .with_context(|| format!("cannot write {}", file.display()))?;
     }
     if job.has_long_cut {
         let file = directory.join(PLAN_FILE);
@@ -55,7 +56,9 @@ pub(super) fn prepare(
         node,
         // The run changes its working directory, so a relative path would be wrong.
         directory: std::path::absolute(directory)?,
-        deadline: schedule.deadline.unwrap_or_else(|| engine.default_deadline(run)),
+        deadline: schedule
+            .deadline
+            .unwrap_or_else(|| engine.default_deadline(run)),
     })
 }
 

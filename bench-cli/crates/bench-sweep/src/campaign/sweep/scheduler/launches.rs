@@ -19,7 +19,10 @@ pub(super) struct Waves {
 
 impl Waves {
     pub fn new() -> Waves {
-        Waves { all: vec![Wave::default()], first_at_this_pace: 0 }
+        Waves {
+            all: vec![Wave::default()],
+            first_at_this_pace: 0,
+        }
     }
 
     pub fn latest(&self) -> usize {

@@ -96,7 +96,13 @@ pub(super) trait Events {
     }
 
     /// Handles an attempt that says nothing about the node, and is repeated.
-    fn discarded(&mut self, index: usize, _: &Job, _: &Completed, _: RetryReason) -> anyhow::Result<()> {
+    fn discarded(
+        &mut self,
+        index: usize,
+        _: &Job,
+        _: &Completed,
+        _: RetryReason,
+    ) -> anyhow::Result<()> {
         self.on(Event::Abandoned(index))
     }
 
@@ -160,7 +166,10 @@ pub(super) async fn execute<E: Execute>(
     loop {
         if events.is_futile() && !scheduler.doubts_a_failure() {
             scheduler.tasks.shutdown().await;
-            scheduler.running.values().try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
+            scheduler
+                .running
+                .values()
+                .try_for_each(|run| events.on(Event::Abandoned(run.index)))?;
             return Ok(scheduler.pacing);
         }
         while let Some((index, repeats)) = scheduler.admit(events)? {
@@ -218,7 +227,10 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     /// Takes the next run from the queue, if it may start now.
-    fn admit(&mut self, events: &mut impl Events) -> anyhow::Result<Option<(usize, Option<Disturbance>)>> {
+    fn admit(
+        &mut self,
+        events: &mut impl Events,
+    ) -> anyhow::Result<Option<(usize, Option<Disturbance>)>> {
         while self
             .queue
             .front()
@@ -228,21 +240,35 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let is_open = !self.queue.is_empty()
             && self.stop.current() == Stop::No
-            && self.schedule.latest_start.is_none_or(|latest| Instant::now() <= latest)
+            && self
+                .schedule
+                .latest_start
+                .is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
         let latest = self.waves.latest();
-        let wave = self.pacing.admit(&active, (latest, self.waves.timeouts(latest)), self.cores);
-        let Some(wave) = wave.filter(|_| is_open) else { return Ok(None) };
+        let wave = self
+            .pacing
+            .admit(&active, (latest, self.waves.timeouts(latest)), self.cores);
+        let Some(wave) = wave.filter(|_| is_open) else {
+            return Ok(None);
+        };
         if wave != latest {
             self.size_next_wave(events)?;
         }
-        Ok(self.queue.pop_front().inspect(|(index, _)| self.waves.join(wave, self.timeouts[*index])))
+        Ok(self
+            .queue
+            .pop_front()
+            .inspect(|(index, _)| self.waves.join(wave, self.timeouts[*index])))
     }
 
     /// Returns when the nodes of another run will have come to rest.
     fn next_quiet(&self) -> Option<tokio::time::Instant> {
-        self.running.values().filter(|run| !run.active.is_quiet).filter_map(|run| run.quiet_at).min()
+        self.running
+            .values()
+            .filter(|run| !run.active.is_quiet)
+            .filter_map(|run| run.quiet_at)
+            .min()
     }
 
     fn note_quiet_runs(&mut self) {
@@ -256,10 +282,15 @@ impl<E: Execute> Scheduler<'_, E> {
     fn size_next_wave(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
         /// A run may overtake only this many others, so that each value is still measured at many times.
         const LOOKAHEAD: usize = 8;
-        let next = self.queue.iter().take(self.pacing.jobs.most.get() + LOOKAHEAD);
+        let next = self
+            .queue
+            .iter()
+            .take(self.pacing.jobs.most.get() + LOOKAHEAD);
         let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
         let before = self.pacing.jobs.now;
-        let Some((chosen, cores)) = self.pacing.fill_wave(&next) else { return Ok(()) };
+        let Some((chosen, cores)) = self.pacing.fill_wave(&next) else {
+            return Ok(());
+        };
         for (place, position) in chosen.into_iter().enumerate() {
             self.queue.make_contiguous()[place..=position].rotate_right(1);
         }
@@ -277,7 +308,9 @@ impl<E: Execute> Scheduler<'_, E> {
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
-        let Some(run) = self.running.values_mut().find(|run| run.index == index) else { return Ok(()) };
+        let Some(run) = self.running.values_mut().find(|run| run.index == index) else {
+            return Ok(());
+        };
         run.active.phase = phase;
         if let Some(wait) = self.pacing.overlap.wait_after(phase, &job.run.settings) {
             run.quiet_at = Some(tokio::time::Instant::now() + wait);
@@ -285,7 +318,9 @@ impl<E: Execute> Scheduler<'_, E> {
         let launch = run.clock.elapsed();
         if phase == Phase::Operations
             && !run.was_beside_others
-            && self.pacing.count_launch(launch, hold::patience(&job.run.settings), self.cores)
+            && self
+                .pacing
+                .count_launch(launch, hold::patience(&job.run.settings), self.cores)
         {
             let seconds = launch.as_secs_f64();
             let most = self.pacing.jobs.most;
@@ -298,7 +333,11 @@ impl<E: Execute> Scheduler<'_, E> {
 
     /// Lets the runs of a wave begin, once all of them are set up.
     fn release(&mut self) {
-        if self.running.values().all(|run| run.active.phase != Phase::Starting) {
+        if self
+            .running
+            .values()
+            .all(|run| run.active.phase != Phase::Starting)
+        {
             self.running.values_mut().for_each(|run| run.hold = None);
         }
     }
@@ -321,7 +360,9 @@ impl<E: Execute> Scheduler<'_, E> {
         let (engine, stop) = (self.engine.clone(), self.stop.clone());
         let progress = Progress::new(index, self.phases.clone());
         let own = progress.clone();
-        let task = self.tasks.spawn(async move { engine.run(request, own, stop).await });
+        let task = self
+            .tasks
+            .spawn(async move { engine.run(request, own, stop).await });
         for other in self.running.values_mut() {
             other.was_beside_others = true;
             if self.pacing.overlap != Overlap::Never && other.active.wave < self.waves.latest() {
@@ -332,7 +373,11 @@ impl<E: Execute> Scheduler<'_, E> {
             index,
             at: jiff::Timestamp::now(),
             clock: Instant::now(),
-            active: Active { wave: self.waves.latest(), phase: Phase::Starting, is_quiet: false },
+            active: Active {
+                wave: self.waves.latest(),
+                phase: Phase::Starting,
+                is_quiet: false,
+            },
             quiet_at: None,
             was_beside_others: !self.running.is_empty(),
             repeats,
@@ -354,20 +399,35 @@ impl<E: Execute> Scheduler<'_, E> {
             // Record a panic in bench-cli as one failed run, so that it does not abort a long sweep.
             Err(error) => {
                 let reason = format!("bench-cli itself failed: {error}");
-                (error.id(), Ok(Outcome::failed(Status::Crashed, reason).into()))
+                (
+                    error.id(),
+                    Ok(Outcome::failed(Status::Crashed, reason).into()),
+                )
             }
         };
-        let started = self.running.remove(&id).expect("every task was entered when it was spawned");
+        let started = self
+            .running
+            .remove(&id)
+            .expect("every task was entered when it was spawned");
         let (job, attempts) = (&jobs[started.index], self.attempts[started.index]);
         let Ok(finished) = ended else {
             log::info!("run {} was stopped", job.name);
-            if let Ok(so_far) = std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE)) {
-                events.on(Event::Noted(&format!("{} was stopped: {}", job.name, so_far.trim())))?;
+            if let Ok(so_far) =
+                std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE))
+            {
+                events.on(Event::Noted(&format!(
+                    "{} was stopped: {}",
+                    job.name,
+                    so_far.trim()
+                )))?;
             }
             return events.on(Event::Abandoned(started.index));
         };
         let (status, reason) = (finished.outcome.status(), finished.outcome.reason());
-        log::info!("run {} has ended, attempts: {attempts}, {status} {reason}", job.name);
+        log::info!(
+            "run {} has ended, attempts: {attempts}, {status} {reason}",
+            job.name
+        );
         if status != Status::Ok
             && Backend::new(self.engine.kind(), &job.run.node).spawns_process()
             && machine::is_full(&job.directory)
@@ -400,7 +460,11 @@ impl<E: Execute> Scheduler<'_, E> {
                 completed.finished.outcome.reason()
             );
             self.queue.push_back((started.index, started.repeats));
-            let reason = if is_mixed { RetryReason::Rebuilt } else { RetryReason::NoResult };
+            let reason = if is_mixed {
+                RetryReason::Rebuilt
+            } else {
+                RetryReason::NoResult
+            };
             return events.discarded(started.index, job, &completed, reason);
         }
         events.completed(started.index, job, &completed)?;
@@ -408,7 +472,9 @@ impl<E: Execute> Scheduler<'_, E> {
         if started.repeats == Some(Disturbance::Failed) {
             self.tried_alone(job, status, events)?;
         }
-        disturbance.map_or(Ok(()), |disturbance| self.repeat_if_disturbed(&started, disturbance, job, events))
+        disturbance.map_or(Ok(()), |disturbance| {
+            self.repeat_if_disturbed(&started, disturbance, job, events)
+        })
     }
 
     /// Counts a run of `wave` that has ended. If it was the last, and none was disturbed, the pace may rise again.
@@ -423,20 +489,38 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     fn count_usage(&mut self, job: &Job, status: Status, run: &Started) {
-        let Settings { node_count, time_limit, .. } = job.run.settings;
+        let Settings {
+            node_count,
+            time_limit,
+            ..
+        } = job.run.settings;
         // The next run may have ended since, and must not be charged to this one.
-        let cpu = run.progress.cpu_at_end().unwrap_or_else(children_cpu).max(self.cpu_before);
+        let cpu = run
+            .progress
+            .cpu_at_end()
+            .unwrap_or_else(children_cpu)
+            .max(self.cpu_before);
         let before = std::mem::replace(&mut self.cpu_before, cpu);
         let starts = self.schedule.start_cost * u32::try_from(node_count).unwrap_or(u32::MAX);
         // Nodes use most of their CPU time while clients send operations.
-        let used = (cpu - before).saturating_sub(starts).div_duration_f64(time_limit);
-        if matches!(status, Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues) {
+        let used = (cpu - before)
+            .saturating_sub(starts)
+            .div_duration_f64(time_limit);
+        if matches!(
+            status,
+            Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues
+        ) {
             self.pacing.count_usage(job.run.batch_timeout, used);
         }
     }
 
     /// Keeps all further runs apart, if one has failed only beside others.
-    fn tried_alone(&mut self, job: &Job, status: Status, events: &mut impl Events) -> anyhow::Result<()> {
+    fn tried_alone(
+        &mut self,
+        job: &Job,
+        status: Status,
+        events: &mut impl Events,
+    ) -> anyhow::Result<()> {
         if status != Status::Ok {
             return Ok(());
         }
@@ -463,7 +547,9 @@ impl<E: Execute> Scheduler<'_, E> {
                 repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance))
             });
             return if self.queue.len() < before {
-                events.on(Event::Noted("that happens to a run alone too, so no more are repeated"))
+                events.on(Event::Noted(
+                    "that happens to a run alone too, so no more are repeated",
+                ))
             } else {
                 Ok(())
             };
@@ -478,11 +564,19 @@ impl<E: Execute> Scheduler<'_, E> {
                 job.name
             )));
         }
-        self.queue.extend(run.repeats.is_none().then_some((run.index, Some(disturbance))));
+        self.queue.extend(
+            run.repeats
+                .is_none()
+                .then_some((run.index, Some(disturbance))),
+        );
         let wave = run.active.wave;
         if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.timeouts(wave)) {
             self.waves.slow_down();
-            let repeated = self.queue.iter().filter(|(_, repeats)| repeats.is_some()).count();
+            let repeated = self
+                .queue
+                .iter()
+                .filter(|(_, repeats)| repeats.is_some())
+                .count();
             events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
         }
         Ok(())

@@ -39,8 +39,9 @@ impl Overlap {
 
     /// Returns how much of a run the next wave can share.
     pub(crate) fn saving(self, settings: &Settings) -> Duration {
-        let wait =
-            self.wait_after(Phase::Recovery, settings).filter(|_| settings.workload.has_last_operations());
+        let wait = self
+            .wait_after(Phase::Recovery, settings)
+            .filter(|_| settings.workload.has_last_operations());
         wait.map_or(Duration::ZERO, |wait| settings.recovery - wait)
     }
 }
@@ -51,16 +52,25 @@ mod tests {
 
     #[test]
     fn a_launch_needs_a_quiet_recovery_that_outlasts_it() {
-        let with_recovery =
-            |seconds| Settings { recovery: Duration::from_secs(seconds), ..Settings::default() };
+        let with_recovery = |seconds| Settings {
+            recovery: Duration::from_secs(seconds),
+            ..Settings::default()
+        };
         let wait = |phase, seconds| Overlap::WhenQuiet.wait_after(phase, &with_recovery(seconds));
-        assert_eq!(wait(Phase::Recovery, 10), Some(Duration::from_millis(2_500)));
         assert_eq!(
-            [wait(Phase::Recovery, 2), wait(Phase::Operations, 10), wait(Phase::Checking, 10)],
+            wait(Phase::Recovery, 10),
+            Some(Duration::from_millis(2_500))
+        );
+        assert_eq!(
+            [
+                wait(Phase::Recovery, 2),
+                wait(Phase::Operations, 10),
+                wait(Phase::Checking, 10)
+            ],
             [None; 3]
         );
-        let savings =
-            [Overlap::Never, Overlap::WhenQuiet, Overlap::AtOnce].map(|one| one.saving(&with_recovery(10)));
+        let savings = [Overlap::Never, Overlap::WhenQuiet, Overlap::AtOnce]
+            .map(|one| one.saving(&with_recovery(10)));
         assert_eq!(savings, [0, 7_500, 10_000].map(Duration::from_millis));
     }
 }

@@ -93,13 +93,18 @@ impl Pacing {
             return (active.len() < self.size().get())
                 .then_some(latest + usize::from(started >= self.size().get()));
         }
-        if (1..self.size().get()).contains(&started) && own().count() == started && !own().any(is_over) {
+        if (1..self.size().get()).contains(&started)
+            && own().count() == started
+            && !own().any(is_over)
+        {
             return (own().filter(|run| run.phase == Phase::Starting).count() < cores.div_ceil(2))
                 .then_some(latest);
         }
         // The cost of a run is known only once it has ended, and the size of the next wave depends on it.
-        let is_measured = |usage: &Usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout));
-        let may_overlap = self.overlap != Overlap::Never && self.usage.as_ref().is_none_or(is_measured);
+        let is_measured =
+            |usage: &Usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout));
+        let may_overlap =
+            self.overlap != Overlap::Never && self.usage.as_ref().is_none_or(is_measured);
         // Only one wave may linger, which bounds the memory.
         let may_linger = |run: &Active| may_overlap && run.wave == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
@@ -114,10 +119,15 @@ impl Pacing {
 
     /// Keeps waves so small that the first cluster waits no longer than `patience` for the others, each of which takes
     /// `launch`. Returns whether that lowers the limit.
-    pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration, cores: usize) -> bool {
+    pub(super) fn count_launch(
+        &mut self,
+        launch: Duration,
+        patience: Duration,
+        cores: usize,
+    ) -> bool {
         let turns = 1.0 + patience.div_duration_f64(launch).floor();
-        let most =
-            NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize).unwrap_or(NonZeroUsize::MIN);
+        let most = NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize)
+            .unwrap_or(NonZeroUsize::MIN);
         let is_lower = self.usage.is_some() && most < self.jobs.most;
         if is_lower {
             self.jobs.most = most;
@@ -136,7 +146,9 @@ impl Pacing {
             chosen.len()
         } else {
             // The last runs of a sweep leave room, which the estimates for the next sweep need to know.
-            usage.pack(next.iter().copied().cycle().take(self.jobs.most.get())).len()
+            usage
+                .pack(next.iter().copied().cycle().take(self.jobs.most.get()))
+                .len()
         };
         self.jobs.now = NonZeroUsize::new(size);
         Some((chosen, cores))

@@ -50,7 +50,10 @@ impl Execute for Mock {
         while request.directory.join(hold::FILE).exists() && ms == 42 {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
-        self.beginnings.lock().unwrap().push(tokio::time::Instant::now());
+        self.beginnings
+            .lock()
+            .unwrap()
+            .push(tokio::time::Instant::now());
         self.deadlines.lock().unwrap().push(request.deadline);
         assert_ne!(ms, 13, "the test's panic");
         if ms % 10 == 7 {
@@ -79,7 +82,10 @@ impl Execute for Mock {
                 79 => Outcome::failed(Status::LostValues, "in time or not"),
                 _ => Outcome::of(metrics, Duration::MAX, || None),
             };
-            return Ok(EngineResult { timer_p99: Some(late), ..outcome.into() });
+            return Ok(EngineResult {
+                timer_p99: Some(late),
+                ..outcome.into()
+            });
         }
         if ms % 10 == 5 {
             tokio::time::sleep(Duration::from_millis(1)).await;
@@ -114,10 +120,15 @@ impl Events for Log {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         match event {
             Event::Started(index, _) => self.lines.push(format!("start {index}")),
-            Event::Entered(_, phase) => assert!(matches!(phase, Phase::Operations | Phase::Recovery)),
+            Event::Entered(_, phase) => {
+                assert!(matches!(phase, Phase::Operations | Phase::Recovery))
+            }
             Event::Abandoned(index) => self.lines.push(format!("abandon {index}")),
             Event::Paced(jobs, why) => {
-                assert!(!matches!(why, Pace::Cost(0.1..)), "a mock starts no process");
+                assert!(
+                    !matches!(why, Pace::Cost(0.1..)),
+                    "a mock starts no process"
+                );
                 self.lines.push(format!("{jobs} at a time"));
             }
             Event::Noted(text) | Event::Warned(text) => self.lines.push(text.to_owned()),
@@ -156,12 +167,19 @@ impl Events for Log {
 fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
     let spec = |&ms| {
         let timeouts = [Duration::from_millis(ms)];
-        SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts).runs().unwrap().remove(0)
+        SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts)
+            .runs()
+            .unwrap()
+            .remove(0)
     };
     let job = |(index, run): (usize, RunSpec)| Job {
         max_messages: None,
         has_long_cut: false,
-        node: NodeCommand { bin: "/bin/node".into(), args: Vec::new(), env: Vec::new() },
+        node: NodeCommand {
+            bin: "/bin/node".into(),
+            args: Vec::new(),
+            env: Vec::new(),
+        },
         name: index.to_string(),
         directory: folder.join(index.to_string()),
         run,
@@ -186,21 +204,40 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     pacing.overlap = log.overlap.unwrap_or(Overlap::Never);
     pacing.has_waves = log.overlap.is_some() || log.has_waves;
     pacing.excuses_failures = log.excuses_failures;
-    let schedule = Schedule { pacing, start_cost: Duration::ZERO, deadline: None, latest_start: None };
+    let schedule = Schedule {
+        pacing,
+        start_cost: Duration::ZERO,
+        deadline: None,
+        latest_start: None,
+    };
     let (sender, receiver) = watch::channel(Stop::No);
     if let Some((_, stop)) = &mut log.stop_at {
         *stop = sender;
     }
     let mock = Arc::new(Mock::default());
-    let result =
-        execute(&mock, &jobs(timeouts, folder.path()), &schedule, StopSignal::new(receiver), &mut log).await;
+    let result = execute(
+        &mock,
+        &jobs(timeouts, folder.path()),
+        &schedule,
+        StopSignal::new(receiver),
+        &mut log,
+    )
+    .await;
     Bench { mock, log, result }
 }
 
 #[tokio::test(start_paused = true)]
 async fn one_run_may_start_during_the_recovery_of_another() {
     for (overlap, most) in [(None, 1), (Some(Overlap::AtOnce), 2)] {
-        let bench = bench(&[15, 25, 35, 45], 1, Log { overlap, ..Log::default() }).await;
+        let bench = bench(
+            &[15, 25, 35, 45],
+            1,
+            Log {
+                overlap,
+                ..Log::default()
+            },
+        )
+        .await;
         bench.result.unwrap();
         assert_eq!(bench.mock.running.lock().unwrap().1, most);
     }
@@ -208,13 +245,27 @@ async fn one_run_may_start_during_the_recovery_of_another() {
 
 #[tokio::test(start_paused = true)]
 async fn a_wave_of_known_cost_is_overlapped_once_its_nodes_are_quiet() {
-    let two = Jobs { most: NonZeroUsize::new(2).unwrap(), now: None };
+    let two = Jobs {
+        most: NonZeroUsize::new(2).unwrap(),
+        now: None,
+    };
     let begin = tokio::time::Instant::now();
     // Each run has 1 ms of operations, and then recovers for ten seconds.
     let timeouts = [10_005, 10_005, 10_005, 10_015, 10_005, 10_005];
-    let bench = bench_with(&timeouts, two, Log { overlap: Some(Overlap::WhenQuiet), ..Log::default() }).await;
+    let bench = bench_with(
+        &timeouts,
+        two,
+        Log {
+            overlap: Some(Overlap::WhenQuiet),
+            ..Log::default()
+        },
+    )
+    .await;
     let beginnings = bench.mock.beginnings.lock().unwrap();
-    let tenths: Vec<u128> = beginnings.iter().map(|at| (*at - begin).as_millis() / 100).collect();
+    let tenths: Vec<u128> = beginnings
+        .iter()
+        .map(|at| (*at - begin).as_millis() / 100)
+        .collect();
     assert_eq!(tenths, [0, 100, 100, 125, 125, 225]);
 }
 
@@ -223,11 +274,23 @@ fn a_quiet_overlap_is_given_up_last_and_a_busy_one_first() {
     let steps = |overlap| {
         let mut pacing = Pacing::new(Jobs::fixed(NonZeroUsize::new(2).unwrap()));
         pacing.overlap = overlap;
-        [(); 3].map(|()| (pacing.step_back(&[None; 2]), pacing.size().get(), pacing.overlap))
+        [(); 3].map(|()| {
+            (
+                pacing.step_back(&[None; 2]),
+                pacing.size().get(),
+                pacing.overlap,
+            )
+        })
     };
     let (apart, no_further) = ((true, 1, Overlap::Never), (false, 1, Overlap::Never));
-    assert_eq!(steps(Overlap::WhenQuiet), [(true, 1, Overlap::WhenQuiet), apart, no_further]);
-    assert_eq!(steps(Overlap::AtOnce), [(true, 2, Overlap::Never), apart, no_further]);
+    assert_eq!(
+        steps(Overlap::WhenQuiet),
+        [(true, 1, Overlap::WhenQuiet), apart, no_further]
+    );
+    assert_eq!(
+        steps(Overlap::AtOnce),
+        [(true, 2, Overlap::Never), apart, no_further]
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,7 +299,14 @@ async fn a_result_is_handed_on_before_the_next_run_starts() {
     bench.result.unwrap();
     assert_eq!(
         bench.log.lines,
-        ["start 0", "end 0 invalid", "start 1", "end 1 invalid", "start 2", "end 2 invalid"]
+        [
+            "start 0",
+            "end 0 invalid",
+            "start 1",
+            "end 1 invalid",
+            "start 2",
+            "end 2 invalid"
+        ]
     );
 }
 
@@ -244,16 +314,28 @@ async fn a_result_is_handed_on_before_the_next_run_starts() {
 async fn as_many_run_at_a_time_as_asked_for() {
     let bench = bench(&[10, 20, 30, 40, 50], 2, Log::default()).await;
     assert_eq!(bench.mock.running.lock().unwrap().1, 2);
-    assert_eq!(bench.log.lines[..4], ["start 0", "start 1", "end 0 invalid", "start 2"]);
+    assert_eq!(
+        bench.log.lines[..4],
+        ["start 0", "start 1", "end 0 invalid", "start 2"]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
-    let two = Jobs { most: NonZeroUsize::new(2).unwrap(), now: None };
+    let two = Jobs {
+        most: NonZeroUsize::new(2).unwrap(),
+        now: None,
+    };
     let bench = bench_with(&[10, 20, 30], two, Log::default()).await;
     assert_eq!(
         bench.log.lines[..5],
-        ["start 0", "end 0 invalid", "2 at a time", "start 1", "start 2"],
+        [
+            "start 0",
+            "end 0 invalid",
+            "2 at a time",
+            "start 1",
+            "start 2"
+        ],
         "{:?}",
         bench.log.lines
     );
@@ -261,38 +343,91 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
 
 #[tokio::test(start_paused = true)]
 async fn a_wave_starts_only_when_the_one_before_has_ended() {
-    let log = bench(&[10, 20, 30], 2, Log { has_waves: true, ..Log::default() }).await.log;
-    assert_eq!(log.lines[..5], ["start 0", "start 1", "end 0 invalid", "end 1 invalid", "start 2"]);
+    let log = bench(
+        &[10, 20, 30],
+        2,
+        Log {
+            has_waves: true,
+            ..Log::default()
+        },
+    )
+    .await
+    .log;
+    assert_eq!(
+        log.lines[..5],
+        [
+            "start 0",
+            "start 1",
+            "end 0 invalid",
+            "end 1 invalid",
+            "start 2"
+        ]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_runs_of_a_wave_begin_together_although_they_are_launched_in_turn() {
     let (begin, runs) = (tokio::time::Instant::now(), cores().get() + 1);
-    let bench = bench(&vec![42; runs], runs, Log { has_waves: true, ..Log::default() }).await;
+    let bench = bench(
+        &vec![42; runs],
+        runs,
+        Log {
+            has_waves: true,
+            ..Log::default()
+        },
+    )
+    .await;
     let beginnings = bench.mock.beginnings.lock().unwrap();
-    assert!(beginnings[0] - begin >= Duration::from_millis(20), "a launch takes 10 ms");
+    assert!(
+        beginnings[0] - begin >= Duration::from_millis(20),
+        "a launch takes 10 ms"
+    );
     assert!(beginnings[runs - 1] - beginnings[0] <= Duration::from_millis(2));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_run_that_fails_beside_others_is_tried_alone() {
-    let ours = || Log { has_waves: true, excuses_failures: true, ..Log::default() };
+    let ours = || Log {
+        has_waves: true,
+        excuses_failures: true,
+        ..Log::default()
+    };
     let shared_file = bench(&[69; 4], 2, ours()).await.log;
     assert_eq!(shared_file.attempts, [1, 1, 2, 1, 1]);
-    assert_eq!(shared_file.lines.iter().filter(|line| line.ends_with(" ok")).count(), 4);
+    assert_eq!(
+        shared_file
+            .lines
+            .iter()
+            .filter(|line| line.ends_with(" ok"))
+            .count(),
+        4
+    );
     // One repetition shows that the node is at fault.
     let broken = bench(&[79; 6], 2, ours()).await;
-    assert_eq!((broken.log.attempts, broken.result.unwrap().size().get()), (vec![1, 1, 2, 1, 1, 1, 1], 2));
+    assert_eq!(
+        (broken.log.attempts, broken.result.unwrap().size().get()),
+        (vec![1, 1, 2, 1, 1, 1, 1], 2)
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_late_alone_too() {
-    let (eight, waves) =
-        (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log { has_waves: true, ..Log::default() });
+    let (eight, waves) = (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log {
+        has_waves: true,
+        ..Log::default()
+    });
     let log = bench(&[99; 8], 4, waves()).await.log;
-    assert_eq!((log.late, &log.attempts[..]), (3, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2][..]), "{:?}", log.lines);
     assert_eq!(
-        log.lines.iter().filter(|line| line.ends_with(" at a time")).collect::<Vec<_>>(),
+        (log.late, &log.attempts[..]),
+        (3, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2][..]),
+        "{:?}",
+        log.lines
+    );
+    assert_eq!(
+        log.lines
+            .iter()
+            .filter(|line| line.ends_with(" at a time"))
+            .collect::<Vec<_>>(),
         ["3 at a time", "2 at a time"]
     );
     let always_late = bench(&[89; 8], 2, waves()).await.log;
@@ -302,22 +437,33 @@ async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_l
     assert_eq!((alone.late, alone.attempts), (1, vec![1]));
     // Nor is one that lost values.
     let failed = bench_with(&[79; 8], eight, Log::default()).await.log;
-    assert!(failed.late > 0 && failed.attempts == [1; 8], "{:?}", failed.lines);
+    assert!(
+        failed.late > 0 && failed.attempts == [1; 8],
+        "{:?}",
+        failed.lines
+    );
 }
 
 #[test]
 fn the_first_run_and_the_last_wave_take_time() {
     let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
     let waves = |jobs: Jobs, runs| jobs.duration(runs, Duration::from_secs(1)).as_secs();
-    assert_eq!([0, 1, 8, 9, 18].map(|runs| waves(eight, runs)), [0, 1, 1, 2, 3]);
+    assert_eq!(
+        [0, 1, 8, 9, 18].map(|runs| waves(eight, runs)),
+        [0, 1, 1, 2, 3]
+    );
     let unknown = Jobs { now: None, ..eight };
-    assert_eq!([0, 1, 8, 9, 18].map(|runs| waves(unknown, runs)), [0, 1, 2, 2, 4]);
+    assert_eq!(
+        [0, 1, 8, 9, 18].map(|runs| waves(unknown, runs)),
+        [0, 1, 2, 2, 4]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_engine_says_when_a_run_is_given_up_unless_the_user_does() {
     let bench = bench(&[10], 1, Log::default()).await;
-    let of_engine = bench_harness::settings::Settings::default().time_limit + Duration::from_millis(7);
+    let of_engine =
+        bench_harness::settings::Settings::default().time_limit + Duration::from_millis(7);
     assert_eq!(*bench.mock.deadlines.lock().unwrap(), [of_engine]);
     let jobs_of_one = Jobs::fixed(NonZeroUsize::MIN);
     let schedule = Schedule {
@@ -345,7 +491,13 @@ async fn failures_of_the_harness_are_retried_and_those_of_the_node_are_not() {
     let until_the_node_fails = bench(&[17, 20], 1, Log::default()).await.log;
     assert_eq!(
         until_the_node_fails.lines[..5],
-        ["start 0", "abandon 0", "start 1", "end 1 invalid", "start 0"]
+        [
+            "start 0",
+            "abandon 0",
+            "start 1",
+            "end 1 invalid",
+            "start 0"
+        ]
     );
     assert_eq!(until_the_node_fails.attempts, [1, 2]);
     let for_ever = bench(&[27], 1, Log::default()).await.log;
@@ -368,29 +520,69 @@ async fn no_run_starts_after_the_latest_start() {
     };
     let mut log = Log::default();
     let mock = Arc::new(Mock::default());
-    let ended = execute(&mock, &jobs(&[10], folder.path()), &schedule, StopSignal::never(), &mut log).await;
+    let ended = execute(
+        &mock,
+        &jobs(&[10], folder.path()),
+        &schedule,
+        StopSignal::never(),
+        &mut log,
+    )
+    .await;
     assert!(ended.is_ok() && log.lines.is_empty(), "{:?}", log.lines);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_run_with_nodes_of_two_builds_is_repeated() {
-    let log = bench(&[10, 20], 1, Log { mixed: Some(0), ..Log::default() }).await.log;
-    let again = ["start 0", "abandon 0", "start 1", "end 1 invalid", "start 0", "end 0 invalid"];
-    assert_eq!((log.lines, log.attempts), (again.map(str::to_owned).into(), vec![1, 2]));
+    let log = bench(
+        &[10, 20],
+        1,
+        Log {
+            mixed: Some(0),
+            ..Log::default()
+        },
+    )
+    .await
+    .log;
+    let again = [
+        "start 0",
+        "abandon 0",
+        "start 1",
+        "end 1 invalid",
+        "start 0",
+        "end 0 invalid",
+    ];
+    assert_eq!(
+        (log.lines, log.attempts),
+        (again.map(str::to_owned).into(), vec![1, 2])
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_stop_ends_running_runs_and_starts_none() {
     let (sender, _) = watch::channel(Stop::No);
-    let log = Log { stop_at: Some((0, sender)), ..Log::default() };
+    let log = Log {
+        stop_at: Some((0, sender)),
+        ..Log::default()
+    };
     let bench = bench(&[10, 1000, 2000], 2, log).await;
     bench.result.unwrap();
-    assert_eq!(bench.log.lines, ["start 0", "start 1", "end 0 invalid", "abandon 1"]);
+    assert_eq!(
+        bench.log.lines,
+        ["start 0", "start 1", "end 0 invalid", "abandon 1"]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_result_that_cannot_be_kept_ends_the_sweep() {
-    let bench = bench(&[10, 20, 30], 1, Log { fail_at: Some(1), ..Log::default() }).await;
+    let bench = bench(
+        &[10, 20, 30],
+        1,
+        Log {
+            fail_at: Some(1),
+            ..Log::default()
+        },
+    )
+    .await;
     assert_eq!(bench.result.unwrap_err().to_string(), "the disk is full");
     assert_eq!(bench.log.lines.last().unwrap(), "end 1 invalid");
 }
@@ -403,6 +595,9 @@ fn a_slow_launch_limits_a_wave_unless_its_size_is_given() {
         pacing.count_launch(Duration::from_millis(launch_ms), Duration::from_secs(1), 2);
         pacing.jobs.most.get()
     };
-    assert_eq!([100, 400, 3000].map(|ms| most(Jobs { now: None, ..eight }, ms)), [8, 3, 1]);
+    assert_eq!(
+        [100, 400, 3000].map(|ms| most(Jobs { now: None, ..eight }, ms)),
+        [8, 3, 1]
+    );
     assert_eq!(most(eight, 3000), 8);
 }

@@ -41,7 +41,10 @@ impl Usage {
     }
 
     pub fn count(&mut self, timeout: Timeout, cores: f64) {
-        self.measured.entry(timeout).or_default().push(cores.max(MIN_CORES));
+        self.measured
+            .entry(timeout)
+            .or_default()
+            .push(cores.max(MIN_CORES));
     }
 
     pub fn has_measured(&self, timeout: Timeout) -> bool {
@@ -50,7 +53,11 @@ impl Usage {
 
     /// Estimates the cores of a run. The cost falls with the timeout, so that of the next shorter one is a bound.
     pub fn cores_of(&self, timeout: Timeout) -> Option<f64> {
-        let (_, runs) = self.measured.range(..=timeout).next_back().or(self.measured.first_key_value())?;
+        let (_, runs) = self
+            .measured
+            .range(..=timeout)
+            .next_back()
+            .or(self.measured.first_key_value())?;
         Some(runs.iter().sum::<f64>() / runs.len() as f64)
     }
 
@@ -71,7 +78,10 @@ impl Usage {
 
     /// Lowers the budget to that of one run fewer than a `wave` that was too much.
     pub fn step_back(&mut self, wave: &[Timeout]) {
-        let cores: f64 = wave.iter().filter_map(|timeout| self.cores_of(*timeout)).sum();
+        let cores: f64 = wave
+            .iter()
+            .filter_map(|timeout| self.cores_of(*timeout))
+            .sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
         let share = (wave.len() as f64 - 0.5) / wave.len() as f64;
         self.earlier.push(self.budget);
@@ -101,7 +111,9 @@ mod tests {
     use super::*;
 
     fn timeouts(list: &[u64]) -> Vec<Timeout> {
-        list.iter().map(|&ms| Some(Duration::from_millis(ms))).collect()
+        list.iter()
+            .map(|&ms| Some(Duration::from_millis(ms)))
+            .collect()
     }
 
     #[test]
@@ -112,8 +124,14 @@ mod tests {
         usage.count(timeouts(&[50])[0], 0.6);
         assert_eq!(fitting(&usage, &[300; 8]), 2);
         usage.count(timeouts(&[200])[0], 0.25);
-        assert_eq!([&[10; 8], &[300; 8]].map(|next| fitting(&usage, next)), [2, 6]);
-        assert_eq!(usage.pack(timeouts(&[50, 50, 50, 300, 300]).into_iter()), [0, 1, 3]);
+        assert_eq!(
+            [&[10; 8], &[300; 8]].map(|next| fitting(&usage, next)),
+            [2, 6]
+        );
+        assert_eq!(
+            usage.pack(timeouts(&[50, 50, 50, 300, 300]).into_iter()),
+            [0, 1, 3]
+        );
         usage.step_back(&timeouts(&[300; 6]));
         assert_eq!(fitting(&usage, &[300; 8]), 5);
         for (punctual_waves, size) in [(1, 6), (3, 5)] {

@@ -22,24 +22,39 @@ pub(super) enum Effect {
 
 /// Runs every value of `parameter` with every planned combination of the other parameters, until two results differ.
 /// One combination is not enough: a retry timeout, for example, matters only under loss.
-pub(super) fn effect(spec: &SweepSpec, parameter: &Parameter, options: &Options) -> anyhow::Result<Effect> {
-    let Some(combinations) = combinations(spec, parameter)? else { return Ok(Effect::Unknown) };
+pub(super) fn effect(
+    spec: &SweepSpec,
+    parameter: &Parameter,
+    options: &Options,
+) -> anyhow::Result<Effect> {
+    let Some(combinations) = combinations(spec, parameter)? else {
+        return Ok(Effect::Unknown);
+    };
     for control in combinations {
         let runs = control.runs()?;
-        let [first, between @ .., last] = runs.as_slice() else { continue };
+        let [first, between @ .., last] = runs.as_slice() else {
+            continue;
+        };
         // The extremes are the likeliest to differ, which saves the runs between them.
         let mut results = execute(&control, &[first.clone(), last.clone()], options)?;
         if are_identical(&results) && !between.is_empty() {
             results.extend(execute(&control, between, options)?);
         }
-        if results.iter().any(|record| record.fell_back() || !record.is_result()) {
+        if results
+            .iter()
+            .any(|record| record.fell_back() || !record.is_result())
+        {
             return Ok(Effect::Unknown);
         }
         if !are_identical(&results) {
             results.retain(|record| record.run.identity() == first.identity());
             results.extend(execute(&control, std::slice::from_ref(first), options)?);
             let is_noise = results.iter().all(RunRecord::is_ok) && !are_identical(&results);
-            return Ok(if is_noise { Effect::Unknown } else { Effect::Present });
+            return Ok(if is_noise {
+                Effect::Unknown
+            } else {
+                Effect::Present
+            });
         }
     }
     Ok(Effect::Absent)
@@ -51,7 +66,11 @@ pub(super) fn combinations(
     spec: &SweepSpec,
     parameter: &Parameter,
 ) -> anyhow::Result<Option<Vec<SweepSpec>>> {
-    let mut once = SweepSpec { engine: EngineKind::Simulated, axis: None, ..spec.clone() };
+    let mut once = SweepSpec {
+        engine: EngineKind::Simulated,
+        axis: None,
+        ..spec.clone()
+    };
     once.grid.repetitions = 1;
     if once.run_count() > MAX_CONTROL_RUNS {
         return Ok(None);
@@ -69,7 +88,11 @@ pub(super) fn combinations(
 }
 
 /// Executes `runs` with the seed of `spec`, in a temporary folder.
-fn execute(spec: &SweepSpec, runs: &[RunSpec], options: &Options) -> anyhow::Result<Vec<RunRecord>> {
+fn execute(
+    spec: &SweepSpec,
+    runs: &[RunSpec],
+    options: &Options,
+) -> anyhow::Result<Vec<RunRecord>> {
     let folder = tempfile::tempdir()?;
     let options = Options {
         keep: Keep::None,
@@ -81,11 +104,19 @@ fn execute(spec: &SweepSpec, runs: &[RunSpec], options: &Options) -> anyhow::Res
         ..Options::new(folder.path())?
     };
     let seed = Some(spec.first_run()?.seed_from(spec.seed));
-    let seeded = runs.iter().map(|run| RunSpec { seed, ..run.clone() }).collect();
+    let seeded = runs
+        .iter()
+        .map(|run| RunSpec {
+            seed,
+            ..run.clone()
+        })
+        .collect();
     // This thread is inside the outer sweep's Tokio runtime, and runtimes cannot be nested.
     let sweep = || run_chosen(spec, Some(seeded), &options, &mut ());
     let result = std::thread::scope(|scope| scope.spawn(sweep).join());
-    let records = result.map_err(|_| anyhow!("a control run panicked"))??.records;
+    let records = result
+        .map_err(|_| anyhow!("a control run panicked"))??
+        .records;
     ensure!(records.len() == runs.len(), "the control runs were stopped");
     Ok(records)
 }

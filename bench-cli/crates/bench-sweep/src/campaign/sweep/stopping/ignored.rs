@@ -34,7 +34,13 @@ impl std::error::Error for IgnoredParameter {}
 
 impl fmt::Display for IgnoredParameter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let IgnoredParameter { parameter, values, received, warning, built_with } = self;
+        let IgnoredParameter {
+            parameter,
+            values,
+            received,
+            warning,
+            built_with,
+        } = self;
         let words = parameter.words();
         let values = match values.as_slice() {
             [first, _, .., last] => format!("all {} values from {first} to {last}", values.len()),
@@ -43,7 +49,10 @@ impl fmt::Display for IgnoredParameter {
         if let Some(warning) = warning {
             writeln!(f, "{warning}")?;
         }
-        writeln!(f, "the node ignores the {words}: runs with {values} differ only by chance")?;
+        writeln!(
+            f,
+            "the node ignores the {words}: runs with {values} differ only by chance"
+        )?;
         if let Some(flags) = built_with {
             return write!(
                 f,
@@ -53,32 +62,63 @@ impl fmt::Display for IgnoredParameter {
         writeln!(f, "  the node was started as: {received}")?;
         if *parameter != Parameter::BatchTimeout {
             let name = parameter.name();
-            return write!(f, "  check that it reads {{{name}}} where --node-args or --node-env puts it");
+            return write!(
+                f,
+                "  check that it reads {{{name}}} where --node-args or --node-env puts it"
+            );
         }
-        writeln!(f, "  if it is a constant, give:   --source FOLDER instead of --bin")?;
-        writeln!(f, "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'")?;
+        writeln!(
+            f,
+            "  if it is a constant, give:   --source FOLDER instead of --bin"
+        )?;
+        writeln!(
+            f,
+            "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'"
+        )?;
         writeln!(
             f,
             "    with your flag's name; {{batch_timeout}} gives 50ms, and {{batch_timeout_ms}} gives 50"
         )?;
-        writeln!(f, "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'")?;
-        writeln!(f, "  if it does not batch, add:   --batcher, which shows what batching would give")?;
+        writeln!(
+            f,
+            "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'"
+        )?;
+        writeln!(
+            f,
+            "  if it does not batch, add:   --batcher, which shows what batching would give"
+        )?;
         writeln!(f, "  to measure it as it is, add: --batch-timeout none")?;
-        write!(f, "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, give another --name")
+        write!(
+            f,
+            "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, give another --name"
+        )
     }
 }
 
 impl IgnoredParameter {
     fn new(spec: &SweepSpec, parameter: &Parameter, record: &RunRecord) -> IgnoredParameter {
         let run = &record.run;
-        let variables = run.environment().into_iter().map(|(name, value)| format!("{name}={value}"));
-        let words: Vec<String> = variables.chain([run.node.shown(), run.args_shown()]).collect();
+        let variables = run
+            .environment()
+            .into_iter()
+            .map(|(name, value)| format!("{name}={value}"));
+        let words: Vec<String> = variables
+            .chain([run.node.shown(), run.args_shown()])
+            .collect();
         IgnoredParameter {
             parameter: parameter.clone(),
-            values: spec.grid.values(parameter).iter().map(|one| one.text.clone()).collect(),
+            values: spec
+                .grid
+                .values(parameter)
+                .iter()
+                .map(|one| one.text.clone())
+                .collect(),
             received: words.join(" ").trim_end().to_owned(),
             warning: record.warning().map(str::to_owned),
-            built_with: run.source_flags().filter(|flags| flags.contains("--vary")).map(str::to_owned),
+            built_with: run
+                .source_flags()
+                .filter(|flags| flags.contains("--vary"))
+                .map(str::to_owned),
         }
     }
 }
@@ -101,7 +141,10 @@ impl Suspect {
             Parameter::BatchTimeout => !spec.has_batcher(),
             other => matches!(other, Parameter::User(_)),
         };
-        let suspect = |parameter: &Parameter| Suspect { parameter: parameter.clone(), effect: None };
+        let suspect = |parameter: &Parameter| Suspect {
+            parameter: parameter.clone(),
+            effect: None,
+        };
         varying(spec).filter(of_node).map(suspect).collect()
     }
 
@@ -116,7 +159,9 @@ impl Suspect {
         if self.effect == Some(Effect::Present) || records.len() > MAX_WATCHED_RUNS {
             return Ok(None);
         }
-        let Some(example) = records.iter().find(|record| record.is_ok()) else { return Ok(None) };
+        let Some(example) = records.iter().find(|record| record.is_ok()) else {
+            return Ok(None);
+        };
         let effect = match (Evidence::new(spec, &self.parameter, records), self.effect) {
             (Evidence::None, _) => return Ok(None),
             (Evidence::Different, _) => Effect::Present,
@@ -124,7 +169,9 @@ impl Suspect {
             (Evidence::Similar, None) if !can_simulate(spec, options, example) => Effect::Unknown,
             (Evidence::Similar, None) => {
                 let words = self.parameter.words();
-                observer.on(Event::Noted(&format!("checking that the {words} has an effect")))?;
+                observer.on(Event::Noted(&format!(
+                    "checking that the {words} has an effect"
+                )))?;
                 control_runs::effect(spec, &self.parameter, options).unwrap_or_else(|error| {
                     log::warn!("cannot check the effect of the {words}: {error:#}");
                     Effect::Unknown
@@ -156,8 +203,9 @@ impl Evidence {
     pub fn new(spec: &SweepSpec, parameter: &Parameter, records: &[RunRecord]) -> Evidence {
         let axes: Vec<&Parameter> = varying(spec).collect();
         let of_pair = |a: &RunRecord, b: &RunRecord| {
-            let is_pair =
-                axes.iter().all(|&axis| (axis.of(&a.run) != axis.of(&b.run)) == (axis == parameter));
+            let is_pair = axes
+                .iter()
+                .all(|&axis| (axis.of(&a.run) != axis.of(&b.run)) == (axis == parameter));
             match (a.is_ok(), b.is_ok()) {
                 _ if !is_pair => Evidence::None,
                 (false, false) => Evidence::None,
@@ -167,12 +215,19 @@ impl Evidence {
         };
         let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
         let pairs = (0..results.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
-        pairs.map(|(a, b)| of_pair(results[a], results[b])).max().unwrap_or(Evidence::None)
+        pairs
+            .map(|(a, b)| of_pair(results[a], results[b]))
+            .max()
+            .unwrap_or(Evidence::None)
     }
 }
 
 fn varying(spec: &SweepSpec) -> impl Iterator<Item = &Parameter> {
-    spec.grid.axes.iter().filter(|(_, values)| values.len() > 1).map(|(parameter, _)| parameter)
+    spec.grid
+        .axes
+        .iter()
+        .filter(|(_, values)| values.len() > 1)
+        .map(|(parameter, _)| parameter)
 }
 
 fn can_simulate(spec: &SweepSpec, options: &Options, record: &RunRecord) -> bool {
@@ -195,14 +250,21 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
         values().fold(f64::NEG_INFINITY, f64::max) - values().fold(f64::INFINITY, f64::min)
     };
     let timeouts = span(&|record| timeout.number(&record.run));
-    let is_measured = |value| passed().any(|record| timeout.of(&record.run).as_ref() == Some(value));
+    let is_measured =
+        |value| passed().any(|record| timeout.of(&record.run).as_ref() == Some(value));
     matches!(spec.backend(), Backend::Runner(_))
         && varying(spec).eq([&timeout])
-        && spec.grid.values(&timeout).iter().all(|choice| is_measured(&choice.value))
+        && spec
+            .grid
+            .values(&timeout)
+            .iter()
+            .all(|choice| is_measured(&choice.value))
         && timeouts >= MIN_SPAN_MS.max(2.0 * span(&|record| Metric::Max.of(record)))
         && passed().all(|record| {
             record.settings().workload.has_stable_latencies()
-                && Metric::P50.of(record).is_some_and(|median| timeouts >= median)
+                && Metric::P50
+                    .of(record)
+                    .is_some_and(|median| timeouts >= median)
         })
 }
 
@@ -210,8 +272,10 @@ fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
     // Widen the `NOISE` tolerances by the sampling error, which is inversely proportional to the square root
     // of the number of operations.
     let sampling = 3.0 / (a.settings().rate * a.settings().time_limit.as_secs_f64()).sqrt();
-    NOISE.into_iter().all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
-        Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),
-        None => true,
-    })
+    NOISE
+        .into_iter()
+        .all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
+            Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),
+            None => true,
+        })
 }

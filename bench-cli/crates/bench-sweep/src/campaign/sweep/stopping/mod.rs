@@ -36,7 +36,11 @@ impl fmt::Display for Futility {
         match self {
             Futility::Ignored(ignored) => ignored.fmt(f),
             Futility::FailedAlike { runs, reason } => {
-                write!(f, "the first {} all failed alike: {reason}", count(*runs, "run"))
+                write!(
+                    f,
+                    "the first {} all failed alike: {reason}",
+                    count(*runs, "run")
+                )
             }
         }
     }
@@ -56,8 +60,17 @@ impl<'a> StoppingRule<'a> {
     /// Creates the rule for a sweep of a user's node. It never stops a shard, or a sweep without preflight checks.
     pub fn new(spec: &'a SweepSpec, options: &'a Options) -> StoppingRule<'a> {
         let applies = options.preflight && options.shard.is_none() && spec.node != Node::Bundled;
-        let suspects = if applies { Suspect::all(spec) } else { Vec::new() };
-        StoppingRule { spec, options, suspects, failures: applies.then(Vec::new) }
+        let suspects = if applies {
+            Suspect::all(spec)
+        } else {
+            Vec::new()
+        };
+        StoppingRule {
+            spec,
+            options,
+            suspects,
+            failures: applies.then(Vec::new),
+        }
     }
 
     /// Returns why the sweep should stop, if it should. `records` include those from before it was resumed. The
@@ -85,7 +98,10 @@ impl<'a> StoppingRule<'a> {
         }
         self.failures = Some(failures);
         // Even a crash may depend on a parameter, as a division by a fanout of 0 does.
-        let configurations = records.iter().filter(|record| record.run.repetition == 1).count();
+        let configurations = records
+            .iter()
+            .filter(|record| record.run.repetition == 1)
+            .count();
         let (runs, planned) = (records.len(), self.spec.run_count());
         let covers_all = configurations * self.spec.grid.repetitions as usize >= planned;
         let reason = records.last()?.measured.reason.clone();
@@ -118,16 +134,24 @@ pub struct Watch<'a, O> {
 impl<'a, O: Observer> Watch<'a, O> {
     /// Watches a sweep of a user's node, unless it is a shard or its preflight checks are skipped.
     pub fn new(spec: &'a SweepSpec, options: &'a Options, observer: &'a mut O) -> Watch<'a, O> {
-        Watch { rule: StoppingRule::new(spec, options), observer, records: Vec::new() }
+        Watch {
+            rule: StoppingRule::new(spec, options),
+            observer,
+            records: Vec::new(),
+        }
     }
 }
 
 impl<O: Observer> Observer for Watch<'_, O> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
-        let Event::Completed(_, record) = event else { return self.observer.on(event) };
+        let Event::Completed(_, record) = event else {
+            return self.observer.on(event);
+        };
         self.observer.on(event)?;
         self.records.push(record.clone());
-        self.rule.ignored(&self.records, self.observer)?.map_or(Ok(()), |ignored| Err(ignored.into()))
+        self.rule
+            .ignored(&self.records, self.observer)?
+            .map_or(Ok(()), |ignored| Err(ignored.into()))
     }
 }
 

@@ -9,16 +9,27 @@ use crate::spec::file::SpecFile;
 
 fn spec(parameters: &str) -> SweepSpec {
     let text = format!("[node]\nbin = 'n'\nargs = '{{k}}'\n[parameters]\n{parameters}");
-    toml::from_str::<SpecFile>(&text).unwrap().resolve(EngineKind::Embedded, 1).unwrap()
+    toml::from_str::<SpecFile>(&text)
+        .unwrap()
+        .resolve(EngineKind::Embedded, 1)
+        .unwrap()
 }
 
 /// Returns records of the first runs of `spec`, which differ only in their messages per operation.
 fn records(spec: &SweepSpec, msgs_per_op: &[f64]) -> Vec<RunRecord> {
     let record = |(run, messages): (_, &f64)| {
-        RunRecord { run, ..example(50, 1) }
-            .with(|record| record.measured.figures.as_mut().unwrap().msgs_per_op = Some(*messages))
+        RunRecord {
+            run,
+            ..example(50, 1)
+        }
+        .with(|record| record.measured.figures.as_mut().unwrap().msgs_per_op = Some(*messages))
     };
-    spec.runs().unwrap().into_iter().zip(msgs_per_op).map(record).collect()
+    spec.runs()
+        .unwrap()
+        .into_iter()
+        .zip(msgs_per_op)
+        .map(record)
+        .collect()
 }
 
 fn k() -> Parameter {
@@ -34,14 +45,19 @@ fn any_two_values_with_different_results_show_that_a_parameter_is_read() {
     assert_eq!(evidence(&[5.0, 1.7, 4.2, 5.0]), Evidence::Different);
     // The node count changes the results, and k does so only with five nodes.
     assert_eq!(evidence(&[5.0, 5.0, 5.0, 5.0, 9.0, 9.0]), Evidence::Similar);
-    assert_eq!(evidence(&[5.0, 5.0, 5.0, 5.0, 9.0, 9.0, 2.0]), Evidence::Different);
+    assert_eq!(
+        evidence(&[5.0, 5.0, 5.0, 5.0, 9.0, 9.0, 2.0]),
+        Evidence::Different
+    );
 }
 
 #[test]
 fn a_failure_of_the_node_is_a_different_result_and_one_of_the_runner_is_none() {
     let spec = spec("k = [1, 2]");
-    for (status, expected) in [(Status::Invalid, Evidence::Different), (Status::RunnerFailed, Evidence::None)]
-    {
+    for (status, expected) in [
+        (Status::Invalid, Evidence::Different),
+        (Status::RunnerFailed, Evidence::None),
+    ] {
         let mut records = records(&spec, &[5.0, 5.0]);
         records[1].measured.status = status;
         assert_eq!(Evidence::new(&spec, &k(), &records), expected);
@@ -65,7 +81,10 @@ fn control_runs_cover_every_planned_configuration() {
         let all = control_runs::combinations(spec, &k()).unwrap()?;
         Some(all.iter().map(SweepSpec::run_count).collect::<Vec<_>>())
     };
-    assert_eq!(runs(&spec("k = '0..=3'\nnode_count = [4, 5]\nrate = [1, 2, 3]")), Some(vec![4; 6]));
+    assert_eq!(
+        runs(&spec("k = '0..=3'\nnode_count = [4, 5]\nrate = [1, 2, 3]")),
+        Some(vec![4; 6])
+    );
     assert_eq!(runs(&spec("k = '0..=300'")), None);
 }
 
@@ -76,12 +95,22 @@ fn failures_stop_a_sweep_only_after_every_configuration_has_had_a_run() {
     let records = records(&spec, &[5.0; 18]);
     let stops_after = |resumed: usize, cause: &dyn Fn(usize) -> Option<Cause>| {
         let mut rule = StoppingRule::new(&spec, &options);
-        (resumed + 1..=18).find(|&runs| rule.failed_alike(&records[..runs], cause(runs).as_ref()).is_some())
+        (resumed + 1..=18).find(|&runs| {
+            rule.failed_alike(&records[..runs], cause(runs).as_ref())
+                .is_some()
+        })
     };
     assert_eq!(stops_after(0, &|_| Some(Cause::MissingValues)), Some(6));
-    assert_eq!(stops_after(0, &|run| (run != 6).then_some(Cause::MissingValues)), None);
     assert_eq!(
-        stops_after(0, &|run| Some(if run < 4 { Cause::MissingValues } else { Cause::NoFinalRead })),
+        stops_after(0, &|run| (run != 6).then_some(Cause::MissingValues)),
+        None
+    );
+    assert_eq!(
+        stops_after(0, &|run| Some(if run < 4 {
+            Cause::MissingValues
+        } else {
+            Cause::NoFinalRead
+        })),
         None
     );
     assert_eq!(stops_after(0, &|_| Some(Cause::Runner)), None);

@@ -49,37 +49,53 @@ impl History {
         let name = file_name(&latest);
         let series = match &version {
             _ if !is_named => None,
-            Some(Version { series, number, .. }) if series.is_none() || is_numbered(&name, *number) => {
+            Some(Version { series, number, .. })
+                if series.is_none() || is_numbered(&name, *number) =>
+            {
                 series.clone()
             }
             None if released::is_generated_name(&name) => None,
             _ => Some(name),
         };
         let spec = folder::spec_in(&latest).ok().flatten().or(wanted.cloned());
-        let mut history = History { latest, series, earlier: Vec::new() };
+        let mut history = History {
+            latest,
+            series,
+            earlier: Vec::new(),
+        };
         let siblings = history.siblings();
-        history.earlier =
-            siblings.iter().filter_map(|sibling| history.stored_member(sibling, spec.as_ref())).collect();
+        history.earlier = siblings
+            .iter()
+            .filter_map(|sibling| history.stored_member(sibling, spec.as_ref()))
+            .collect();
         let mut released = Vec::from_iter(
-            siblings.iter().filter_map(|sibling| history.released_member(sibling, spec.as_ref())),
+            siblings
+                .iter()
+                .filter_map(|sibling| history.released_member(sibling, spec.as_ref())),
         );
         history.earlier.append(&mut released);
-        history
-            .earlier
-            .sort_by(|a, b| order(&a.version).cmp(&order(&b.version)).then(a.folder.cmp(&b.folder)));
+        history.earlier.sort_by(|a, b| {
+            order(&a.version)
+                .cmp(&order(&b.version))
+                .then(a.folder.cmp(&b.folder))
+        });
         // The user may name any version, and means those before it.
         if let Some(version) = version.filter(|version| {
             is_numbered(&file_name(&history.latest), version.number) || version.series.is_none()
         }) {
-            history.earlier.retain(|member| order(&member.version) < order(&version));
+            history
+                .earlier
+                .retain(|member| order(&member.version) < order(&version));
         }
         history
     }
 
     fn siblings(&self) -> Vec<PathBuf> {
         let entries = folder::files_in(&Path::new(".").join(self.latest.with_file_name("")));
-        let mut siblings: Vec<PathBuf> =
-            entries.iter().filter_map(|entry| Some(self.latest.with_file_name(entry.file_name()?))).collect();
+        let mut siblings: Vec<PathBuf> = entries
+            .iter()
+            .filter_map(|entry| Some(self.latest.with_file_name(entry.file_name()?)))
+            .collect();
         siblings.retain(|sibling| sibling.file_name() != self.latest.file_name());
         siblings
     }
@@ -92,29 +108,46 @@ impl History {
         let is_moved_aside = version.number.is_some() && self.number_of(sibling) == version.number;
         let is_member = match &self.series {
             _ if is_moved_aside => true,
-            Some(_) => version.series == self.series && !is_numbered(&file_name(sibling), version.number),
-            None => version.series.is_none() && latest.is_some_and(|latest| is_same_program(latest, &spec)),
+            Some(_) => {
+                version.series == self.series && !is_numbered(&file_name(sibling), version.number)
+            }
+            None => {
+                version.series.is_none()
+                    && latest.is_some_and(|latest| is_same_program(latest, &spec))
+            }
         };
-        is_member.then(|| Member { folder: sibling.to_owned(), version, spec, is_moved_aside })
+        is_member.then(|| Member {
+            folder: sibling.to_owned(),
+            version,
+            spec,
+            is_moved_aside,
+        })
     }
 
     /// Returns `sibling` if an earlier release, which stored no `version.toml`, took it for a version of this sweep.
     fn released_member(&self, sibling: &Path, latest: Option<&SweepSpec>) -> Option<Member> {
         let number = self.number_of(sibling);
-        let has_fitting_name =
-            number.is_some() || self.series.is_none() && released::is_generated_name(&file_name(sibling));
+        let has_fitting_name = number.is_some()
+            || self.series.is_none() && released::is_generated_name(&file_name(sibling));
         if !has_fitting_name || Version::read(sibling).is_some() {
             return None;
         }
         let spec = folder::spec_in(sibling).ok()??;
-        let mut later = latest.into_iter().chain(self.earlier.iter().map(|member| &member.spec)).peekable();
+        let mut later = latest
+            .into_iter()
+            .chain(self.earlier.iter().map(|member| &member.spec))
+            .peekable();
         let is_alone = later.peek().is_none();
         let successor = later.find(|later| settings_that_differ(&spec, later).is_empty());
         let is_moved_aside = number.is_some()
             && released::was_moved_from(sibling, &file_name(&self.latest)).unwrap_or_else(|| {
                 successor.is_some_and(|later| later.seed == spec.seed && later.label == spec.label)
             });
-        let version = Version { series: self.series.clone(), number, ..Version::default() };
+        let version = Version {
+            series: self.series.clone(),
+            number,
+            ..Version::default()
+        };
         (is_moved_aside || successor.is_some() || is_alone).then(|| Member {
             folder: sibling.to_owned(),
             version,
@@ -125,7 +158,13 @@ impl History {
 
     /// Returns N if `sibling` is named `LATEST.vN`.
     fn number_of(&self, sibling: &Path) -> Option<u64> {
-        let number = sibling.extension()?.to_str()?.strip_prefix('v')?.parse::<u32>().ok()?.into();
+        let number = sibling
+            .extension()?
+            .to_str()?
+            .strip_prefix('v')?
+            .parse::<u32>()
+            .ok()?
+            .into();
         (self.folder_with(number) == sibling).then_some(number)
     }
 
@@ -137,18 +176,26 @@ impl History {
 
     /// Returns a number above all whose names are taken, by a version or by anything else.
     pub(super) fn next_number(&self) -> u64 {
-        self.siblings().iter().filter_map(|sibling| self.number_of(sibling)).max().map_or(1, |last| last + 1)
+        self.siblings()
+            .iter()
+            .filter_map(|sibling| self.number_of(sibling))
+            .max()
+            .map_or(1, |last| last + 1)
     }
 
     /// Iterates over the versions that may become the latest again, the most recent first.
     pub(super) fn moved_aside(&self) -> impl Iterator<Item = &Member> {
-        self.earlier.iter().rev().filter(|member| member.is_moved_aside)
+        self.earlier
+            .iter()
+            .rev()
+            .filter(|member| member.is_moved_aside)
     }
 
     /// Returns what a version has found out about this very `source`. Returns `None` for new code.
     pub fn findings_on(&self, source: &mut Source) -> Option<SourceTable> {
-        std::iter::once(&self.latest).chain(self.moved_aside().map(|member| &member.folder)).find_map(
-            |sweep| {
+        std::iter::once(&self.latest)
+            .chain(self.moved_aside().map(|member| &member.folder))
+            .find_map(|sweep| {
                 let table = folder::build_in(sweep).source?;
                 source.select(&[], &table.vary).ok()?;
                 // Two committed files do not say what was measured.
@@ -157,8 +204,7 @@ impl History {
                     .flatten()
                     .is_none_or(|origin| origin.is_of(source, sweep))
                     .then_some(table)
-            },
-        )
+            })
     }
 
     /// Lists the folders of all versions that have runs, oldest first. Of those that put the same question to the same
@@ -169,7 +215,10 @@ impl History {
         folders.push(&self.latest);
         let mut distinct = Vec::new();
         for (index, folder) in folders.iter().enumerate() {
-            if !folders[index + 1..].iter().any(|later| repeats(folder, later)) {
+            if !folders[index + 1..]
+                .iter()
+                .any(|later| repeats(folder, later))
+            {
                 distinct.push(folder.to_path_buf());
             }
         }
@@ -187,7 +236,10 @@ fn resolved(directory: &Path) -> PathBuf {
 }
 
 fn file_name(path: &Path) -> String {
-    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    path.file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned()
 }
 
 fn is_numbered(name: &str, number: Option<u64>) -> bool {
@@ -204,20 +256,31 @@ fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
 
 /// Returns whether the sweep in `later` makes that in `earlier` needless in a table of versions.
 fn repeats(earlier: &Path, later: &Path) -> bool {
-    let [Ok(Some(before)), Ok(Some(after))] = [earlier, later].map(folder::spec_in) else { return false };
+    let [Ok(Some(before)), Ok(Some(after))] = [earlier, later].map(folder::spec_in) else {
+        return false;
+    };
     let has_rows = folder::has_rows(later) || !folder::has_rows(earlier);
     has_rows
         && have_same_code(earlier, later)
-        && before.limits.iter().all(|limits| after.limits.contains(limits))
-        && settings_that_differ(&before, &after).iter().all(|name| name == "engine")
+        && before
+            .limits
+            .iter()
+            .all(|limits| after.limits.contains(limits))
+        && settings_that_differ(&before, &after)
+            .iter()
+            .all(|name| name == "engine")
 }
 
 /// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
 pub(super) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
     let other_kind = (stored.has_source() != wanted.has_source()).then(|| "--source".to_owned());
     let [stored, wanted] = [stored, wanted].map(|spec| {
-        let mut spec = SweepSpec { seed: 0, ..spec.clone() };
-        spec.env.retain(|variable| variable.name() != SOURCE_VARIABLE);
+        let mut spec = SweepSpec {
+            seed: 0,
+            ..spec.clone()
+        };
+        spec.env
+            .retain(|variable| variable.name() != SOURCE_VARIABLE);
         spec
     });
     differences(&stored, &wanted, true)
@@ -241,17 +304,36 @@ mod tests {
     fn add(results: &Path, name: &str, seed: u64, version: Option<(&str, Option<u64>)>) {
         let folder = results.join(name);
         fs::create_dir(&folder).unwrap();
-        let spec =
-            SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &[Duration::from_millis(50)]);
-        folder::write_spec(&folder, &SweepSpec { seed, ..spec }, &Build::default(), true, None).unwrap();
+        let spec = SweepSpec::bundled(
+            EngineKind::Simulated,
+            &[StrategyKind::Hub],
+            &[Duration::from_millis(50)],
+        );
+        folder::write_spec(
+            &folder,
+            &SweepSpec { seed, ..spec },
+            &Build::default(),
+            true,
+            None,
+        )
+        .unwrap();
         if let Some((series, number)) = version {
-            Version { series: Some(series.to_owned()), number, ..Version::default() }.write(&folder).unwrap();
+            Version {
+                series: Some(series.to_owned()),
+                number,
+                ..Version::default()
+            }
+            .write(&folder)
+            .unwrap();
         }
     }
 
     fn members(directory: &Path) -> Vec<(String, bool)> {
         let earlier = History::read(directory, true, None).earlier;
-        earlier.iter().map(|member| (file_name(&member.folder), member.is_moved_aside)).collect()
+        earlier
+            .iter()
+            .map(|member| (file_name(&member.folder), member.is_moved_aside))
+            .collect()
     }
 
     #[test]
@@ -265,7 +347,10 @@ mod tests {
         add(results.path(), "a.b.v5", 1, Some(("a.b.v5", None)));
         fs::write(results.path().join("a.b.v11"), "").unwrap();
         let directory = results.path().join("a.b/");
-        assert_eq!(members(&directory), [("a.b.v2".to_owned(), true), ("a.b.v10".to_owned(), true)]);
+        assert_eq!(
+            members(&directory),
+            [("a.b.v2".to_owned(), true), ("a.b.v10".to_owned(), true)]
+        );
         assert_eq!(History::read(&directory, true, None).next_number(), 12);
         assert_eq!(members(&results.path().join("a.b.v10")), []);
     }

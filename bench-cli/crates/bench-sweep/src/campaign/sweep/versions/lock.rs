@@ -20,17 +20,23 @@ impl Lock {
     /// If another command has the lock. A folder that cannot be made is reported when the sweep first writes, and on a file
     /// system without locks, the sweep does without.
     pub fn take(directory: &Path) -> anyhow::Result<Lock> {
-        let missing =
-            directory.ancestors().take_while(|folder| folder.file_name().is_some() && !folder.exists());
+        let missing = directory
+            .ancestors()
+            .take_while(|folder| folder.file_name().is_some() && !folder.exists());
         let created = missing.map(Path::to_owned).collect();
-        let folder = fs::create_dir_all(directory).and_then(|()| File::open(directory)).ok();
+        let folder = fs::create_dir_all(directory)
+            .and_then(|()| File::open(directory))
+            .ok();
         if let Some(Err(TryLockError::WouldBlock)) = folder.as_ref().map(File::try_lock) {
             bail!(
                 "another sweep is writing to {}; wait for it, or give another --out or --name",
                 directory.display()
             );
         }
-        Ok(Lock { _folder: folder, created })
+        Ok(Lock {
+            _folder: folder,
+            created,
+        })
     }
 }
 
@@ -49,7 +55,12 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let directory = place.path().join("results/mine");
         let lock = Lock::take(&directory).unwrap();
-        assert!(Lock::take(&directory).unwrap_err().to_string().starts_with("another sweep is writing"));
+        assert!(
+            Lock::take(&directory)
+                .unwrap_err()
+                .to_string()
+                .starts_with("another sweep is writing")
+        );
         assert!(directory.exists());
         drop(lock);
         assert!(place.path().exists() && !place.path().join("results").exists());

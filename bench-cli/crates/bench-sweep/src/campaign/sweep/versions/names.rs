@@ -11,22 +11,36 @@ pub fn read_named(folders: &[PathBuf]) -> Vec<NamedVersion> {
     let mut all_runs = Vec::new();
     let mut stored = Vec::new();
     for folder in folders {
-        let Ok(runs) = SweepRuns::read_so_far(folder) else { continue };
-        let name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let Ok(runs) = SweepRuns::read_so_far(folder) else {
+            continue;
+        };
+        let name = folder
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
         all_runs.push(runs);
         stored.push((name, Version::read(folder).unwrap_or_default()));
     }
     let named = names(&stored).into_iter().zip(stored).zip(all_runs);
-    named.map(|((name, (folder, _)), runs)| NamedVersion { name, folder, runs }).collect()
+    named
+        .map(|((name, (folder, _)), runs)| NamedVersion { name, folder, runs })
+        .collect()
 }
 
 /// Takes each version with the name of its folder, which tells apart those that nothing else does.
 fn names(versions: &[(String, Version)]) -> Vec<String> {
-    let labels: Vec<Option<String>> = versions.iter().map(|(_, version)| version.label.clone()).collect();
+    let labels: Vec<Option<String>> = versions
+        .iter()
+        .map(|(_, version)| version.label.clone())
+        .collect();
     let mut preferred = Vec::new();
     for (_, version) in versions {
         // A repeated command gives all versions one label.
-        let own_label = version.label.clone().filter(|_| is_unique(&version.label, &labels));
+        let own_label = version
+            .label
+            .clone()
+            .filter(|_| is_unique(&version.label, &labels));
         preferred.push(own_label.or_else(|| commit_name(version)));
     }
     let name = |((folder, _), name): (&(String, Version), &Option<String>)| match name {
@@ -38,7 +52,10 @@ fn names(versions: &[(String, Version)]) -> Vec<String> {
 }
 
 fn commit_name(version: &Version) -> Option<String> {
-    let commit = version.git.as_ref().filter(|commit| !commit.subject.is_empty())?;
+    let commit = version
+        .git
+        .as_ref()
+        .filter(|commit| !commit.subject.is_empty())?;
     Some(if commit.modified {
         format!("edited after “{}”", commit.subject)
     } else {
@@ -74,7 +91,11 @@ mod tests {
                 modified,
                 ..Commit::default()
             });
-            let version = Version { label: label.map(str::to_owned), git, ..Version::default() };
+            let version = Version {
+                label: label.map(str::to_owned),
+                git,
+                ..Version::default()
+            };
             versions.push((format!("v{number}"), version));
         }
         assert_eq!(names(&versions), cases.map(|(.., name)| name));

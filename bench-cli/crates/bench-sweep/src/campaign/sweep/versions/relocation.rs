@@ -33,8 +33,16 @@ pub struct Relocation {
 impl Relocation {
     pub(super) fn new(from: &Path, to: &Path, version: Version, is_report: IsReport) -> Relocation {
         let name = |path: &Path| PathBuf::from(path.file_name().unwrap_or_default());
-        let entries = own_entries(from, is_report).iter().map(|entry| name(entry)).collect();
-        Relocation { from: name(from), to: name(to), entries, version }
+        let entries = own_entries(from, is_report)
+            .iter()
+            .map(|entry| name(entry))
+            .collect();
+        Relocation {
+            from: name(from),
+            to: name(to),
+            entries,
+            version,
+        }
     }
 
     /// Completes the move that a killed command has begun in the `locked` folder, if there is one.
@@ -42,14 +50,21 @@ impl Relocation {
         if !locked.join(JOURNAL_FILE).exists() {
             return Ok(());
         }
-        read_toml::<Relocation>(&locked.join(JOURNAL_FILE))?.map_or(Ok(()), |begun| begun.execute(locked))
+        read_toml::<Relocation>(&locked.join(JOURNAL_FILE))?
+            .map_or(Ok(()), |begun| begun.execute(locked))
     }
 
     pub(super) fn execute(&self, locked: &Path) -> anyhow::Result<()> {
         let [from, to] = self.folders(locked)?;
-        let moved = self.begin(locked, self.entries.len()).and_then(|()| self.version.write(&to));
+        let moved = self
+            .begin(locked, self.entries.len())
+            .and_then(|()| self.version.write(&to));
         moved.with_context(|| {
-            format!("cannot move {} to {}; give another --out or --name", from.display(), to.display())
+            format!(
+                "cannot move {} to {}; give another --out or --name",
+                from.display(),
+                to.display()
+            )
         })?;
         fs::remove_file(locked.join(JOURNAL_FILE))?;
         if from != locked.canonicalize()? {
@@ -65,13 +80,16 @@ impl Relocation {
         fs::create_dir_all(&to)?;
         replace_file(&locked.join(JOURNAL_FILE), &toml::to_string(self)?)?;
         for (index, entry) in self.entries.iter().enumerate().take(count) {
-            if from.join(entry).symlink_metadata().is_err() || to.join(entry).symlink_metadata().is_ok() {
+            if from.join(entry).symlink_metadata().is_err()
+                || to.join(entry).symlink_metadata().is_ok()
+            {
                 continue;
             }
             fs::rename(from.join(entry), to.join(entry)).inspect_err(|_| {
                 // Nothing has moved, as from a folder that is a disk of its own.
                 if index == 0 {
-                    let _ = fs::remove_file(locked.join(JOURNAL_FILE)).and_then(|()| fs::remove_dir(&to));
+                    let _ = fs::remove_file(locked.join(JOURNAL_FILE))
+                        .and_then(|()| fs::remove_dir(&to));
                 }
             })?;
         }
@@ -85,14 +103,19 @@ impl Relocation {
     fn folders(&self, locked: &Path) -> anyhow::Result<[PathBuf; 2]> {
         let locked = locked.canonicalize()?;
         // Only the names count, whatever the journal says.
-        Ok([&self.from, &self.to].map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
+        Ok([&self.from, &self.to]
+            .map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
     }
 }
 
 /// Removes the files of a sweep that has no finished run.
 pub(super) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
     for entry in own_entries(directory, is_report) {
-        let removed = if entry.is_dir() { fs::remove_dir_all(&entry) } else { fs::remove_file(&entry) };
+        let removed = if entry.is_dir() {
+            fs::remove_dir_all(&entry)
+        } else {
+            fs::remove_file(&entry)
+        };
         removed.with_context(|| format!("cannot remove {}", entry.display()))?;
     }
     Ok(())
@@ -102,12 +125,19 @@ pub(super) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<(
 fn own_entries(directory: &Path, is_report: IsReport) -> Vec<PathBuf> {
     let checks = folder::check_folders(directory);
     let mut entries = folder::files_in(directory);
-    entries.retain(|entry| match entry.file_name().unwrap_or_default().to_string_lossy().as_ref() {
-        IGNORE_FILE => fs::read_to_string(entry).is_ok_and(|text| text == folder::ignored()),
-        manifest::FOLDER => directory.join(manifest::FILE).exists(),
-        CONFIRM_FOLDER => entry.join(SPEC_FILE).exists(),
-        VERSION_FILE => Version::read(directory).is_some(),
-        _ => folder::is_named_like_ours(entry) || checks.contains(entry) || is_report(entry),
+    entries.retain(|entry| {
+        match entry
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .as_ref()
+        {
+            IGNORE_FILE => fs::read_to_string(entry).is_ok_and(|text| text == folder::ignored()),
+            manifest::FOLDER => directory.join(manifest::FILE).exists(),
+            CONFIRM_FOLDER => entry.join(SPEC_FILE).exists(),
+            VERSION_FILE => Version::read(directory).is_some(),
+            _ => folder::is_named_like_ours(entry) || checks.contains(entry) || is_report(entry),
+        }
     });
     entries.sort_by_key(|entry| entry.ends_with(SPEC_FILE));
     entries

@@ -53,13 +53,22 @@ impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
     pub fn new(history: &'h History, request: Request<'_>) -> anyhow::Result<Succession<'h>> {
         let latest = &history.latest;
-        let mut succession = Succession { history, aside: None, back: None, discards: false };
-        let Ok(stored) = folder::spec_in(latest) else { return Ok(succession) };
+        let mut succession = Succession {
+            history,
+            aside: None,
+            back: None,
+            discards: false,
+        };
+        let Ok(stored) = folder::spec_in(latest) else {
+            return Ok(succession);
+        };
         if request.works_in(latest) || stored.is_none() && has_runs(latest) {
             return Ok(succession);
         }
         if let Some(stored) = &stored {
-            let Some(reason) = request.reason_to_leave(latest, stored)? else { return Ok(succession) };
+            let Some(reason) = request.reason_to_leave(latest, stored)? else {
+                return Ok(succession);
+            };
             succession.discards = !has_runs(latest);
             if !succession.discards {
                 succession.aside = Some((reason, history.folder_with(history.next_number())));
@@ -86,8 +95,11 @@ impl<'h> Succession<'h> {
         let mut relocations = Vec::new();
         if let Some((_, aside)) = &self.aside {
             let stored = Version::read(latest).unwrap_or_default();
-            let version =
-                Version { series: series.clone(), number: Some(self.history.next_number()), ..stored };
+            let version = Version {
+                series: series.clone(),
+                number: Some(self.history.next_number()),
+                ..stored
+            };
             relocations.push(Relocation::new(latest, aside, version, is_report));
         }
         if let Some(member) = self.back {
@@ -109,11 +121,20 @@ impl<'h> Succession<'h> {
     /// If a command is using one of the sweeps, or the user's files lie among its runs. Nothing has moved then.
     pub fn execute(&self, is_report: IsReport) -> anyhow::Result<()> {
         let latest = &self.history.latest;
-        let _lock = self.back.map(|member| Lock::take(&member.folder)).transpose()?;
+        let _lock = self
+            .back
+            .map(|member| Lock::take(&member.folder))
+            .transpose()?;
         let leaving = (self.aside.is_some() || self.discards).then_some(latest);
-        for sweep in leaving.into_iter().chain(self.back.map(|member| &member.folder)) {
+        for sweep in leaving
+            .into_iter()
+            .chain(self.back.map(|member| &member.folder))
+        {
             folder::ensure_owned_by_sweep(sweep, &[])?;
-            let tables = [sweep.join(CSV_FILE), sweep.join(CONFIRM_FOLDER).join(CSV_FILE)];
+            let tables = [
+                sweep.join(CSV_FILE),
+                sweep.join(CONFIRM_FOLDER).join(CSV_FILE),
+            ];
             ensure!(
                 !tables.iter().any(|table| csv_file::is_being_written(table)),
                 "another sweep is writing to {}; wait for it, or give another --out or --name",
@@ -123,7 +144,9 @@ impl<'h> Succession<'h> {
         if self.discards {
             discard(latest, is_report)?;
         }
-        self.relocations(is_report).iter().try_for_each(|relocation| relocation.execute(latest))?;
+        self.relocations(is_report)
+            .iter()
+            .try_for_each(|relocation| relocation.execute(latest))?;
         // Commands that name no sweep take the one whose rows are newest.
         if let Ok(rows) = File::options().append(true).open(latest.join(CSV_FILE)) {
             let _ = rows.set_modified(SystemTime::now());
@@ -135,25 +158,39 @@ impl<'h> Succession<'h> {
 impl Request<'_> {
     /// Returns whether `directory` holds the node, or the directory of this command.
     fn works_in(&self, directory: &Path) -> bool {
-        let Ok(directory) = directory.canonicalize() else { return false };
-        let program =
-            if let Node::Program(program) = &self.spec.node { Some(program.as_path()) } else { None };
-        program
-            .into_iter()
-            .chain([Path::new(".")])
-            .any(|path| path.canonicalize().is_ok_and(|path| path.starts_with(&directory)))
+        let Ok(directory) = directory.canonicalize() else {
+            return false;
+        };
+        let program = if let Node::Program(program) = &self.spec.node {
+            Some(program.as_path())
+        } else {
+            None
+        };
+        program.into_iter().chain([Path::new(".")]).any(|path| {
+            path.canonicalize()
+                .is_ok_and(|path| path.starts_with(&directory))
+        })
     }
 
-    fn reason_to_leave(&self, directory: &Path, stored: &SweepSpec) -> anyhow::Result<Option<Reason>> {
-        let Some(is_same_node) = self.has_measured(directory, stored)? else { return Ok(None) };
+    fn reason_to_leave(
+        &self,
+        directory: &Path,
+        stored: &SweepSpec,
+    ) -> anyhow::Result<Option<Reason>> {
+        let Some(is_same_node) = self.has_measured(directory, stored)? else {
+            return Ok(None);
+        };
         let mut differing = settings_that_differ(stored, self.spec);
         let stored_challenge = Version::challenge_in(directory);
-        let is_next_challenge =
-            self.challenge.zip(stored_challenge).is_some_and(|(now, before)| now != before);
+        let is_next_challenge = self
+            .challenge
+            .zip(stored_challenge)
+            .is_some_and(|(now, before)| now != before);
         if is_next_challenge && !differing.is_empty() {
             return Ok(Some(Reason::Challenge));
         }
-        let is_renamed = matches!(&stored.node, Node::Program(path) if stored.has_source() && !path.exists());
+        let is_renamed =
+            matches!(&stored.node, Node::Program(path) if stored.has_source() && !path.exists());
         differing.retain(|name| !(is_renamed && name == "node_bin"));
         // Engines differ in the settings that they take, so another engine can bring other settings.
         if differing.iter().any(|name| name == "engine") {
@@ -176,21 +213,33 @@ impl Request<'_> {
 
     /// Returns whether the sweep in `directory` has measured the node as it is now. That is unknown of shards and old
     /// folders.
-    pub fn has_measured(&self, directory: &Path, stored: &SweepSpec) -> anyhow::Result<Option<bool>> {
+    pub fn has_measured(
+        &self,
+        directory: &Path,
+        stored: &SweepSpec,
+    ) -> anyhow::Result<Option<bool>> {
         let origin = Origin::read(directory)?;
         if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
             return Ok((origin.is_none() && stored.node == self.spec.node).then_some(true));
         }
-        let Some(origin) = origin.filter(|origin| origin.is_whole) else { return Ok(None) };
+        let Some(origin) = origin.filter(|origin| origin.is_whole) else {
+            return Ok(None);
+        };
         if let Some(source) = self.options.kept_node.source() {
             return Ok(Some(origin.is_of(source, directory)));
         }
         let node = self.options.node_command(&self.spec.first_run()?)?;
-        Ok(origin.has_same_node(&Origin::of_node(&node.bin, kept_node::script(&node).as_deref())?))
+        Ok(origin.has_same_node(&Origin::of_node(
+            &node.bin,
+            kept_node::script(&node).as_deref(),
+        )?))
     }
 
     fn changed_files(&self, directory: &Path) -> Vec<String> {
-        match (self.options.kept_node.source(), stored_provenance(directory)) {
+        match (
+            self.options.kept_node.source(),
+            stored_provenance(directory),
+        ) {
             (Some(source), Some(stored)) => stored.differences(&source.provenance()),
             (Some(_), None) => Vec::new(),
             (None, _) => vec![self.spec.node.shown()],

@@ -35,8 +35,14 @@ impl Version {
     }
 
     pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
-        let digest = Origin::read(folder).ok().flatten().and_then(|origin| origin.node);
-        let version = Version { digest, ..self.clone() };
+        let digest = Origin::read(folder)
+            .ok()
+            .flatten()
+            .and_then(|origin| origin.node);
+        let version = Version {
+            digest,
+            ..self.clone()
+        };
         if Version::read(folder).as_ref() == Some(&version) {
             return Ok(());
         }
@@ -46,17 +52,28 @@ impl Version {
     /// Stores this as the latest version, in `folder`. What the folder knows of the same code stays, unless this knows
     /// better.
     pub fn store_as_latest(&self, folder: &Path) -> anyhow::Result<()> {
-        let digest = Origin::read(folder).ok().flatten().and_then(|origin| origin.node);
-        let stored = Version::read(folder).filter(|stored| stored.digest == digest).unwrap_or_default();
+        let digest = Origin::read(folder)
+            .ok()
+            .flatten()
+            .and_then(|origin| origin.node);
+        let stored = Version::read(folder)
+            .filter(|stored| stored.digest == digest)
+            .unwrap_or_default();
         let is_latest_already = stored.number.is_none();
         let git = match (stored.git, &self.git) {
             // The first commit that has the code names it, and not one that comes back to it.
-            (Some(first), now) if !first.modified || now.as_ref().is_none_or(|now| now.modified) => {
+            (Some(first), now)
+                if !first.modified || now.as_ref().is_none_or(|now| now.modified) =>
+            {
                 Some(first)
             }
             (_, now) => now.clone(),
         };
-        let latest_since_us = if is_latest_already { stored.latest_since_us } else { None };
+        let latest_since_us = if is_latest_already {
+            stored.latest_since_us
+        } else {
+            None
+        };
         let latest = Version {
             series: self.series.clone(),
             number: None,
@@ -71,8 +88,20 @@ impl Version {
 
     /// Returns the challenge of the sweep in `folder`. Of earlier releases, only the limits tell.
     pub fn challenge_in(folder: &Path) -> Option<String> {
-        let of_limits = || Some(folder::spec_in(folder).ok()??.limits.last()?.goal().challenge?.to_owned());
-        Version::read(folder).and_then(|version| version.challenge).or_else(of_limits)
+        let of_limits = || {
+            Some(
+                folder::spec_in(folder)
+                    .ok()??
+                    .limits
+                    .last()?
+                    .goal()
+                    .challenge?
+                    .to_owned(),
+            )
+        };
+        Version::read(folder)
+            .and_then(|version| version.challenge)
+            .or_else(of_limits)
     }
 }
 
@@ -81,8 +110,15 @@ mod tests {
     use super::*;
 
     fn at(subject: &str, modified: bool) -> Version {
-        let git = Commit { commit: subject.to_owned(), subject: subject.to_owned(), modified };
-        Version { git: Some(git), ..Version::default() }
+        let git = Commit {
+            commit: subject.to_owned(),
+            subject: subject.to_owned(),
+            modified,
+        };
+        Version {
+            git: Some(git),
+            ..Version::default()
+        }
     }
 
     #[test]

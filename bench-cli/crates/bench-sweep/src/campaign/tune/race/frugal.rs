@@ -42,13 +42,17 @@ impl Race {
 
     /// Returns the best candidate that is expected to meet the limits. The source's own values win a tie.
     pub(super) fn incumbent(&self) -> Option<usize> {
-        let own = self.ranked(|index| self.has_headroom(index) && self.is_own(index)).first().copied();
+        let own = self
+            .ranked(|index| self.has_headroom(index) && self.is_own(index))
+            .first()
+            .copied();
         let safe = self.ranked(|index| {
             self.has_headroom(index) && own.is_none_or(|own| !self.wins_by_noise(index, own))
         });
         let best = *safe.first()?;
-        let is_as_good =
-            |&own: &usize| self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best);
+        let is_as_good = |&own: &usize| {
+            self.is_own(own) && self.score(own) * (1.0 - MIN_GAIN) <= self.score(best)
+        };
         Some(safe.into_iter().find(is_as_good).unwrap_or(best))
     }
 
@@ -56,7 +60,10 @@ impl Race {
     fn wins_by_noise(&self, index: usize, own: usize) -> bool {
         let is_shorter = |axis| {
             self.value(axis, index) < self.value(axis, own)
-                && self.lines(axis).iter().any(|line| line.contains(&index) && line.contains(&own))
+                && self
+                    .lines(axis)
+                    .iter()
+                    .any(|line| line.contains(&index) && line.contains(&own))
         };
         self.metric == Metric::MsgsPerOp
             && self.space.timeout_axis().is_some_and(is_shorter)
@@ -80,7 +87,9 @@ impl Race {
 
     /// Returns the lines along which the search may move, each with its axis.
     fn open_lines(&self) -> impl Iterator<Item = (usize, Vec<usize>)> {
-        self.space.numeric().flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
+        self.space
+            .numeric()
+            .flat_map(|axis| self.lines(axis).into_iter().map(move |line| (axis, line)))
     }
 
     /// Returns new configurations that may meet the limits, while no candidate is expected to.
@@ -90,10 +99,16 @@ impl Race {
             for pair in line.windows(2) {
                 // Between too many messages and too high a latency, both limits may be met.
                 let (low, high) = (&self.candidates[pair[0]], &self.candidates[pair[1]]);
-                let is_bracket = low.loads.iter().zip(&high.loads).all(|(a, b)| a.min(*b) < 1.0);
-                let reach =
-                    self.reach(pair[0], pair[1]).filter(|reach| is_bracket && (0.0..1.0).contains(reach));
-                let point = reach.and_then(|reach| self.space.towards(axis, &low.point, &high.point, reach));
+                let is_bracket = low
+                    .loads
+                    .iter()
+                    .zip(&high.loads)
+                    .all(|(a, b)| a.min(*b) < 1.0);
+                let reach = self
+                    .reach(pair[0], pair[1])
+                    .filter(|reach| is_bracket && (0.0..1.0).contains(reach));
+                let point = reach
+                    .and_then(|reach| self.space.towards(axis, &low.point, &high.point, reach));
                 scored.extend(point.map(|point| (self.score(pair[0]), point)));
             }
         }
@@ -109,7 +124,9 @@ impl Race {
     fn improvements(&self, incumbent: usize) -> Vec<Configuration> {
         let (mut scored, mut nearby, mut explored) = (Vec::new(), Vec::new(), Vec::new());
         for (axis, line) in self.open_lines() {
-            let both_ways = line.windows(2).flat_map(|pair| [(pair[0], pair[1]), (pair[1], pair[0])]);
+            let both_ways = line
+                .windows(2)
+                .flat_map(|pair| [(pair[0], pair[1]), (pair[1], pair[0])]);
             scored.extend(both_ways.filter_map(|(from, to)| self.boundary(axis, from, to)));
             if line.len() > 1 && line.contains(&incumbent) {
                 nearby.extend(self.valley(axis, &line, incumbent));
@@ -122,23 +139,35 @@ impl Race {
             return points;
         }
         let own = &self.candidates[incumbent].point;
-        let around = self.space.around(own, self.candidates.iter().map(|one| &one.point));
-        nearby
-            .extend(around.into_iter().filter(|point| explored.iter().all(|&axis| point[axis] == own[axis])));
+        let around = self
+            .space
+            .around(own, self.candidates.iter().map(|one| &one.point));
+        nearby.extend(
+            around
+                .into_iter()
+                .filter(|point| explored.iter().all(|&axis| point[axis] == own[axis])),
+        );
         self.new_points(nearby)
     }
 
     /// Returns where the first rising load reaches its target, as a multiple of the way from `from` to `to`.
     fn reach(&self, from: usize, to: usize) -> Option<f64> {
-        let loads = self.candidates[from].loads.iter().zip(&self.candidates[to].loads);
+        let loads = self.candidates[from]
+            .loads
+            .iter()
+            .zip(&self.candidates[to].loads);
         let rising = loads.filter(|(near, far)| far > near && far.is_finite());
-        rising.map(|(near, far)| (AIMED_LOAD - near) / (far - near)).min_by(f64::total_cmp)
+        rising
+            .map(|(near, far)| (AIMED_LOAD - near) / (far - near))
+            .min_by(f64::total_cmp)
     }
 
     /// Estimates the score at a multiple of the way from `from` to `to`. The harmonic mean is exact if messages are
     /// proportional to 1 / timeout, and optimistic if the metric is linear.
     fn score_at(&self, from: usize, to: usize, fraction: f64) -> f64 {
-        ((1.0 - fraction) / self.score(from) + fraction / self.score(to)).max(0.0).recip()
+        ((1.0 - fraction) / self.score(from) + fraction / self.score(to))
+            .max(0.0)
+            .recip()
     }
 
     /// Estimates how far `axis` can move from the candidate `from`, which is expected to meet the limits, towards
@@ -146,13 +175,20 @@ impl Race {
     fn boundary(&self, axis: usize, from: usize, to: usize) -> Option<(f64, Configuration)> {
         /// A rise from a load below this may be a sudden jump, which interpolation would approach very slowly.
         const FAR: f64 = 0.8;
-        if !self.has_headroom(from) || self.has_headroom(to) || self.gap(axis, from, to).abs() < MIN_GAIN {
+        if !self.has_headroom(from)
+            || self.has_headroom(to)
+            || self.gap(axis, from, to).abs() < MIN_GAIN
+        {
             return None;
         }
         let least = if self.load(from) < FAR { 0.3 } else { 0.0 };
         let fraction = self.reach(from, to).unwrap_or(0.5).clamp(least, 0.95);
-        let point =
-            self.space.towards(axis, &self.candidates[from].point, &self.candidates[to].point, fraction)?;
+        let point = self.space.towards(
+            axis,
+            &self.candidates[from].point,
+            &self.candidates[to].point,
+            fraction,
+        )?;
         Some((self.score_at(from, to, fraction), point))
     }
 
@@ -173,7 +209,12 @@ impl Race {
             .into_iter()
             .filter(|&(a, b)| self.gap(axis, a, b) > MIN_GAP);
         wide.filter_map(|(a, b)| {
-            self.space.towards(axis, &self.candidates[a].point, &self.candidates[b].point, 0.5)
+            self.space.towards(
+                axis,
+                &self.candidates[a].point,
+                &self.candidates[b].point,
+                0.5,
+            )
         })
         .collect()
     }

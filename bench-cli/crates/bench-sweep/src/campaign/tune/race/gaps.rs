@@ -47,12 +47,17 @@ impl Race {
     pub(super) fn min_gap(&self) -> f64 {
         /// The one-sided 95 % quantile of the normal distribution.
         const Z_95: f64 = 1.645;
-        let error = self.noise.map_or(0.0, |noise| noise.relative * (2.0 / f64::from(self.most)).sqrt());
+        let error = self.noise.map_or(0.0, |noise| {
+            noise.relative * (2.0 / f64::from(self.most)).sqrt()
+        });
         MIN_DIFFERENCE.max(Z_95 * error)
     }
 
     pub(super) fn value(&self, axis: usize, index: usize) -> f64 {
-        self.candidates[index].point[axis].value.size().unwrap_or_default()
+        self.candidates[index].point[axis]
+            .value
+            .size()
+            .unwrap_or_default()
     }
 
     /// Returns the distance between two candidates along `axis`, as a fraction of the larger value.
@@ -64,29 +69,45 @@ impl Race {
     /// Groups the candidates that differ only along `axis`, and sorts each group by that axis.
     pub(super) fn lines(&self, axis: usize) -> Vec<Vec<usize>> {
         let same = |a: &Configuration, b: &Configuration| {
-            a.iter().zip(b).enumerate().all(|(at, (a, b))| at == axis || a == b)
+            a.iter()
+                .zip(b)
+                .enumerate()
+                .all(|(at, (a, b))| at == axis || a == b)
         };
         let mut lines: Vec<Vec<usize>> = Vec::new();
         for index in 0..self.candidates.len() {
             let point = &self.candidates[index].point;
-            match lines.iter_mut().find(|line| same(&self.candidates[line[0]].point, point)) {
+            match lines
+                .iter_mut()
+                .find(|line| same(&self.candidates[line[0]].point, point))
+            {
                 Some(line) => line.push(index),
                 None => lines.push(vec![index]),
             }
         }
         let value = |index: &usize| self.value(axis, *index);
-        lines.iter_mut().for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
+        lines
+            .iter_mut()
+            .for_each(|line| line.sort_by(|a, b| value(a).total_cmp(&value(b))));
         lines
     }
 
     /// Scores the gap between two adjacent candidates (lower is better), or returns `None` if it is not worth
     /// bisecting. The score is the best mean that a passing configuration in the gap could have, assuming
     /// that metrics lie between those at the two ends.
-    fn promise(&self, (low, high): (usize, usize), line: &[usize], leader: Option<usize>) -> Option<f64> {
+    fn promise(
+        &self,
+        (low, high): (usize, usize),
+        line: &[usize],
+        leader: Option<usize>,
+    ) -> Option<f64> {
         let Some(leader) = leader else {
             // Nothing meets the limits yet, so search next to the candidate that comes closest.
             let least = |index: usize| self.excess(index);
-            let nearest = line.iter().copied().min_by(|&a, &b| least(a).total_cmp(&least(b)))?;
+            let nearest = line
+                .iter()
+                .copied()
+                .min_by(|&a, &b| least(a).total_cmp(&least(b)))?;
             let excess = least(nearest);
             return ([low, high].contains(&nearest) && excess.is_finite()).then_some(excess);
         };
@@ -101,7 +122,8 @@ impl Race {
         // If both neighbours of the leader are worse, the optimum is in one of the two adjacent gaps.
         let index = line.iter().position(|&index| index == leader)?;
         let is_inside = index > 0 && index + 1 < line.len();
-        let worse = |index: usize| self.score(index) > self.score(leader) * (1.0 + 3.0 * MIN_DIFFERENCE);
+        let worse =
+            |index: usize| self.score(index) > self.score(leader) * (1.0 + 3.0 * MIN_DIFFERENCE);
         let is_local_minimum = is_inside && worse(line[index - 1]) && worse(line[index + 1]);
         (is_local_minimum && [low, high].contains(&leader)).then_some(self.score(leader))
     }
@@ -112,9 +134,15 @@ impl Race {
         let runs = self.evidence(index);
         let ratio = |(metric, limit): (&MetricDef, f64)| {
             let sum: Option<f64> = runs.iter().map(|run| metric.of(run)).sum();
-            sum.filter(|_| !runs.is_empty()).map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)
+            sum.filter(|_| !runs.is_empty())
+                .map_or(f64::INFINITY, |sum| sum / runs.len() as f64 / limit)
         };
-        self.limits.goal().bounds.into_iter().map(ratio).fold(0.0, f64::max)
+        self.limits
+            .goal()
+            .bounds
+            .into_iter()
+            .map(ratio)
+            .fold(0.0, f64::max)
     }
 
     pub(super) fn new_points(&self, points: Vec<Configuration>) -> Vec<Configuration> {

@@ -14,7 +14,12 @@ use crate::spec::SweepSpec;
 fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, usize) {
     let timeouts = [0, 100, 200, 400, 800, 1600].map(Duration::from_millis);
     let sweep = SweepSpec::bundled(EngineKind::Simulated, &StrategyKind::ALL, &timeouts);
-    let mut race = Race::new(Space::new(&sweep, &[]), limits, Metric::MsgsPerOp, Cost::Milliseconds);
+    let mut race = Race::new(
+        Space::new(&sweep, &[]),
+        limits,
+        Metric::MsgsPerOp,
+        Cost::Milliseconds,
+    );
     let mut next = Next::Try(race.space.coarse(100));
     loop {
         let wanted: Vec<(usize, u32)> = match next {
@@ -22,7 +27,12 @@ fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, 
                 let runs = race.records().count();
                 return (race, runs);
             }
-            Next::Try(points) => race.enter(points).unwrap().into_iter().map(|one| (one, 1)).collect(),
+            Next::Try(points) => race
+                .enter(points)
+                .unwrap()
+                .into_iter()
+                .map(|one| (one, 1))
+                .collect(),
             Next::Repeat(wanted) => wanted,
         };
         for (index, most) in wanted {
@@ -32,12 +42,17 @@ fn race(limits: Limits, metrics: fn(StrategyKind, f64) -> (f64, f64)) -> (Race, 
                 let timeout = run.batch_timeout_ms().unwrap() as f64;
                 let (messages, max) = metrics(run.strategy.unwrap(), timeout);
                 let noise = 0.98 + (run.seed.unwrap() % 41) as f64 / 1000.0;
-                RunRecord { run, ..example(100, 1) }.with(|record| {
+                RunRecord {
+                    run,
+                    ..example(100, 1)
+                }
+                .with(|record| {
                     record.metrics_mut().msgs_per_op = Some(messages * noise);
                     record.stable_mut().max = Duration::from_millis((max * noise) as u64);
                 })
             };
-            let records: Vec<RunRecord> = (one.records.len() as u32 + 1..=most).map(measure).collect();
+            let records: Vec<RunRecord> =
+                (one.records.len() as u32 + 1..=most).map(measure).collect();
             race.take(records);
         }
         next = race.next(usize::MAX);
@@ -50,7 +65,10 @@ fn leader(race: &Race) -> (StrategyKind, u64) {
 }
 
 fn below(ms: u64) -> Limits {
-    Limits { max: Some(Duration::from_millis(ms)), ..Limits::default() }
+    Limits {
+        max: Some(Duration::from_millis(ms)),
+        ..Limits::default()
+    }
 }
 
 /// The hub sends fewer messages than the others and is slower.
@@ -84,7 +102,10 @@ fn no_steps_are_finer_than_the_noise() {
     let tried = |noise: f64| {
         let (mut race, _) = race(below(600), hub_and_others);
         race.most = 8;
-        race.noise = Some(RunScatter { relative: noise, degrees_of_freedom: 20.0 });
+        race.noise = Some(RunScatter {
+            relative: noise,
+            degrees_of_freedom: 20.0,
+        });
         race.min_gap()
     };
     assert_eq!(tried(0.001), MIN_DIFFERENCE);
@@ -97,7 +118,10 @@ fn refuted_settings_and_their_neighbours_are_out() {
     let (strategy, timeout) = leader(&race);
     race.refute(race.leader().unwrap(), f64::INFINITY);
     let (other, shorter) = leader(&race);
-    assert!(other != strategy || (shorter as f64) <= 0.96 * timeout as f64, "{shorter} {timeout}");
+    assert!(
+        other != strategy || (shorter as f64) <= 0.96 * timeout as f64,
+        "{shorter} {timeout}"
+    );
 }
 
 #[test]
@@ -106,5 +130,8 @@ fn a_check_that_misses_by_little_takes_little_out() {
     let (_, timeout) = leader(&race);
     race.refute(race.leader().unwrap(), 0.001);
     let (_, shorter) = leader(&race);
-    assert!(shorter < timeout && shorter as f64 > 0.94 * timeout as f64, "{shorter} {timeout}");
+    assert!(
+        shorter < timeout && shorter as f64 > 0.94 * timeout as f64,
+        "{shorter} {timeout}"
+    );
 }

@@ -29,7 +29,11 @@ impl Race {
         // Among many similar candidates, the apparent best is usually just lucky, so confirm it with more
         // runs.
         let late = self.repeats(self.most, self.most);
-        if late.is_empty() { Next::Settled } else { Next::Repeat(late) }
+        if late.is_empty() {
+            Next::Settled
+        } else {
+            Next::Repeat(late)
+        }
     }
 
     /// Chooses the candidates to repeat, and returns the index of each with the total number of runs it
@@ -52,6 +56,9 @@ impl Race {
         }
         let field = open.len().div_ceil(2).max(MIN_REPEATED.min(open.len()));
         let more = |index: usize| (2 * runs(index)).clamp(1, most(index));
-        open[..field].iter().map(|&index| (index, more(index))).collect()
+        open[..field]
+            .iter()
+            .map(|&index| (index, more(index)))
+            .collect()
     }
 }

@@ -28,11 +28,28 @@ fn tune(model: Model, noise: f64, seed: u64) -> (Option<f64>, usize, Race) {
 }
 
 fn race(timeouts: &[u64], own: Option<u64>, seed: u64) -> Race {
-    let timeouts: Vec<Duration> = timeouts.iter().copied().chain(own).map(Duration::from_millis).collect();
-    let sweep =
-        SweepSpec { seed, ..SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &timeouts) };
-    let own = own.map(|ms| ("batch_timeout".to_owned(), Value::Duration(Duration::from_millis(ms))));
-    Race::new(Space::new(&sweep, own.as_slice()), LIMITS, Metric::MsgsPerOp, Cost::Seconds)
+    let timeouts: Vec<Duration> = timeouts
+        .iter()
+        .copied()
+        .chain(own)
+        .map(Duration::from_millis)
+        .collect();
+    let sweep = SweepSpec {
+        seed,
+        ..SweepSpec::bundled(EngineKind::Simulated, &[StrategyKind::Hub], &timeouts)
+    };
+    let own = own.map(|ms| {
+        (
+            "batch_timeout".to_owned(),
+            Value::Duration(Duration::from_millis(ms)),
+        )
+    });
+    Race::new(
+        Space::new(&sweep, own.as_slice()),
+        LIMITS,
+        Metric::MsgsPerOp,
+        Cost::Seconds,
+    )
 }
 
 fn search(
@@ -42,11 +59,18 @@ fn search(
 ) -> (Option<f64>, usize, Race) {
     loop {
         let wanted = match next {
-            Next::Try(points) => race.enter(points).unwrap().into_iter().map(|index| (index, 1)).collect(),
+            Next::Try(points) => race
+                .enter(points)
+                .unwrap()
+                .into_iter()
+                .map(|index| (index, 1))
+                .collect(),
             Next::Repeat(wanted) => wanted,
             Next::Settled => {
                 let runs = race.records().count() + race.checked;
-                let Some(leader) = race.leader() else { return (None, runs, race) };
+                let Some(leader) = race.leader() else {
+                    return (None, runs, race);
+                };
                 let point = &race.candidates[leader].point;
                 let fresh: Vec<_> = (100..)
                     .take(CHECK_RUNS)
@@ -86,12 +110,18 @@ fn assert_few_runs_and_little_regret(seeds: u64) {
         .0;
         let outcome = |seed| {
             let (timeout, runs, _) = tune(go_node, noise, 1000 * seed);
-            (runs as f64, (go_node(timeout.unwrap()).0 / best - 1.0) * 100.0)
+            (
+                runs as f64,
+                (go_node(timeout.unwrap()).0 / best - 1.0) * 100.0,
+            )
         };
         let (runs, regret): (Vec<f64>, Vec<f64>) = (0..seeds).map(outcome).unzip();
         let (runs, regret) = (spread(runs), spread(regret));
         println!("noise {noise}: runs {runs:?}, regret {regret:.1?} %");
-        assert!(runs[3] <= 40.0 && regret[1] < max_median_regret, "{noise}: {runs:?} {regret:?}");
+        assert!(
+            runs[3] <= 40.0 && regret[1] < max_median_regret,
+            "{noise}: {runs:?} {regret:?}"
+        );
     }
 }
 
@@ -110,20 +140,34 @@ fn statistical_one_parameter_takes_at_most_40_runs() {
 fn plainly_worse_configurations_are_not_repeated() {
     let (_, _, race) = tune(go_node, 0.025, 1);
     for one in race.candidates.iter().filter(|one| one.records.len() > 1) {
-        assert!((450..700).contains(&one.records[0].batch_timeout_ms().unwrap()), "{:?}", one.point);
+        assert!(
+            (450..700).contains(&one.records[0].batch_timeout_ms().unwrap()),
+            "{:?}",
+            one.point
+        );
     }
 }
 
 #[test]
 fn a_minimum_between_the_given_values_is_found() {
     let (timeout, runs, _) = tune(|ms| (1.0 + ((ms - 560.0) / 560.0).powi(2), 100.0), 0.02, 1);
-    assert!((450.0..=670.0).contains(&timeout.unwrap()) && runs <= 40, "{timeout:?} {runs}");
+    assert!(
+        (450.0..=670.0).contains(&timeout.unwrap()) && runs <= 40,
+        "{timeout:?} {runs}"
+    );
 }
 
 #[test]
 fn a_step_in_the_latency_is_found() {
-    let (timeout, runs, _) = tune(|ms| (go_node(ms).0, if ms < 700.0 { 300.0 } else { 9000.0 }), 0.02, 1);
-    assert!((620.0..700.0).contains(&timeout.unwrap()) && runs <= 40, "{timeout:?} {runs}");
+    let (timeout, runs, _) = tune(
+        |ms| (go_node(ms).0, if ms < 700.0 { 300.0 } else { 9000.0 }),
+        0.02,
+        1,
+    );
+    assert!(
+        (620.0..700.0).contains(&timeout.unwrap()) && runs <= 40,
+        "{timeout:?} {runs}"
+    );
 }
 
 #[test]
@@ -137,7 +181,11 @@ fn the_best_so_far_is_no_abandoned_candidate() {
     for seed in 0..20 {
         let (_, _, race) = tune(go_node, 0.025, 1000 * seed);
         let best = race.best_so_far().unwrap();
-        assert!(race.has_headroom(best), "{seed}: {:?}", race.candidates[best].point);
+        assert!(
+            race.has_headroom(best),
+            "{seed}: {:?}",
+            race.candidates[best].point
+        );
     }
 }
 
