@@ -47,7 +47,17 @@ POOL_FLAGS ?=
 POOL := $(CARGO) run --locked --quiet $(AS_IN_TESTS) --bin test-pool -- $(if $(ONLY),--only $(ONLY)) $(POOL_FLAGS)
 
 .PHONY: test
-test: ## Run all tests but the slow statistical ones
+test: ## Run the quick tests, or with ONLY the named tests of both tiers
+	$(ONE_BUILD) $(TEST) --no-run
+	@$(ONE_BUILD) $(POOL) $(if $(ONLY),,--tier quick) --doc -- $(TEST)
+
+.PHONY: test-slow
+test-slow: ## Run the slow tests, whose names begin with slow_
+	$(ONE_BUILD) $(TEST) --no-run
+	@$(ONE_BUILD) $(POOL) --tier slow -- $(TEST)
+
+.PHONY: test-all
+test-all: ## Run the quick and the slow tests
 	$(ONE_BUILD) $(TEST) --no-run
 	@$(ONE_BUILD) $(POOL) --doc -- $(TEST)
 
@@ -112,7 +122,7 @@ test-wheel: ## Install the wheel of make dist into a new virtual environment, an
 	bench-cli/dist/test-wheel.sh
 
 .PHONY: statistical
-statistical: ## Run the slow tests: error rates of intervals, compare and tune, and a report of 20,000 runs
+statistical: ## Run the statistical tests: error rates of intervals, compare and tune, and a report of 20,000 runs
 	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-sweep --lib --test it -- --ignored --show-output \
 		statistical sweep::large::
 
@@ -143,7 +153,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= b1f6f35f
+RELEASED ?= c2a63c0a
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)

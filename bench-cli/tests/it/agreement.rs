@@ -160,7 +160,7 @@ fn row(
 }
 
 #[test]
-fn a_lost_value_fails_every_command() {
+fn slow_a_lost_value_fails_every_command() {
     row("loses", "n0 acknowledged", Statuses([1, 1, 1, 1]), false);
 }
 
@@ -175,7 +175,7 @@ fn a_crash_fails_every_command() {
 }
 
 #[test]
-fn a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
+fn slow_a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
     row(
         "race",
         "n0 reported a data race",
@@ -185,7 +185,7 @@ fn a_data_race_fails_all_but_the_commands_that_follow_maelstrom() {
 }
 
 #[test]
-fn a_deadlock_of_one_request_type_fails_soak_and_replays() {
+fn slow_a_deadlock_of_one_request_type_fails_soak_and_replays() {
     row(
         "deadlock",
         "n0 stopped answering broadcast",
@@ -195,7 +195,7 @@ fn a_deadlock_of_one_request_type_fails_soak_and_replays() {
 }
 
 #[test]
-fn a_stray_line_is_named_by_every_command() {
+fn slow_a_stray_line_is_named_by_every_command() {
     row(
         "stray",
         "n0 printed a line to STDOUT which was not well-formed JSON: hello",
@@ -205,7 +205,7 @@ fn a_stray_line_is_named_by_every_command() {
 }
 
 #[test]
-fn a_node_that_refuses_every_read_fails_every_command() {
+fn slow_a_node_that_refuses_every_read_fails_every_command() {
     row(
         "refuses",
         "no read operation succeeded",
@@ -215,7 +215,7 @@ fn a_node_that_refuses_every_read_fails_every_command() {
 }
 
 #[test]
-fn a_survived_panic_is_a_warning_everywhere() {
+fn slow_a_survived_panic_is_a_warning_everywhere() {
     row(
         "panic",
         "n0 reported an error on STDERR: panic: boom",

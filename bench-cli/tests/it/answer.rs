@@ -51,7 +51,7 @@ fn unwrapped(text: &str) -> String {
 
 /// The checker overlooks a loss unless the node with the last read lacks the value.
 #[test]
-fn a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
+fn slow_a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
     if !has(Tool::Go) {
         return;
     }
@@ -71,7 +71,7 @@ fn a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
 }
 
 #[test]
-fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repeats() {
+fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repeats() {
     if !has(Tool::Go) {
         return;
     }
@@ -153,7 +153,7 @@ fn a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_repea
 }
 
 #[test]
-fn no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
+fn slow_no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
     if !has(Tool::Go) {
         return;
     }
@@ -173,7 +173,7 @@ fn no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
 }
 
 #[test]
-fn too_many_hops_lead_to_another_topology_that_passes() {
+fn slow_too_many_hops_lead_to_another_topology_that_passes() {
     if !has(Tool::Go) {
         return;
     }
@@ -232,7 +232,7 @@ fn interrupt_at(place: &Place, sweep: &str, sign: &str) -> (Option<i32>, String)
 }
 
 #[test]
-fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
+fn slow_ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
     if !has(Tool::Go) {
         return;
     }
@@ -262,7 +262,7 @@ fn ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary() {
 }
 
 #[test]
-fn answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
+fn slow_answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
     if !has(Tool::Go) {
         return;
     }

@@ -30,7 +30,7 @@ fn assert_says(said: &str, phrases: &[&str]) {
 }
 
 #[test]
-fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
+fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     if !has(Tool::Go) {
         return;
     }
@@ -146,7 +146,7 @@ fn a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
 }
 
 #[test]
-fn the_line_of_a_forecast_has_three_timeouts() {
+fn slow_the_line_of_a_forecast_has_three_timeouts() {
     if !has(Tool::Go) {
         return;
     }
@@ -168,7 +168,7 @@ fn the_line_of_a_forecast_has_three_timeouts() {
 }
 
 #[test]
-fn any_other_node_without_a_timeout_is_told_where_it_stands() {
+fn slow_any_other_node_without_a_timeout_is_told_where_it_stands() {
     if !has(Tool::Go) {
         return;
     }
@@ -241,7 +241,7 @@ fn any_other_node_without_a_timeout_is_told_where_it_stands() {
 }
 
 #[test]
-fn a_retry_timer_is_varied_like_any_other() {
+fn slow_a_retry_timer_is_varied_like_any_other() {
     let place = Place::new();
     fs::copy(fixture_node("source/retry.py"), place.path("node.py")).unwrap();
     let sweep = format!(
@@ -281,7 +281,7 @@ fn a_retry_timer_is_varied_like_any_other() {
 }
 
 #[test]
-fn what_goes_wrong_behind_the_batcher_is_reported_as_the_nodes() {
+fn slow_what_goes_wrong_behind_the_batcher_is_reported_as_the_nodes() {
     let init = r#"read -r line; id=${line#*\"node_id\":\"}; id=${id%%\"*}; src=${line#*\"src\":\"}; src=${src%%\"*}
         echo "{\"src\":\"$id\",\"dest\":\"$src\",\"body\":{\"type\":\"init_ok\",\"in_reply_to\":1}}"; read -r line"#;
     let flood = r#"exec yes "{\"src\":\"$id\",\"dest\":\"n$((1 - ${id#n}))\",\"body\":{\"text\":\"$(printf %9000s)\"}}""#;

@@ -319,7 +319,7 @@ fn a_configuration_that_newly_fails_is_a_regression() {
 }
 
 #[test]
-fn several_sweeps_are_drawn_for_a_paper_under_other_names() {
+fn slow_several_sweeps_are_drawn_for_a_paper_under_other_names() {
     let place = Place::new();
     assert!(
         ["v1", "v2"]
@@ -403,7 +403,7 @@ fn without_arguments_the_two_latest_sweeps_are_compared() {
 }
 
 #[test]
-fn sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
+fn slow_sweeps_without_pairs_share_every_plot_but_pass_no_gate() {
     let place = Place::new();
     let run = |args: &str| bench(place.0.path(), args);
     for flags in [

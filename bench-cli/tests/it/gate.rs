@@ -166,7 +166,7 @@ fn workflow_steps() -> Vec<String> {
 /// `WORKFLOW_SWEEP` replaces the flags of these small sweeps, for example with those of the manual.
 #[cfg(simulated)]
 #[test]
-fn the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
+fn slow_the_workflow_of_the_manual_passes_a_harmless_commit_and_stops_bad_ones() {
     const SMALL: &str = "--engine simulated --seed 1 --node-count 2 --time-limit 4s --recovery 2s --rate 40 \
         --label my-node --batch-timeout 200,400 --repetitions 3 --jobs 1 --keep none --no-plots";
     if !has(Tool::Go) {

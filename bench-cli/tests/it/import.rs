@@ -168,7 +168,7 @@ fn a_typed_table_is_fitted_and_nothing_else_is_claimed() {
 }
 
 #[test]
-fn a_used_store_gives_the_runs_of_the_challenge_and_a_series_for_each_design() {
+fn slow_a_used_store_gives_the_runs_of_the_challenge_and_a_series_for_each_design() {
     let place = Place::new();
     let large = "--node-count 25 --rate 100 --latency 100 --time-limit 20";
     for (minute, (ms, flags)) in [

@@ -135,7 +135,7 @@ fn test_node_passes_a_correct_node_and_explains_a_faulty_one() {
 
 #[cfg(simulated)]
 #[test]
-fn search_node_gives_the_command_that_fails() {
+fn slow_search_node_gives_the_command_that_fails() {
     if !has(Tool::Python) {
         return;
     }

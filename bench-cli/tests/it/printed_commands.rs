@@ -70,7 +70,7 @@ fn timeouts_in(place: &Place, command: &str, status: i32) -> Vec<u64> {
 }
 
 #[test]
-fn the_commands_of_tune_give_the_node_the_recommended_value() {
+fn slow_the_commands_of_tune_give_the_node_the_recommended_value() {
     for (timeout, flags) in [
         (
             "${1#-batch=}",
@@ -104,7 +104,7 @@ fn the_commands_of_tune_give_the_node_the_recommended_value() {
 }
 
 #[test]
-fn the_commands_of_the_other_subcommands_run_as_printed() {
+fn slow_the_commands_of_the_other_subcommands_run_as_printed() {
     let place = place_with_node("$1");
     let node = "--bin './my node' --node-args '{batch_timeout_ms}'";
     let sweep = format!(

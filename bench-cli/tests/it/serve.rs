@@ -331,7 +331,7 @@ fn an_address_or_folder_that_cannot_be_served_is_named() {
 }
 
 #[test]
-fn the_index_and_a_report_open_in_a_browser_without_console_errors() {
+fn slow_the_index_and_a_report_open_in_a_browser_without_console_errors() {
     let Some(chromium) = chromium() else { return };
     let place = served();
     let server = Server::start(&place.path("all"));

@@ -43,7 +43,7 @@ pub fn python_node() -> Place {
 }
 
 #[test]
-fn the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
+fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     if !has(Tool::Python) {
         return;
     }
@@ -152,7 +152,7 @@ fn the_default_timeouts_include_the_one_in_the_source() {
 }
 
 #[test]
-fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
+fn slow_a_constant_that_cannot_be_varied_is_refused_before_any_run() {
     if !has(Tool::Python) {
         return;
     }
@@ -198,7 +198,7 @@ fn a_constant_that_cannot_be_varied_is_refused_before_any_run() {
 }
 
 #[test]
-fn a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
+fn slow_a_go_node_is_built_with_its_own_paths_in_errors_and_commands() {
     if !has(Tool::Go) {
         return;
     }
@@ -258,7 +258,7 @@ fn cargo_and_a_build_command_work_on_copies() {
 }
 
 #[test]
-fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the_sweep() {
+fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the_sweep() {
     if !has(Tool::Python) {
         return;
     }
@@ -313,7 +313,7 @@ fn a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_ends_the
 }
 
 #[test]
-fn only_a_variable_that_has_an_effect_replaces_the_constant() {
+fn slow_only_a_variable_that_has_an_effect_replaces_the_constant() {
     if !has(Tool::Python) {
         return;
     }

@@ -66,7 +66,7 @@ fn the_description_and_the_output_of_a_sweep_are_not_its_source() {
 }
 
 #[test]
-fn an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check() {
+fn slow_an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check() {
     if !has(Tool::Python) {
         return;
     }

@@ -103,7 +103,7 @@ const C: &str = r#"mkdir lib; echo 'const char *word = "old";' >lib/word.c
     printf '#include <stdio.h>\nextern const char *word;\nint WAIT = 100;\nint main() { fprintf(stderr, "waits %%d %%s\\n", WAIT, word); }\n' >app/main.c"#;
 
 #[test]
-fn make_sees_times_folders_and_links_as_they_are() {
+fn slow_make_sees_times_folders_and_links_as_they_are() {
     if !has(Tool::Make) || !has(Tool::CCompiler) {
         return;
     }
@@ -140,7 +140,7 @@ fn an_edit_that_make_does_not_compile_is_reported() {
 }
 
 #[test]
-fn cargo_builds_a_workspace_or_an_absolute_dependency() {
+fn slow_cargo_builds_a_workspace_or_an_absolute_dependency() {
     let crates = r#"mkdir -p app/src lib/src; echo old >word.txt; echo 'pub const WAIT: u64 = 100;' >wait.rs; ln -s ../../wait.rs lib/src/lib.rs
         echo 'fn main() { eprintln!("waits {} {}", lib::WAIT, include_str!("../../word.txt")) }' >app/src/main.rs
         for name in app lib; do printf '[package]\nname = "%s"\nedition = "2021"\n[dependencies]\n' $name >$name/Cargo.toml; done"#;
@@ -153,7 +153,7 @@ fn cargo_builds_a_workspace_or_an_absolute_dependency() {
 }
 
 #[test]
-fn a_build_command_shares_no_folder_of_cargo_with_the_user() {
+fn slow_a_build_command_shares_no_folder_of_cargo_with_the_user() {
     let layout = r#"cd app; mkdir src .cargo; echo old >word.txt; printf '[package]\nname = "app"\nedition = "2021"\n' >Cargo.toml
         printf 'const WAIT: u64 = 100;\nfn main() { eprintln!("waits {WAIT} {}", include_str!("../word.txt")) }\n' >src/main.rs
         printf '[build]\nbuild-dir = "%s/../builds"\n' $PWD >.cargo/config.toml"#;
@@ -165,7 +165,7 @@ fn a_build_command_shares_no_folder_of_cargo_with_the_user() {
 }
 
 #[test]
-fn go_builds_a_workspace_with_links_and_embedded_files() {
+fn slow_go_builds_a_workspace_with_links_and_embedded_files() {
     if !has(Tool::Go) {
         return;
     }
@@ -176,7 +176,7 @@ fn go_builds_a_workspace_with_links_and_embedded_files() {
 }
 
 #[test]
-fn python_starts_as_its_author_starts_it() {
+fn slow_python_starts_as_its_author_starts_it() {
     if !has(Tool::Python) {
         return;
     }

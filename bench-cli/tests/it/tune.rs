@@ -102,7 +102,7 @@ fn the_latency_limit_sets_the_range_of_batch_timeouts() {
 /// The search bisects the gap between passing and failing batch timeouts, mostly with the best strategy.
 /// Fresh runs then check the result.
 #[test]
-fn the_search_ends_when_no_run_could_improve_the_result() {
+fn slow_the_search_ends_when_no_run_could_improve_the_result() {
     let place = tempfile::tempdir().unwrap();
     let output = common::bench_with_plots(
         place.path(),
@@ -156,7 +156,7 @@ fn the_search_ends_when_no_run_could_improve_the_result() {
 
 /// The resumed search includes every run of a search without a budget.
 #[test]
-fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
+fn slow_a_budget_ends_the_search_and_a_larger_one_resumes_it() {
     let place = tempfile::tempdir().unwrap();
     let within = |args: &str, out: &str| {
         let settings = "--engine simulated --strategy hub --node-count 5 --rate 50 --time-limit 5s --latency 20ms";
@@ -183,7 +183,7 @@ fn a_budget_ends_the_search_and_a_larger_one_resumes_it() {
 
 /// After --force, no run or check of the earlier search remains.
 #[test]
-fn an_earlier_search_is_replaced_only_by_force() {
+fn slow_an_earlier_search_is_replaced_only_by_force() {
     let place = tempfile::tempdir().unwrap();
     let within = |limit: &str, args: &[&str]| {
         let output = tune(
@@ -233,7 +233,7 @@ fn an_earlier_search_is_replaced_only_by_force() {
 }
 
 #[test]
-fn the_runs_of_a_given_sweep_are_reused_once() {
+fn slow_the_runs_of_a_given_sweep_are_reused_once() {
     let place = common::Place::new();
     assert!(
         common::small_sweep(&place, "v1", &["--max-latency", "500ms"])
@@ -457,7 +457,7 @@ fn the_reports_lead_with_the_metrics_of_the_terminal() {
 
 #[test]
 #[cfg(simulated)]
-fn a_node_that_ignores_the_timeout_gets_no_recommendation() {
+fn slow_a_node_that_ignores_the_timeout_gets_no_recommendation() {
     if !common::tool::has(common::tool::Tool::Python) {
         return;
     }
@@ -481,7 +481,7 @@ fn a_node_that_ignores_the_timeout_gets_no_recommendation() {
 }
 
 #[test]
-fn each_combination_of_settings_gets_its_own_answer() {
+fn slow_each_combination_of_settings_gets_its_own_answer() {
     let place = tempfile::tempdir().unwrap();
     let tune = "tune --engine simulated --strategy direct --node-count 3 --time-limit 3s --latency 900,20 --max-latency 500ms \
                 --batch-timeout 50,100 --runs 4 --no-plots --seed 1 --out out -q";

@@ -11,7 +11,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{self, bench_cli, stdout, tune_relay};
 
 #[test]
-fn a_node_is_tuned_over_two_parameters_of_its_own() {
+fn slow_a_node_is_tuned_over_two_parameters_of_its_own() {
     if !has(Tool::Python) {
         return;
     }
@@ -56,7 +56,7 @@ fn a_node_is_tuned_over_two_parameters_of_its_own() {
 }
 
 #[test]
-fn an_interrupted_search_is_resumed_by_the_same_command() {
+fn slow_an_interrupted_search_is_resumed_by_the_same_command() {
     if !has(Tool::Python) {
         return;
     }
@@ -97,7 +97,7 @@ fn an_interrupted_search_is_resumed_by_the_same_command() {
 
 /// Without --param, `tune` searches the batch timeout.
 #[test]
-fn a_batch_timeout_of_any_node_is_tuned() {
+fn slow_a_batch_timeout_of_any_node_is_tuned() {
     if !has(Tool::Python) {
         return;
     }

@@ -147,7 +147,7 @@ proptest! {
     #![proptest_config(crate::props::config(600))]
 
     #[test]
-    fn a_table_is_read_exactly_or_refused_with_its_cause(
+    fn slow_a_table_is_read_exactly_or_refused_with_its_cause(
         layout in layouts(),
         designs in prop::collection::vec(designs(), 1..3),
     ) {

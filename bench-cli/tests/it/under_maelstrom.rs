@@ -132,7 +132,7 @@ fn if_maelstrom_agrees_it_makes_five_runs() {
 }
 
 #[test]
-fn if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs() {
+fn slow_if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs() {
     for (percent, reason) in [
         ("133", "missed a limit"),
         ("BATCH_MS > 1000 ? 100000 : 100", "failed"),
@@ -161,7 +161,7 @@ fn if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs
 }
 
 #[test]
-fn a_node_that_fails_only_under_maelstrom_keeps_no_patch() {
+fn slow_a_node_that_fails_only_under_maelstrom_keeps_no_patch() {
     let place = place_with_node("10000000");
     let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
     let stored = Stored::read(&place);
@@ -194,7 +194,7 @@ fn stop_at_maelstrom(place: &Place) -> String {
 }
 
 #[test]
-fn ctrl_c_keeps_the_simulated_patch_and_the_next_version_is_compared_with_it() {
+fn slow_ctrl_c_keeps_the_simulated_patch_and_the_next_version_is_compared_with_it() {
     let place = place_with_node("100");
     let said = stop_at_maelstrom(&place);
     let stored = Stored::read(&place);
@@ -238,7 +238,7 @@ fn ctrl_c_keeps_the_simulated_patch_and_the_next_version_is_compared_with_it() {
 }
 
 #[test]
-fn listed_timeouts_are_only_measured_by_maelstrom() {
+fn slow_listed_timeouts_are_only_measured_by_maelstrom() {
     let place = place_with_node("100");
     let flags = SWEEP.replace(
         "--answer-only",
@@ -254,7 +254,7 @@ fn listed_timeouts_are_only_measured_by_maelstrom() {
 }
 
 #[test]
-fn a_storm_has_the_same_exit_status_under_each_engine() {
+fn slow_a_storm_has_the_same_exit_status_under_each_engine() {
     if !has(Tool::Go) {
         return;
     }

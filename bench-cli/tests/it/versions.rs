@@ -76,7 +76,7 @@ fn a_version_stores_its_series_its_code_and_its_commit() {
 }
 
 #[test]
-fn the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_answer() {
+fn slow_the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_answer() {
     let place = Place::with_plots();
     git(&place, "init");
     let sweep = "sweep --source . --vary WAIT_MS --engine simulated --node-count 2 --rate 20 --time-limit 2 --recovery 2 \
@@ -294,7 +294,7 @@ fn a_row_that_was_cut_short_still_proves_its_miss() {
 
 /// `sweeps/tallies` and `sweeps/storm` were written by b1f6f35f.
 #[test]
-fn a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
+fn slow_a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
     const FORECAST: &str = "Send each peer one message every";
     let [naive, storm] = ["tallies", "storm"].map(saved);
     assert!(!says(&naive, "plot out -o fit.svg", 0, FORECAST).contains("unfinished"));

@@ -40,7 +40,7 @@ fn status(output: &Output) -> i32 {
 }
 
 #[test]
-fn a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
+fn slow_a_node_with_a_log_survives_kills_and_nodes_without_one_lose_values() {
     if !has(Tool::Python) {
         return;
     }

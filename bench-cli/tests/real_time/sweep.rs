@@ -70,7 +70,7 @@ fn row(folder: &TempDir) -> BTreeMap<String, String> {
 }
 
 #[test]
-fn every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
+fn slow_every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
     if !has(Tool::Python) {
         return;
     }

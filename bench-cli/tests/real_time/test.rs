@@ -119,7 +119,7 @@ const MANNERS: &[(&str, &[&str], i32, &str, &str)] = &[
 ];
 
 #[test]
-fn nodes_end_as_they_do_under_maelstrom() {
+fn slow_nodes_end_as_they_do_under_maelstrom() {
     if !has(Tool::Python) {
         return;
     }
@@ -569,7 +569,7 @@ fn run_hostile(script: &str, seconds: u32) -> (Output, bool) {
 }
 
 #[test]
-fn hostile_output_is_reported_within_bounded_memory() {
+fn slow_hostile_output_is_reported_within_bounded_memory() {
     if !has(Tool::Python) {
         return;
     }

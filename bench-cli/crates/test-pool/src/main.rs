@@ -1,4 +1,4 @@
-//! Runs the tests of this workspace in one pool, slowest first, for `make test` and `make check`.
+//! Runs the tests of this workspace in one pool, for `make test`, `make test-all` and `make check`.
 //!
 //! `cargo test` runs one test binary at a time, and each waits for its slowest test. cargo-nextest does not, but a
 //! newcomer would have to install it first. As under nextest, each test gets a process of its own.
@@ -8,6 +8,7 @@ mod list;
 mod memory;
 mod pool;
 mod summary;
+mod tier;
 mod verdict;
 
 use std::fs;
@@ -20,6 +21,7 @@ use clap::Parser;
 
 use self::environment::Environment;
 use self::list::Suite;
+use self::tier::Tier;
 
 /// Many tests sleep, so each core gets several.
 const TESTS_PER_CORE: usize = 4;
@@ -32,6 +34,9 @@ struct Flags {
     /// Run only the tests whose names contain one of these words
     #[arg(long, value_delimiter = ',')]
     only: Vec<String>,
+    /// Run only the tests of this tier
+    #[arg(long)]
+    tier: Option<Tier>,
     /// Also run the examples in the documentation
     #[arg(long)]
     doc: bool,
@@ -39,7 +44,7 @@ struct Flags {
     #[arg(long)]
     tracer_runner: Option<PathBuf>,
     /// Store which tests were slowest, so that they start first from now on
-    #[arg(long, conflicts_with = "only")]
+    #[arg(long, conflicts_with_all = ["only", "tier"])]
     record: bool,
     /// End a test that has run for this many seconds
     // The slowest tests share their core from the pool's start almost to its end.
@@ -56,6 +61,7 @@ fn main() -> anyhow::Result<ExitCode> {
     if flags.doc {
         suite.add_documentation(&flags.cargo_test);
     }
+
     if !flags.only.is_empty() {
         suite
             .tests
@@ -66,6 +72,15 @@ fn main() -> anyhow::Result<ExitCode> {
         "no test has {} in its name",
         flags.only.join(" or ")
     );
+
+    let selected = suite.tests.len();
+    if let Some(tier) = flags.tier {
+        suite
+            .tests
+            .retain(|test| Tier::from_name(&test.name) == tier);
+    }
+    let in_other_tier = selected - suite.tests.len();
+
     let slowest =
         fs::read_to_string(SLOWEST_FILE).with_context(|| format!("cannot read {SLOWEST_FILE}"))?;
     suite.tests.sort_by_cached_key(|test| {
@@ -92,6 +107,10 @@ fn main() -> anyhow::Result<ExitCode> {
         "{}",
         summary::render(&outcomes, suite.ignored, began.elapsed())
     );
+    if flags.tier == Some(Tier::Quick) {
+        println!("{in_other_tier} slow tests were left for `make test-all`.");
+    }
+
     if flags.record {
         fs::write(SLOWEST_FILE, summary::slowest_names(&outcomes))?;
     }

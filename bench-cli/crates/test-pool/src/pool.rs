@@ -41,21 +41,36 @@ struct Running {
 }
 
 /// Runs `tests` in their order, `width` at a time and each for at most `timeout`, and prints a line for each.
+///
+/// The slowest tests come first. So that there is progress to show meanwhile, one of several slots takes its tests from
+/// the end of the list.
 pub fn run(tests: Vec<Test>, width: usize, timeout: Duration) -> anyhow::Result<Vec<Outcome>> {
     // A terminal sends these only to the pool's own group.
     let mut signals = Signals::new([SIGINT, SIGTERM, SIGHUP])?;
     let total = tests.len();
     let mut waiting = tests.into_iter();
     let mut running = HashMap::new();
+    let mut taken_from_end = None;
     let mut outcomes = Vec::new();
     while outcomes.len() < total {
         if signals.pending().next().is_some() {
             bail!("interrupted during:{}", terminate_all(&running));
         }
+
+        let end_slot_is_free = taken_from_end.is_none_or(|pid| !running.contains_key(&pid));
+        if width > 1
+            && end_slot_is_free
+            && let Some(test) = waiting.next_back()
+        {
+            let (pid, started) = start(test)?;
+            running.insert(pid, started);
+            taken_from_end = Some(pid);
+        }
         for test in waiting.by_ref().take(width - running.len()) {
             let (pid, started) = start(test)?;
             running.insert(pid, started);
         }
+
         kill_overdue(&mut running, timeout);
         match collect_one(&mut running)? {
             Some(outcome) => {

@@ -42,7 +42,7 @@ pub fn render(outcomes: &[Outcome], ignored: usize, elapsed: Duration) -> String
     let seconds = elapsed.as_secs();
     let processor_time: Duration = outcomes.iter().map(|outcome| outcome.processor_time).sum();
     text += &format!(
-        "\nThe tests took {} min {} s, and {} processor seconds. {ignored} slow ones have targets of their own; see make help.\n",
+        "\nThe tests took {} min {} s, and {} processor seconds. {ignored} statistical and timing tests have their own targets; see `make help`.\n",
         seconds / 60,
         seconds % 60,
         processor_time.as_secs()

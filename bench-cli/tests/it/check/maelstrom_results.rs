@@ -79,7 +79,7 @@ fn printed_and_recorded(run: &Path) -> (String, String) {
 const COMPARED: [&str; 3] = ["workload", "stats", "availability"];
 
 #[test]
-fn recorded_results_are_reproduced() {
+fn slow_recorded_results_are_reproduced() {
     let runs = recorded();
     assert!(
         runs.len() >= 20,
@@ -176,7 +176,7 @@ fn in_order(section: &Edn<'_>) -> String {
 /// Key order, line breaks and decimals must match. Lines are compared without their indentation, which
 /// depends on the preceding text.
 #[test]
-fn results_are_formatted_as_maelstrom_formats_them() {
+fn slow_results_are_formatted_as_maelstrom_formats_them() {
     for run in recorded() {
         let (printed, recorded) = printed_and_recorded(&run);
         if recorded.contains("ClassCastException") || is_of_database(&run) {

@@ -109,7 +109,7 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
 }
 
 #[test]
-fn a_flood_on_stderr_fills_neither_memory_nor_disk() {
+fn slow_a_flood_on_stderr_fills_neither_memory_nor_disk() {
     let place = Place::new();
     // The flood follows `init`, whose deadline a busy machine would miss.
     let node = "#!/bin/sh\nread -r line\n\
@@ -175,7 +175,7 @@ pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String 
 }
 
 #[test]
-fn progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
+fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
     // Python creates the pseudo-terminal.
     if !has(Tool::Python) {
         return;
@@ -251,7 +251,7 @@ fn the_default_sweep_prints_at_most_250_words() {
 
 /// A terminal would wrap longer lines inside words. Commands are exempt, so that they can be pasted.
 #[test]
-fn lines_fit_a_terminal_of_80_columns() {
+fn slow_lines_fit_a_terminal_of_80_columns() {
     if !has(Tool::Python) {
         return;
     }

@@ -137,7 +137,7 @@ fn the_overview_names_all_commands_and_describes_the_main_ones() {
 }
 
 #[test]
-fn examples_in_help_are_valid_commands() {
+fn slow_examples_in_help_are_valid_commands() {
     let mut examples = 0;
     let commands = commands();
     assert!(commands.len() >= 16, "{commands:?}");
@@ -238,7 +238,7 @@ fn a_command_line_given_as_bin_gets_advice_that_works() {
 }
 
 #[test]
-fn closing_stdout_early_keeps_the_exit_status() {
+fn slow_closing_stdout_early_keeps_the_exit_status() {
     let place = tempfile::tempdir().unwrap();
     let sweep = [
         "sweep",

@@ -29,13 +29,13 @@ proptest! {
     #![proptest_config(ProptestConfig { max_shrink_iters: 0, ..crate::props::config(4) })]
 
     #[test]
-    fn no_day_loses_a_run_or_misleads(morning in steps::morning(), steps in steps::day()) {
+    fn slow_no_day_loses_a_run_or_misleads(morning in steps::morning(), steps in steps::day()) {
         live(morning, &steps);
     }
 }
 
 #[test]
-fn a_comment_after_ctrl_c_an_undone_bug_and_the_next_challenge() {
+fn slow_a_comment_after_ctrl_c_an_undone_bug_and_the_next_challenge() {
     live(
         Morning::Empty,
         &[
@@ -60,7 +60,7 @@ fn a_comment_after_ctrl_c_an_undone_bug_and_the_next_challenge() {
 }
 
 #[test]
-fn a_patch_and_another_engine_leave_no_old_failure() {
+fn slow_a_patch_and_another_engine_leave_no_old_failure() {
     live(
         Morning::Empty,
         &[
@@ -77,7 +77,7 @@ fn a_patch_and_another_engine_leave_no_old_failure() {
 }
 
 #[test]
-fn ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
+fn slow_ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
     let stop = Step::Stop(SWEEP, 17);
     let with_maelstrom = Step::ChangeEngine(Engine::Maelstrom);
     live(
@@ -95,7 +95,7 @@ fn ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
 }
 
 #[test]
-fn an_undone_edit_brings_back_a_version_of_the_last_release() {
+fn slow_an_undone_edit_brings_back_a_version_of_the_last_release() {
     let mut desk = Desk::new(Morning::OfB1f6f35f);
     for step in [Step::Undo, Step::Undo, Step::Sweep(SWEEP)] {
         desk.take(step);

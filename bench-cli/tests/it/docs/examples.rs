@@ -5,7 +5,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, copy_program, example_node, stdout};
 
 #[test]
-fn the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_environment() {
+fn slow_the_go_node_passes_3b_to_3e_and_takes_its_batch_timeout_from_the_flag_or_the_environment() {
     if !has(Tool::Go) {
         return;
     }

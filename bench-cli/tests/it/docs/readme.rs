@@ -161,7 +161,7 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
 /// Needs simulated time, since only stalls expose the node's race.
 #[cfg(simulated)]
 #[test]
-fn the_walkthrough_leads_from_a_broken_node_to_a_gate() {
+fn slow_the_walkthrough_leads_from_a_broken_node_to_a_gate() {
     if has(Tool::Go) {
         run_examples(
             "bench-cli/docs/walkthrough.md",

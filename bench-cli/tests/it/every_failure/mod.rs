@@ -463,26 +463,26 @@ fn files_in(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-fn sweep_of_a_timer_with_tree4() {
+fn slow_sweep_of_a_timer_with_tree4() {
     Case::new(Command::Sweep, true, true).check_all();
 }
 
 #[test]
-fn sweep_with_both_forecasts() {
+fn slow_sweep_with_both_forecasts() {
     Case::new(Command::Sweep, false, true).check_all();
 }
 
 #[test]
-fn sweep_under_maelstrom() {
+fn slow_sweep_under_maelstrom() {
     Case::of_project(Project::new(true).under_maelstrom(), Command::Sweep, false).check_all();
 }
 
 #[test]
-fn tune() {
+fn slow_tune() {
     Case::new(Command::Tune, true, false).check_all();
 }
 
 #[test]
-fn confirm() {
+fn slow_confirm() {
     Case::new(Command::Confirm, true, false).check_all();
 }

@@ -48,7 +48,7 @@ fn sweep(project: &Project, folder: &Path, mishap: Mishap) -> usize {
 }
 
 #[test]
-fn a_kill_between_any_two_renames_loses_no_sweep() {
+fn slow_a_kill_between_any_two_renames_loses_no_sweep() {
     let mut project = Project::new(true);
     for files_before_kill in 0.. {
         let results = folder_in_memory();

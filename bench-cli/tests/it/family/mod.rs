@@ -110,12 +110,12 @@ fn examine(designs: &[Design], size: fn(Design) -> &'static Size, seed: u64, mis
 }
 
 #[test]
-fn no_shortcut_changes_a_verdict_for_any_pair_of_choices() {
+fn slow_no_shortcut_changes_a_verdict_for_any_pair_of_choices() {
     examine(&sample::with_each_pair(1), small, 1, 0);
 }
 
 #[test]
-fn a_node_without_a_timer_passes_if_it_has_room() {
+fn slow_a_node_without_a_timer_passes_if_it_has_room() {
     let mut designs = Design::all();
     designs.retain(|design| !design.has_timer() && design.bug.is_none());
     examine(&designs, small, 2, 0);

@@ -108,7 +108,7 @@ fn hold_against_oracle(each: usize, seed: u64) {
 }
 
 #[test]
-fn each_node_that_loses_values_in_3c_is_caught_and_no_correct_one() {
+fn slow_each_node_that_loses_values_in_3c_is_caught_and_no_correct_one() {
     hold_against_oracle(4, 1);
 }
 

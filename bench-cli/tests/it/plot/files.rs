@@ -165,7 +165,7 @@ fn plot_reproduces_the_plots_of_the_sweep() {
 }
 
 #[test]
-fn figures_for_a_paper_have_their_width_and_legible_text() {
+fn slow_figures_for_a_paper_have_their_width_and_legible_text() {
     let place = Place::with_plots();
     assert!(
         place

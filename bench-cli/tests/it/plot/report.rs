@@ -35,7 +35,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
 }
 
 #[test]
-fn the_command_in_the_report_repeats_the_sweep() {
+fn slow_the_command_in_the_report_repeats_the_sweep() {
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
@@ -122,7 +122,7 @@ document.body.dataset.seen = JSON.stringify(seen);
 </script></body>"##;
 
 #[test]
-fn the_report_works_in_a_browser_without_console_errors() {
+fn slow_the_report_works_in_a_browser_without_console_errors() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     sweep(place.path(), "tree,hub");
@@ -191,7 +191,7 @@ fn the_report_works_in_a_browser_without_console_errors() {
 }
 
 #[test]
-fn a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
+fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep =

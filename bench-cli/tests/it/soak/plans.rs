@@ -73,7 +73,7 @@ fn a_race_is_shrunk_to_one_stall_between_the_locks_and_its_plan_passes_the_fixed
 }
 
 #[test]
-fn restarts_and_clock_jumps_expose_ids_that_repeat() {
+fn slow_restarts_and_clock_jumps_expose_ids_that_repeat() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let Some(node) = go_node(folder) else { return };
@@ -97,7 +97,7 @@ fn restarts_and_clock_jumps_expose_ids_that_repeat() {
 }
 
 #[test]
-fn a_correct_node_passes_with_its_coverage_and_one_that_refuses_fails_at_once() {
+fn slow_a_correct_node_passes_with_its_coverage_and_one_that_refuses_fails_at_once() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let Some(node) = go_node(folder) else { return };
@@ -171,7 +171,7 @@ fn a_node_that_cannot_be_simulated_is_searched_in_real_time() {
 }
 
 #[test]
-fn a_timeout_of_a_service_that_is_taken_for_a_failure_is_found_without_any_fault() {
+fn slow_a_timeout_of_a_service_that_is_taken_for_a_failure_is_found_without_any_fault() {
     if !has(Tool::Python) {
         return;
     }

@@ -38,7 +38,7 @@ const POWER_OFF: &str = "1s power off n0";
 const UNREACHED: &str = "could not reach unsynced state";
 
 #[test]
-fn what_is_not_synced_is_lost_and_named_but_survives_a_kill() {
+fn slow_what_is_not_synced_is_lost_and_named_but_survives_a_kill() {
     if !has(Tool::Python) {
         return;
     }
@@ -66,7 +66,7 @@ fn what_is_not_synced_is_lost_and_named_but_survives_a_kill() {
 }
 
 #[test]
-fn what_is_synced_survives() {
+fn slow_what_is_synced_survives() {
     if !has(Tool::Python) {
         return;
     }
@@ -109,7 +109,7 @@ fn sqlite_fails_without_syncs() {
 }
 
 #[test]
-fn each_way_of_writing_passes_with_its_sync_and_fails_without() {
+fn slow_each_way_of_writing_passes_with_its_sync_and_fails_without() {
     if !has(Tool::Python) {
         return;
     }
@@ -172,7 +172,7 @@ fn a_power_loss_in_mid_write_waits_for_a_write_that_can_tear() {
 }
 
 #[test]
-fn the_bundled_node_needs_fsync_to_survive_power_loss() {
+fn slow_the_bundled_node_needs_fsync_to_survive_power_loss() {
     let folder = folder_on_disk();
     let flags = "-w broadcast --node-count 1 --nemesis power --rate 20 --runs 24 --shrink-runs 20";
     let (text, status) = soak(&built_node(), flags, folder.path());

@@ -45,7 +45,7 @@ fn replay(folder: &Path, plan: &str, mode: &str) -> (String, i32) {
 }
 
 #[test]
-fn a_stall_follows_its_line_until_that_is_gone() {
+fn slow_a_stall_follows_its_line_until_that_is_gone() {
     if !has(Tool::Go) {
         return;
     }
@@ -110,7 +110,7 @@ fn a_stall_follows_its_line_until_that_is_gone() {
 }
 
 #[test]
-fn only_a_map_without_a_lock_fails() {
+fn slow_only_a_map_without_a_lock_fails() {
     if !has(Tool::Go) {
         return;
     }
@@ -144,7 +144,7 @@ fn only_a_map_without_a_lock_fails() {
 }
 
 #[test]
-fn a_map_is_found_that_escapes_its_lock_or_is_filled_during_the_set_up() {
+fn slow_a_map_is_found_that_escapes_its_lock_or_is_filled_during_the_set_up() {
     if !has(Tool::Go) {
         return;
     }

@@ -62,7 +62,7 @@ pub(super) fn number_of(word: &str, text: &str) -> usize {
 }
 
 #[test]
-fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
+fn slow_an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
     if !has(Tool::Python) {
         return;
     }
@@ -92,7 +92,7 @@ fn an_offset_that_two_nodes_take_is_found_and_the_command_repeats_it() {
 }
 
 #[test]
-fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
+fn slow_a_node_that_stores_after_its_answer_is_killed_between_the_two() {
     if !has(Tool::Python) {
         return;
     }
@@ -140,7 +140,7 @@ fn a_node_that_stores_after_its_answer_is_killed_between_the_two() {
 }
 
 #[test]
-fn shrinking_keeps_to_its_limit() {
+fn slow_shrinking_keeps_to_its_limit() {
     let folder = tempfile::tempdir().unwrap();
     let (node, starts) = (folder.path().join("node"), folder.path().join("starts"));
     // With this batch timeout, the node forwards nothing before a run ends.
@@ -248,7 +248,7 @@ fn invalid_flags_are_refused_with_a_hint() {
 
 /// Maelstrom's checker ignores the failed reads of the lost key, so its verdict is "valid".
 #[test]
-fn a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
+fn slow_a_key_that_a_kill_wipes_out_is_found_though_the_run_is_valid() {
     if !has(Tool::Python) {
         return;
     }

@@ -9,7 +9,7 @@ use crate::common::tool::{Tool, has};
 const STORM: &str = "Do they reply to replies";
 
 #[test]
-fn nodes_that_reply_to_replies_are_stopped_though_the_network_takes_no_time() {
+fn slow_nodes_that_reply_to_replies_are_stopped_though_the_network_takes_no_time() {
     if !has(Tool::Go) {
         return;
     }
@@ -23,7 +23,7 @@ fn nodes_that_reply_to_replies_are_stopped_though_the_network_takes_no_time() {
 
 /// The high latency makes the run end before the burst is delivered, which keeps this test fast.
 #[test]
-fn a_storm_fails_soak_with_its_files_and_its_command() {
+fn slow_a_storm_fails_soak_with_its_files_and_its_command() {
     if !has(Tool::Go) {
         return;
     }

@@ -183,7 +183,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
 
 /// A full disk is not the node's fault, so the run gets no row.
 #[test]
-fn runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
+fn slow_runs_that_a_full_disk_broke_are_executed_when_there_is_space_again() {
     if !has(Tool::Mount) {
         return;
     }

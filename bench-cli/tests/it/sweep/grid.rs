@@ -25,7 +25,7 @@ fn done(folder: &Path, args: &str) -> String {
 }
 
 #[test]
-fn a_grid_is_named_resumed_and_repeated() {
+fn slow_a_grid_is_named_resumed_and_repeated() {
     let place = tempfile::tempdir().unwrap();
     let place = place.path();
     assert!(
@@ -177,7 +177,7 @@ fn a_preset_sets_the_settings_and_limits_of_a_challenge_and_flags_override_it() 
 }
 
 #[test]
-fn each_combination_of_settings_gets_a_recommendation() {
+fn slow_each_combination_of_settings_gets_a_recommendation() {
     let place = tempfile::tempdir().unwrap();
     done(
         place.path(),

@@ -16,7 +16,7 @@ fn sweep(place: &Place, flags: &str) -> Output {
 }
 
 #[test]
-fn a_node_that_ignores_the_timeout_stops_the_sweep() {
+fn slow_a_node_that_ignores_the_timeout_stops_the_sweep() {
     if !has(Tool::Python) {
         return;
     }
@@ -39,7 +39,7 @@ fn a_node_that_ignores_the_timeout_stops_the_sweep() {
 }
 
 #[test]
-fn a_small_effect_is_no_reason_to_stop() {
+fn slow_a_small_effect_is_no_reason_to_stop() {
     if !has(Tool::Python) {
         return;
     }
@@ -102,7 +102,7 @@ fn a_node_that_wants_a_unit_gets_the_right_placeholder() {
 
 #[test]
 #[cfg(simulated)]
-fn a_parameter_that_matters_in_one_configuration_is_read() {
+fn slow_a_parameter_that_matters_in_one_configuration_is_read() {
     let place = Place::new();
     let node = crate::common::built_node();
     let timeout = r#"[ "$*" = "3 2 2" ] && t=400 || t=50"#;

@@ -26,7 +26,7 @@ fn gossip(place: &Place, args: &[&str]) -> Command {
 }
 
 #[test]
-fn a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
+fn slow_a_node_without_a_batch_timeout_is_swept_by_its_own_parameters() {
     let place = Place::new();
     let sweep = |fanout: &str, period: &str| {
         // The runs are too short to show that each parameter has an effect.
@@ -316,7 +316,7 @@ fn durations_in_a_list_with_words_are_treated_as_words_with_a_note() {
 }
 
 #[test]
-fn values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
+fn slow_values_that_look_alike_in_file_names_keep_their_own_logs_and_plots() {
     if !has(Tool::Python) {
         return;
     }

@@ -235,7 +235,7 @@ fn other_files_than_results_are_refused() {
 }
 
 #[test]
-fn a_file_of_fifty_megabytes_is_read() {
+fn slow_a_file_of_fifty_megabytes_is_read() {
     let path = recorded()
         .into_iter()
         .find(|run| run.0 == "article-T200")

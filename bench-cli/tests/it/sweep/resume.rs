@@ -125,7 +125,7 @@ fn a_stopped_sweep_is_resumed() {
 }
 
 #[test]
-fn a_sweep_is_not_resumed_with_another_build_of_the_node() {
+fn slow_a_sweep_is_not_resumed_with_another_build_of_the_node() {
     let place = Place::with_plots();
     let node = place.path("node");
     common::copy_program(cat().as_ref(), &node);
@@ -357,7 +357,7 @@ fn a_refused_resume_leaves_the_folder_as_it_was() {
 }
 
 #[test]
-fn a_suggested_sweep_extends_the_folder_that_is_there() {
+fn slow_a_suggested_sweep_extends_the_folder_that_is_there() {
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --strategy hub,direct --node-count 5 --time-limit 5s --latency 20ms \
                  --batch-timeouts 100,400 --repetitions 3 --seed 1 --max-latency 300ms --out out -q";

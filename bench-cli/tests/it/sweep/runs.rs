@@ -227,7 +227,7 @@ fn a_plot_without_data_is_left_out_and_the_others_are_drawn() {
 }
 
 #[test]
-fn outdated_plots_and_summaries_are_removed_or_rewritten() {
+fn slow_outdated_plots_and_summaries_are_removed_or_rewritten() {
     let place = Place::with_plots();
     let sweep = |args: &str| {
         let args = format!(
@@ -497,7 +497,7 @@ fn files_that_no_sweep_wrote_are_never_replaced() {
 }
 
 #[test]
-fn a_label_names_the_series_everywhere() {
+fn slow_a_label_names_the_series_everywhere() {
     let place = Place::with_plots();
     let args = [
         "--batch-timeouts",

@@ -532,7 +532,7 @@ fn force_removes_only_what_a_sweep_wrote() {
 
 #[test]
 #[cfg(simulated)]
-fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed() {
+fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed() {
     use crate::common::tool::{Tool, has};
     use crate::source::says;
     if !has(Tool::Go) {
@@ -568,7 +568,7 @@ fn a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed
 /// `sweeps/answer` was written by 4610efb3.
 #[cfg(simulated)]
 #[test]
-fn a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
+fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     use crate::source::says;
     const ANSWER: &str = "use 1650 ms: 0.04 msgs/op, instead of 1.09 at your 120";
     let place = sweep_of("answer");
@@ -631,7 +631,7 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
 /// `sweeps/probes` was written by f8b020d3, which starred a value that loses values with partitions.
 #[cfg(simulated)]
 #[test]
-fn a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
+fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
     use crate::source::says;
     let place = sweep_of("probes");
     let shown = says(&place, "plot out -o fit.svg", 0, "n0 last sent");

@@ -50,7 +50,7 @@ fn without_the_second() -> TempDir {
 }
 
 #[test]
-fn shards_merge_to_the_rows_of_the_whole_sweep() {
+fn slow_shards_merge_to_the_rows_of_the_whole_sweep() {
     let place = tempfile::tempdir().unwrap();
     let folder = place.path();
     assert!(
@@ -194,7 +194,7 @@ fn merged_runs_have_their_label() {
 }
 
 #[test]
-fn a_missing_shard_is_named_with_the_command_that_runs_it() {
+fn slow_a_missing_shard_is_named_with_the_command_that_runs_it() {
     let place = without_the_second();
     let output = bench(place.path(), "merge out");
     let said = stdout(&output);

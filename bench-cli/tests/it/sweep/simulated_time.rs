@@ -6,7 +6,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, bench_cli, built_node, fixture_node, stderr, stdout, timeless};
 
 #[test]
-fn a_simulated_sweep_of_any_node_repeats_with_its_seed() {
+fn slow_a_simulated_sweep_of_any_node_repeats_with_its_seed() {
     if !has(Tool::Python) {
         return;
     }

@@ -64,7 +64,7 @@ fn a_node_that_uses_the_flags_of_its_stdin_runs_without_that_shortcut() {
 }
 
 #[test]
-fn shortcuts_that_crash_a_node_stay_off() {
+fn slow_shortcuts_that_crash_a_node_stay_off() {
     let Some(place) = place() else { return };
     let said = passes(&place, &format!("{ECHO} --test-count 2"), "notices");
     assert!(
@@ -117,7 +117,7 @@ fn each_attempt_has_an_empty_working_directory_whose_files_are_kept() {
 }
 
 #[test]
-fn a_failure_names_the_file_of_an_earlier_run() {
+fn slow_a_failure_names_the_file_of_an_earlier_run() {
     let Some(place) = place() else { return };
     let (line, file) = (
         format!("{IDS} --node-count 1 --test-count 2"),

@@ -60,7 +60,7 @@ fn run<const N: usize>(manner: &str, commands: [&str; N]) -> [(Option<i32>, Stri
 }
 
 #[test]
-fn each_command_names_each_breach() {
+fn slow_each_command_names_each_breach() {
     if !has(Tool::Python) {
         return;
     }

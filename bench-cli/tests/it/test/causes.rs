@@ -33,7 +33,7 @@ fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
 }
 
 #[test]
-fn a_broken_node_gets_its_cause_in_the_verdict() {
+fn slow_a_broken_node_gets_its_cause_in_the_verdict() {
     if !has(Tool::Python) {
         return;
     }
@@ -117,7 +117,7 @@ fn a_broken_node_gets_its_cause_in_the_verdict() {
 }
 
 #[test]
-fn an_odd_but_correct_node_gets_none() {
+fn slow_an_odd_but_correct_node_gets_none() {
     if !has(Tool::Python) {
         return;
     }

@@ -26,7 +26,7 @@ to() {{ exec yes "{{\"src\":\"n1\",\"dest\":\"$1\",\"body\":{{\"type\":\"read\",
 }
 
 #[test]
-fn a_flood_ends_the_run_with_the_name_of_its_node() {
+fn slow_a_flood_ends_the_run_with_the_name_of_its_node() {
     for (flood, flags, said) in [
         ("to n1", "", "n1 floods its STDOUT"),
         ("to n0", "--real-time", "n1 floods its STDOUT"),

@@ -73,7 +73,7 @@ fn stored_runs(place: &Place) -> usize {
 }
 
 #[test]
-fn a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
+fn slow_a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
     let Some(place) = place_with_node(COMPUTES_AND_FAILS) else {
         return;
     };
@@ -185,7 +185,7 @@ fn soak_repeats_in_real_time_the_very_run_in_which_a_polling_node_crashed() {
 }
 
 #[test]
-fn nodes_that_share_a_locked_file_stay_simulated_and_repeat() {
+fn slow_nodes_that_share_a_locked_file_stay_simulated_and_repeat() {
     let Some(place) = has(Tool::Python).then(Place::new) else {
         return;
     };
@@ -240,7 +240,7 @@ fn a_signal_prevents_the_fallback() {
 }
 
 #[test]
-fn doctor_and_auto_predict_a_fallback_at_the_first_operation() {
+fn slow_doctor_and_auto_predict_a_fallback_at_the_first_operation() {
     let Some(place) = place_with_node("compute()") else {
         return;
     };

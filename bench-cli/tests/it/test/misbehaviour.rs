@@ -116,7 +116,7 @@ fn class_of(directory: &Path) -> String {
 }
 
 #[test]
-fn recorded_misbehaviour_is_repeated() {
+fn slow_recorded_misbehaviour_is_repeated() {
     if !has(Tool::Python) {
         return;
     }

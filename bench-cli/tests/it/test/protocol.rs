@@ -105,7 +105,7 @@ for line in sys.stdin:
 "#;
 
 #[test]
-fn malformed_output_is_explained_with_the_fix() {
+fn slow_malformed_output_is_explained_with_the_fix() {
     if !has(Tool::Python) {
         return;
     }

@@ -27,7 +27,7 @@ fn history(folder: &Path) -> String {
 
 /// The bundled node uses the clock to drop requests whose clients have timed out during a pause.
 #[test]
-fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
+fn slow_a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "-w broadcast --node-count 5 --rate 100 --latency 100 --time-limit 20 --nemesis pause --nemesis-interval 7 \
                  --seed 3 -- node --strategy hub --batch-timeout 200ms";
@@ -41,7 +41,7 @@ fn a_paused_node_resumes_with_its_queued_messages_and_an_advanced_clock() {
 
 /// The histories must be identical, with threads, timers, services, random numbers and all faults.
 #[test]
-fn a_seed_repeats_a_run() {
+fn slow_a_seed_repeats_a_run() {
     if !has(Tool::Python) {
         return;
     }
@@ -88,7 +88,7 @@ fn a_seed_repeats_a_run() {
 
 /// Nodes that write to one file run one at a time, and never ahead of the clock.
 #[test]
-fn running_ahead_does_not_change_a_run() {
+fn slow_running_ahead_does_not_change_a_run() {
     if !has(Tool::Go) {
         return;
     }
@@ -137,7 +137,7 @@ fn running_ahead_does_not_change_a_run() {
 }
 
 #[test]
-fn a_crash_right_after_the_last_reply_is_reported() {
+fn slow_a_crash_right_after_the_last_reply_is_reported() {
     if !has(Tool::Python) {
         return;
     }
@@ -189,7 +189,7 @@ fn a_duplicate_right_after_its_original_arrives() {
 }
 
 #[test]
-fn a_failed_test_prints_the_command_that_repeats_it() {
+fn slow_a_failed_test_prints_the_command_that_repeats_it() {
     if !has(Tool::Python) {
         return;
     }
@@ -295,7 +295,7 @@ fn nodes_find_the_python_that_pyenv_would_run() {
 }
 
 #[test]
-fn a_hundred_runs_leave_no_process_behind() {
+fn slow_a_hundred_runs_leave_no_process_behind() {
     let folder = tempfile::tempdir().expect("a folder");
     let bin = folder.path().join("left-behind.sh");
     // A wrapper without exec: the node is a grandchild.
@@ -317,7 +317,7 @@ fn a_hundred_runs_leave_no_process_behind() {
 }
 
 #[test]
-fn every_run_of_a_challenge_must_meet_its_limits() {
+fn slow_every_run_of_a_challenge_must_meet_its_limits() {
     let folder = tempfile::tempdir().expect("a folder");
     let flags = "--challenge 3d --time-limit 2 --seed 4 --test-count 2";
     let slow = "-- node --strategy hub --batch-timeout 1500ms";

@@ -81,7 +81,7 @@ fn a_plan_keeps_its_date_and_a_printed_command_repeats_it() {
 }
 
 #[test]
-fn a_sweep_keeps_its_date_when_it_is_repeated_or_resumed() {
+fn slow_a_sweep_keeps_its_date_when_it_is_repeated_or_resumed() {
     if !has(Tool::Python) {
         return;
     }

@@ -41,7 +41,7 @@ fn run(mut command: Command) -> (bool, String) {
 }
 
 #[test]
-fn a_node_that_forwards_every_copy_is_told_so() {
+fn slow_a_node_that_forwards_every_copy_is_told_so() {
     if !has(Tool::Python) {
         return;
     }
@@ -69,7 +69,7 @@ fn a_node_that_forwards_every_copy_is_told_so() {
 
 /// A batcher releases their repeats in bursts. The unit tests of `runner::forwarding` have the nodes without one.
 #[test]
-fn correct_nodes_that_repeat_messages_are_no_storm() {
+fn slow_correct_nodes_that_repeat_messages_are_no_storm() {
     if !has(Tool::Python) {
         return;
     }
@@ -84,7 +84,7 @@ fn correct_nodes_that_repeat_messages_are_no_storm() {
 }
 
 #[test]
-fn only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
+fn slow_only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
     if !has(Tool::Python) {
         return;
     }

@@ -47,7 +47,7 @@ fn run(place: &Place, line: &str) -> Output {
 }
 
 #[test]
-fn every_view_leads_with_the_missed_limits() {
+fn slow_every_view_leads_with_the_missed_limits() {
     let place = with_bundled_node();
     let test = |flags: &str| {
         let common =
@@ -155,7 +155,7 @@ fn a_built_node_gets_its_batch_timeout_and_fails_on_a_limit() {
 }
 
 #[test]
-fn json_xml_and_results_are_valid_whatever_a_node_writes() {
+fn slow_json_xml_and_results_are_valid_whatever_a_node_writes() {
     let Some(place) = with_python_node() else {
         return;
     };

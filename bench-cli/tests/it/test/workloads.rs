@@ -129,7 +129,7 @@ fn start((workload, node, fault, flags, ..): Case) -> (Child, TempDir) {
 }
 
 #[test]
-fn each_workload_has_maelstroms_verdict_and_files() {
+fn slow_each_workload_has_maelstroms_verdict_and_files() {
     if !has(Tool::Python) {
         return;
     }

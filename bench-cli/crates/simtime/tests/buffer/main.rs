@@ -172,7 +172,7 @@ fn messages_and_timers_need_few_stops() {
 }
 
 #[test]
-fn every_other_call_ends_the_buffering_without_a_trace() {
+fn slow_every_other_call_ends_the_buffering_without_a_trace() {
     if !has("go") {
         return;
     }

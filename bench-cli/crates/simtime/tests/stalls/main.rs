@@ -296,7 +296,7 @@ fn a_stall_at_an_atomic_instruction_shows_a_race_in_stripped_rust() {
 }
 
 #[test]
-fn a_stall_at_the_unlock_function_shows_a_race_in_python_behind_a_script() {
+fn slow_a_stall_at_the_unlock_function_shows_a_race_in_python_behind_a_script() {
     if !has("python3") {
         return;
     }
