@@ -22,10 +22,10 @@
 //! | `simtime` | runs an unmodified program under a simulated clock; the only unsafe code |
 //! | [`bench_harness`] | a run as Maelstrom conducts it: network, clients, nemesis, checkers; no I/O, no clock |
 //! | [`bench_runner`] | one run of real programs: processes, the event loop, stored runs, judgements, explanations |
-//! | [`bench_source`] | a user's folder becomes a program for each value, and a patch |
-//! | [`bench_test`] | one node, tested: the loops of `test` and `soak` |
+//! | [`bench_source`] | builds a user's node for each value of its constants, and computes the edits for a patch |
+//! | [`bench_test`] | tests one node: the loops of `test` and `soak` |
 //! | `bench_in_process` | a cluster of the bundled node, simulated without processes |
-//! | [`bench_sweep`] | many runs, measured: specs, backends, records, statistics, tuning, shards |
+//! | [`bench_sweep`] | measures many runs: specs, backends, records, statistics, tuning, shards |
 //! | [`bench_report`] | plots and reports of sweeps |
 //! | this crate | the command line ([`cli`]), and the library |
 //!
@@ -42,8 +42,9 @@
 //! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
 //! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
 //! - A *design* is a way to broadcast: a node's code apart from its timeout, or that code behind the batcher.
-//! - A *version* is the sweep of one state of a node's code. An edit starts the next, and the last one is kept.
-//! - A *short run* has a few seconds of operations. It chooses what to measure, and is never a row or a pass.
+//! - A *version* is the sweep of one state of a node's code. An edit starts a new version, and the previous one is kept.
+//! - A *short run* has a few seconds of operations. It guides what to measure, but is never recorded as a row
+//!   or counted as a pass.
 //! - A *wave* is the runs that the planner chooses together, since none depends on another's result.
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]

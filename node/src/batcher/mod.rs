@@ -26,7 +26,7 @@ use self::format::Envelope;
 const MAX_HELD_BYTES: usize = 1 << 20;
 /// A longer line of the node is passed on in pieces, and not batched.
 const MAX_LINE_BYTES: usize = 1 << 20;
-/// The `id` of the first unpacked message. It is above Maelstrom's own, and fits 32 bits with a sign.
+/// The `id` of the first unpacked message. It is above Maelstrom's own, and fits a signed 32-bit integer.
 const FIRST_ID: u64 = 1 << 30;
 
 /// The sender and the receiver, as indices into the names from `init`.
@@ -83,7 +83,7 @@ impl Batcher {
         }
     }
 
-    /// Takes bytes from the network. They need not end with a line.
+    /// Takes bytes from the network. They may end in the middle of a line.
     pub fn handle_input(&mut self, bytes: &[u8]) {
         for piece in pieces(bytes) {
             self.unfinished_input.extend_from_slice(piece);
@@ -100,18 +100,20 @@ impl Batcher {
             self.names = format::names_in_init(&line).unwrap_or_default();
             self.indices = self.names.iter().cloned().zip(0..).collect();
         }
+
         if self.unpack(&line).is_none() {
             self.to_node.extend_from_slice(&line);
         }
     }
 
-    /// Delivers the messages in `line`. Returns `None` if it is no batch of a peer.
+    /// Delivers the messages in `line`. Returns `None` if the line is not a batch from a peer.
     fn unpack(&mut self, line: &[u8]) -> Option<()> {
         if !format::may_be_batch(line) {
             return None;
         }
         let envelope = Envelope::parse(line)?;
         let (src, dest) = self.link_of(&envelope)?;
+
         for body in format::bodies(envelope.body.get())? {
             let route = (self.names[src].as_str(), self.names[dest].as_str());
             format::write_delivery(&mut self.to_node, self.next_id, route, body);
@@ -120,7 +122,7 @@ impl Batcher {
         Some(())
     }
 
-    /// Takes bytes from the node's stdout. They need not end with a line.
+    /// Takes bytes from the node's stdout. They may end in the middle of a line.
     pub fn handle_output(&mut self, now: Duration, bytes: &[u8]) {
         for piece in pieces(bytes) {
             let is_end_of_line = piece.ends_with(b"\n");
@@ -129,6 +131,7 @@ impl Batcher {
                 self.is_within_line = !is_end_of_line;
                 continue;
             }
+
             self.unfinished_output.extend_from_slice(piece);
             if is_end_of_line {
                 let line = std::mem::take(&mut self.unfinished_output);
@@ -158,6 +161,7 @@ impl Batcher {
             self.to_network.extend_from_slice(line);
             return;
         };
+
         match self.link_of(&envelope) {
             Some(link) => self.hold(now, link, envelope.body.get()),
             None => self.to_network.extend_from_slice(line),
@@ -168,7 +172,7 @@ impl Batcher {
     fn link_of(&self, envelope: &Envelope<'_>) -> Option<Link> {
         let src = *self.indices.get(&*envelope.src)?;
         let dest = *self.indices.get(&*envelope.dest)?;
-        (src != dest).then_some((src, dest))
+        if src == dest { None } else { Some((src, dest)) }
     }
 
     fn hold(&mut self, now: Duration, link: Link, body: &str) {
@@ -178,13 +182,16 @@ impl Batcher {
         }
         bodies.push_str(body);
         self.held_bytes += body.len();
-        self.next_tick = self.next_tick.or(Some(self.tick_after(now)));
+
+        if self.next_tick.is_none() {
+            self.next_tick = Some(self.tick_after(now));
+        }
         if self.held_bytes > MAX_HELD_BYTES {
             self.send_held();
         }
     }
 
-    /// Ticks lie on multiples of the timeout, as those of a ticker that starts with the node.
+    /// Returns the next multiple of the timeout, which is when a ticker started with the node would fire.
     fn tick_after(&self, now: Duration) -> Duration {
         match now.as_nanos().checked_rem(self.timeout.as_nanos()) {
             Some(since_tick) => {

@@ -14,7 +14,7 @@
 //! [timer queues](node::TimerQueue), random delays and the checker. A message passes through up to four
 //! queues, and changing the order in which they are served changes the history.
 //!
-//! This is a crate of its own so that it can be optimised more than `bench-sweep`. It is no stable library.
+//! This is a crate of its own so that it can be optimised more than `bench-sweep`. Its API is not stable.
 
 mod json_len;
 mod payload;

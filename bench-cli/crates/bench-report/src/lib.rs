@@ -59,7 +59,7 @@ pub struct Sweep<'a> {
 }
 
 impl<'a> Sweep<'a> {
-    /// Returns what is asked of the runs, with lines through those within `fit_range`.
+    /// Returns the options for the analysis, which fits lines to the runs within `fit_range`.
     #[doc(hidden)]
     pub fn view(self, fit_range: FitRange) -> View<'a> {
         View {

@@ -1,4 +1,4 @@
-//! A user's folder becomes a program for each value of its constants, and a patch: the flag `--source`.
+//! Implements `--source`: builds a user's node for each value of its constants, and computes the edits for a patch.
 //!
 //! Its items are public for the other crates of bench-cli, and may change in any release.
 //!
@@ -82,21 +82,16 @@ impl Recipe<'_> {
     /// Returns the template of [`SOURCE_VARIABLE`]: the flags that build the node for one configuration.
     pub fn variable(&self, varied: &[Vary]) -> EnvTemplate {
         let mut words = vec!["--source".to_owned(), self.path.display().to_string()];
-        words.extend(
-            self.command
-                .into_iter()
-                .flat_map(|command| ["--build".to_owned(), command.to_owned()]),
-        );
-        words.extend(
-            self.bin
-                .into_iter()
-                .flat_map(|bin| ["--bin".to_owned(), bin.display().to_string()]),
-        );
-        words.extend(
-            varied
-                .iter()
-                .flat_map(|vary| ["--vary".to_owned(), vary.to_string()]),
-        );
+        if let Some(command) = self.command {
+            words.extend(["--build".to_owned(), command.to_owned()]);
+        }
+        if let Some(bin) = self.bin {
+            words.extend(["--bin".to_owned(), bin.display().to_string()]);
+        }
+        for vary in varied {
+            words.extend(["--vary".to_owned(), vary.to_string()]);
+        }
+
         let mut flags = shell::join(&words).replace('{', "{{").replace('}', "}}");
         let mut seen = HashSet::new();
         for name in varied
@@ -110,6 +105,7 @@ impl Recipe<'_> {
                 format!(" --param '{name}={{{name}}}'")
             };
         }
+
         format!("{SOURCE_VARIABLE}={flags}")
             .parse()
             .expect("its braces are matched")
@@ -135,7 +131,7 @@ pub struct Source {
     /// Made on first use, since only sweeps need it.
     survey: OnceLock<Survey>,
     warning_of_newer_files: Once,
-    /// Completed once the figures of a short run of the source as it is written are printed.
+    /// Ensures that the figures from a short run of the unedited source are printed only once.
     first_figures: Once,
     is_quiet: bool,
 }
@@ -176,9 +172,11 @@ impl File {
     }
 
     fn edited(&self, edits: &[&Edit]) -> Vec<u8> {
-        let (mut bytes, mut edits) = (self.bytes.clone(), edits.to_vec());
+        let mut edits = edits.to_vec();
         edits.sort_by_key(|edit| edit.span.start);
         edits.dedup_by_key(|edit| edit.span.start);
+
+        let mut bytes = self.bytes.clone();
         for edit in edits.into_iter().rev() {
             bytes.splice(edit.span.clone(), edit.text.bytes());
         }
@@ -197,7 +195,8 @@ impl Source {
         signals::clean_up_before_exit(cache::clean_up_for_exit)?;
         let folder = signals::interruptible(cache::claim)?;
         let (project, choice) = signals::interruptible(|| Project::open(recipe, purpose))?;
-        if let Some(Choice { path, has_rivals }) = choice.as_ref().filter(|_| !is_quiet) {
+
+        if !is_quiet && let Some(Choice { path, has_rivals }) = &choice {
             let why = if *has_rivals {
                 " (chosen by its name; --source names another)"
             } else {
@@ -210,18 +209,18 @@ impl Source {
         let chosen = choice
             .filter(|choice| choice.has_rivals)
             .map(|choice| choice.path);
-        let file = |path: &PathBuf| {
+
+        let mut files: Vec<File> = Vec::new();
+        for path in &project.code {
             let bytes = project
                 .snapshot
                 .bytes(path)
                 .with_context(|| format!("cannot read {}", path.display()))?;
-            Ok(File::new(path.clone(), bytes.to_vec()))
-        };
-        let files: Vec<File> = project
-            .code
-            .iter()
-            .filter_map(|path| file(path).transpose())
-            .collect::<anyhow::Result<_>>()?;
+            if let Some(file) = File::new(path.clone(), bytes.to_vec()) {
+                files.push(file);
+            }
+        }
+
         Ok(Source {
             folder,
             constants: constant::scan(&files),
@@ -277,6 +276,12 @@ impl Source {
         if self.is_quiet {
             return;
         }
+
+        let timeout_label = if found.delays_values {
+            "batch timeout"
+        } else {
+            "timer"
+        };
         for varied in &self.varied {
             let vary = Vary::to_string(&self.vary(varied));
             let place = vary
@@ -284,18 +289,14 @@ impl Source {
                 .unwrap_or(&vary);
             errln!(
                 "{}: {place}  {}",
-                varied.parameter.replace(
-                    BATCH_TIMEOUT,
-                    if found.delays_values {
-                        "batch timeout"
-                    } else {
-                        "timer"
-                    }
-                ),
+                varied.parameter.replace(BATCH_TIMEOUT, timeout_label),
                 self.code(&varied.constant, None)
             );
         }
-        found.notes.iter().for_each(|note| errln!("{note}"));
+
+        for note in &found.notes {
+            errln!("{note}");
+        }
     }
 
     /// Returns the flags that name the varied constants.
@@ -313,16 +314,16 @@ impl Source {
     }
 
     fn candidates(&self) -> Vec<&Constant> {
-        let is_free = |constant: &&Constant| {
-            self.varied.iter().all(|varied| {
-                (varied.constant.file, &varied.constant.span) != (constant.file, &constant.span)
-            })
-        };
         self.constants
             .iter()
-            .filter(|constant| constant.is_candidate())
-            .filter(is_free)
+            .filter(|constant| constant.is_candidate() && !self.varies_constant(constant))
             .collect()
+    }
+
+    fn varies_constant(&self, constant: &Constant) -> bool {
+        self.varied.iter().any(|varied| {
+            varied.constant.file == constant.file && varied.constant.span == constant.span
+        })
     }
 
     /// Returns the edits for a configuration. A constant whose parameter has no value stays as it is.
@@ -332,46 +333,43 @@ impl Source {
             let Some((_, value)) = values.iter().find(|(name, _)| *name == varied.parameter) else {
                 continue;
             };
-            let refused = |error| {
+            if varied.constant.get(value).as_ref() == Some(value) {
+                continue;
+            }
+
+            let replacements = varied.constant.set(value).map_err(|error| {
                 UsageError::new(format!(
                     "cannot vary {} (`{}`): {error}",
                     self.vary(varied),
                     self.code(&varied.constant, None)
                 ))
-            };
-            if varied.constant.get(value).as_ref() != Some(value) {
-                edits.extend(varied.constant.set(value).map_err(refused)?);
-            }
+            })?;
+            edits.extend(replacements);
         }
         Ok(edits)
     }
 
     fn contents(&self, edits: &[Edit]) -> impl Iterator<Item = (&File, Vec<u8>)> {
-        let own = |index: usize| {
-            edits
-                .iter()
-                .filter(|edit| edit.file == index)
-                .collect::<Vec<_>>()
-        };
-        self.files
-            .iter()
-            .enumerate()
-            .map(move |(index, file)| (file, file.edited(&own(index))))
+        self.files.iter().enumerate().map(move |(index, file)| {
+            let file_edits: Vec<&Edit> = edits.iter().filter(|edit| edit.file == index).collect();
+            (file, file.edited(&file_edits))
+        })
     }
 
     /// Returns the folder in which patches apply: the current one, if it contains all of the source.
     pub fn patch_base(&self) -> anyhow::Result<PathBuf> {
         let here = std::env::current_dir()?.canonicalize()?;
-        let has_all = |folder: &&Path| {
-            self.varied
-                .iter()
-                .all(|one| self.files[one.constant.file].path.starts_with(folder))
-        };
         Ok(std::iter::once(&*here)
             .chain(self.project.folder.ancestors())
-            .find(has_all)
+            .find(|folder| self.are_varied_files_in(folder))
             .unwrap_or(&here)
             .to_owned())
+    }
+
+    fn are_varied_files_in(&self, folder: &Path) -> bool {
+        self.varied
+            .iter()
+            .all(|varied| self.files[varied.constant.file].path.starts_with(folder))
     }
 
     /// Returns each file that changes if the source gets `values`.
@@ -398,18 +396,20 @@ pub fn relative(path: &Path, base: &Path) -> PathBuf {
         .take_while(|(a, b)| a == b)
         .count();
     let up = base.components().skip(shared).map(|_| Component::ParentDir);
-    Some(
-        up.chain(path.components().skip(shared))
-            .collect::<PathBuf>(),
-    )
-    .filter(|path| *path != PathBuf::new())
-    .unwrap_or(".".into())
+    let relative: PathBuf = up.chain(path.components().skip(shared)).collect();
+
+    if relative.as_os_str().is_empty() {
+        PathBuf::from(".")
+    } else {
+        relative
+    }
 }
 
 /// Returns a canonical path as the user would type it.
 fn shown(path: &Path) -> PathBuf {
     let here = std::env::current_dir().and_then(|here| here.canonicalize());
-    here.ok()
-        .filter(|here| path.starts_with(here))
-        .map_or_else(|| path.to_owned(), |here| relative(path, &here))
+    match here {
+        Ok(here) if path.starts_with(&here) => relative(path, &here),
+        _ => path.to_owned(),
+    }
 }

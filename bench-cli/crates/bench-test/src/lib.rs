@@ -1,4 +1,4 @@
-//! One node, tested: the loops of `test` and `soak`, which check a node for
+//! Tests one node: the loops of `test` and `soak`, which check a node for
 //! [Maelstrom](https://github.com/jepsen-io/maelstrom) without Java, in simulated or real time.
 //!
 //! Add this crate to a Rust project's dev-dependencies, and call [`test_node`] or [`search_node`] in its

@@ -41,7 +41,7 @@
 //! | `syscall_buffer` | Shared memory from which a Go program gets several inputs without a system call. |
 //! | `obstacle`, `slowdown` | What this system allows, and how slow it is. |
 //! | `arch` | Registers and machine code. |
-//! | `sys`, `inheritance` | All unsafe code. The second closes inherited file descriptors, on macOS too. |
+//! | `sys`, `inheritance` | All unsafe code. `inheritance` closes inherited file descriptors, on macOS too. |
 //!
 //! This needs Linux 4.17 on x86-64 or aarch64, and permission to use ptrace. [`check`] says whether it works here.
 
@@ -97,10 +97,9 @@ pub const LONGEST_COMPUTATION: Duration = Duration::from_millis(1_500);
 /// Says which value is invalid, and what to use instead. No [`Program`] starts in that case.
 #[doc(hidden)]
 pub fn ensure_valid_environment() -> Result<(), String> {
-    shortcut::DISABLED
-        .clone()
-        .and(trace_folder::ROOT.clone())
-        .map(drop)
+    let shortcuts = shortcut::DISABLED.clone();
+    let trace_root = trace_folder::ROOT.clone();
+    shortcuts.and(trace_root).map(drop)
 }
 
 /// A function that returns how much simulated time an executable takes to start. Its arguments are the

@@ -1,4 +1,4 @@
-//! A broadcast node whose [`Design`] is chosen by a test, so that the truth about it is known.
+//! A broadcast node whose [`Design`] is chosen by a test, so that the test knows which results to expect.
 //!
 //! Its copies exchange JSON messages through the harness, without processes. `tests/it/family` sweeps them. This is a crate
 //! of its own so that it can be optimised, unlike the tests.

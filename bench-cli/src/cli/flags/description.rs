@@ -139,25 +139,24 @@ impl ProgramArgs {
             batcher: BatcherArgs { batcher },
             trailing_args,
         } = self;
-        let invalid = |flag: &str, error: anyhow::Error| {
-            UsageError::new(format!("invalid {flag}: {error:#}"))
-        };
+
         let args = node_args.as_deref().map(ArgsTemplate::from_str).transpose();
-        let mut args = args.map_err(|error| invalid("--node-args", error))?;
+        let mut args = args.map_err(|error| invalid_flag("--node-args", error))?;
         if !trailing_args.is_empty() {
-            let all = args.unwrap_or_default().extended(trailing_args);
-            args = Some(all.map_err(|error| UsageError::caused_by(&error))?);
+            let extended = args.unwrap_or_default().extended(trailing_args);
+            args = Some(extended.map_err(|error| UsageError::caused_by(&error))?);
         }
-        let env = node_env
-            .iter()
-            .map(|(name, value)| EnvTemplate::from_str(&format!("{name}={value}")));
-        let env = batcher
-            .then(|| Ok(batcher::template()))
-            .into_iter()
-            .chain(env);
-        let env = env
-            .collect::<Result<_, _>>()
-            .map_err(|error| invalid("--node-env", error))?;
+
+        let mut env = Vec::new();
+        if *batcher {
+            env.push(batcher::template());
+        }
+        for (name, value) in node_env {
+            let template = EnvTemplate::from_str(&format!("{name}={value}"))
+                .map_err(|error| invalid_flag("--node-env", error))?;
+            env.push(template);
+        }
+
         Ok(NodeTable {
             bin: source.source.clone().or(bin.clone()),
             label,
@@ -165,6 +164,19 @@ impl ProgramArgs {
             env,
         })
     }
+}
+
+fn invalid_flag(flag: &str, error: anyhow::Error) -> UsageError {
+    UsageError::new(format!("invalid {flag}: {error:#}"))
+}
+
+/// Resolves `file` as if it named `engine`. Returns `None` if the result is not a valid sweep.
+fn spec_on_engine(file: &SpecFile, engine: EngineKind) -> Option<SweepSpec> {
+    let file = SpecFile {
+        engine: Some(engine),
+        ..file.clone()
+    };
+    file.resolve(engine, 0).ok()
 }
 
 fn timeouts(text: &str) -> Result<ValueList, String> {
@@ -195,7 +207,7 @@ pub(crate) struct Resumed {
     pub history: Option<History>,
     /// The challenge that it was made for.
     challenge: Option<String>,
-    /// What `--maelstrom` named for them.
+    /// The value of `--maelstrom` with which its runs were made.
     maelstrom: Option<PathBuf>,
 }
 
@@ -205,6 +217,7 @@ impl Resumed {
         if existing == Existing::Replace {
             return Ok(Resumed::default());
         }
+
         let description = folders
             .iter()
             .find_map(|folder| folder::description_in(folder).transpose());
@@ -215,6 +228,7 @@ impl Resumed {
         let challenge = folders
             .iter()
             .find_map(|folder| Version::challenge_in(folder));
+
         Ok(Resumed {
             description: description.transpose()?,
             engine,
@@ -238,15 +252,21 @@ pub(crate) struct Request {
 impl Request {
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
     pub(crate) fn with_own_timeout(mut self) -> Request {
-        if let Some(own) = self.node.source().and_then(Source::own_timeout_ms) {
+        if let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) {
             let defaults = DEFAULT_BATCH_TIMEOUTS
                 .split(',')
                 .filter_map(|ms| ms.parse().ok());
             // Whole microseconds, since 0.07 s is not exactly 70 ms.
-            let mut all: Vec<f64> = defaults.chain([(own * 1e3).round() / 1e3]).collect();
-            all.sort_by(f64::total_cmp);
-            all.dedup();
-            let list = all.iter().map(f64::to_string).collect::<Vec<_>>().join(",");
+            let source_ms = (source_ms * 1e3).round() / 1e3;
+            let mut timeouts: Vec<f64> = defaults.chain([source_ms]).collect();
+            timeouts.sort_by(f64::total_cmp);
+            timeouts.dedup();
+
+            let list = timeouts
+                .iter()
+                .map(f64::to_string)
+                .collect::<Vec<_>>()
+                .join(",");
             self.description
                 .file
                 .parameters
@@ -273,20 +293,21 @@ impl DescriptionArgs {
                 .maelstrom
                 .or_else(|| folder::maelstrom_in(&self.spec_folder()?)),
         );
+
         let is_rebuilt = build.command.is_none()
             && resumed.description.is_none()
             && description.build.source.is_none();
-        let command = description
-            .build
-            .command()
-            .filter(|_| is_rebuilt)
-            .map(str::to_owned);
+        let command = if is_rebuilt {
+            description.build.command().map(str::to_owned)
+        } else {
+            None
+        };
+
         let is_resumed = resumed.description.is_some();
         if let Some(mut stored) = resumed.description {
-            if self
-                .challenge()
-                .zip(resumed.challenge)
-                .is_some_and(|(now, before)| now != before)
+            if let Some(requested) = self.challenge()
+                && let Some(previous) = resumed.challenge
+                && requested != previous
             {
                 stored
                     .file
@@ -295,6 +316,7 @@ impl DescriptionArgs {
             }
             description = description.resuming(stored);
         }
+
         let node = self.open_node(
             &mut description,
             build,
@@ -302,22 +324,18 @@ impl DescriptionArgs {
             resumed.history.as_ref(),
             mode,
         )?;
+
         let file = &description.file;
-        let on_engine = |engine| {
-            SpecFile {
-                engine: Some(engine),
-                ..file.clone()
-            }
-            .resolve(engine, 0)
-            .ok()
-        };
         let (engine, engine_reason) =
             self.engine
-                .choose_for_folder(file.engine, resumed.engine, on_engine)?;
-        if let Some(spec) = on_engine(engine) {
+                .choose_for_folder(file.engine, resumed.engine, |engine| {
+                    spec_on_engine(file, engine)
+                })?;
+        if let Some(spec) = spec_on_engine(file, engine) {
             self.warn_of_ignored_flags(&spec, settings);
         }
         description.file.engine = Some(engine);
+
         Ok(Request {
             description,
             node,
@@ -352,19 +370,24 @@ impl DescriptionArgs {
 
     /// Returns `build`, unless it belongs to a source, which is built in copies of the user's folder.
     pub(crate) fn build_in_place(&self, build: &BuildArgs) -> BuildArgs {
-        let ProgramArgs { source, bin, .. } = &self.node.program;
-        let is_inherited = || {
-            bin.is_none()
-                && self
-                    .described()
-                    .is_ok_and(|described| described.build.source.is_some())
-        };
-        BuildArgs {
-            command: build
-                .command
-                .clone()
-                .filter(|_| source.source.is_none() && !is_inherited()),
+        if build.command.is_some() && self.has_source() {
+            return BuildArgs { command: None };
         }
+        BuildArgs {
+            command: build.command.clone(),
+        }
+    }
+
+    /// Returns whether the node is built from a source, which either `--source` or `--spec` names.
+    fn has_source(&self) -> bool {
+        let ProgramArgs { source, bin, .. } = &self.node.program;
+        if source.source.is_some() {
+            return true;
+        }
+        bin.is_none()
+            && self
+                .described()
+                .is_ok_and(|described| described.build.source.is_some())
     }
 
     fn described(&self) -> anyhow::Result<Description> {
@@ -389,6 +412,7 @@ impl DescriptionArgs {
             .clone()
             .overlaid(challenge)
             .overlaid(flags.clone());
+
         no_effect::of_respellings(&merged.file);
         for named in self
             .challenge
@@ -404,14 +428,14 @@ impl DescriptionArgs {
                 errln!("note: your limits replace those of {}", named.challenge());
             }
         }
+
         no_effect::of_inherited(&described.file, &flags.file.node, &merged.file.node);
-        if let Some(command) = described
-            .build
-            .command()
-            .filter(|_| merged.build.command.is_none())
+        if let Some(command) = described.build.command()
+            && merged.build.command.is_none()
         {
             no_effect::of_build(command, "--bin names another program");
         }
+
         Ok(merged)
     }
 
@@ -424,15 +448,18 @@ impl DescriptionArgs {
         // `request` has chosen the engine, so `Embedded` is not used.
         let spec = description.resolve(EngineKind::Embedded, default_seed);
         let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
-        if let Some(described) = self.spec.as_ref().filter(|_| {
-            self.node.program.bin.is_none() && self.node.program.source.source.is_none()
-        }) {
-            ensure_same_working_directory(&spec, described)?;
+
+        let ProgramArgs { source, bin, .. } = &self.node.program;
+        if let Some(spec_path) = &self.spec
+            && bin.is_none()
+            && source.source.is_none()
+        {
+            ensure_same_working_directory(&spec, spec_path)?;
         }
         Ok(spec)
     }
 
-    /// Returns what a sweep of `spec` may choose. A new one from `--spec` repeats all its runs.
+    /// Returns which choices are left to the planner. A new sweep from `--spec` repeats all its runs.
     pub(crate) fn freedom(
         &self,
         spec: &SweepSpec,
@@ -440,9 +467,11 @@ impl DescriptionArgs {
         settings: &SettingsArgs,
         is_resumed: bool,
     ) -> Freedom {
-        let is_default = |ValueList(timeouts): &ValueList| timeouts == DEFAULT_BATCH_TIMEOUTS;
-        let has_defaults =
-            spec.has_default_timeouts() || node.batcher_timeouts().is_some_and(is_default);
+        let has_defaults = spec.has_default_timeouts()
+            || node
+                .batcher_timeouts()
+                .is_some_and(|ValueList(timeouts)| timeouts == DEFAULT_BATCH_TIMEOUTS);
+
         Freedom {
             of_timeouts: self.batch_timeout.is_none() && has_defaults,
             of_runs: self.repetitions.is_none()
@@ -476,8 +505,10 @@ impl DescriptionArgs {
         let path = self.spec.as_ref()?;
         if path.is_dir() {
             Some(path.clone())
+        } else if path.ends_with(SPEC_FILE) {
+            Some(path.with_file_name("."))
         } else {
-            path.ends_with(SPEC_FILE).then(|| path.with_file_name("."))
+            None
         }
     }
 
@@ -504,7 +535,7 @@ impl DescriptionArgs {
     ) -> anyhow::Result<Description> {
         let DescriptionArgs {
             batch_timeout,
-            parameters: own,
+            parameters: param_flags,
             repetitions,
             sample,
             axis,
@@ -519,8 +550,9 @@ impl DescriptionArgs {
             program,
             label,
         } = node;
+
         let mut parameters = settings.given.clone();
-        parameters.extend(own.iter().cloned());
+        parameters.extend(param_flags.iter().cloned());
         if let Some(timeouts) = batch_timeout {
             parameters.insert(BATCH_TIMEOUT.to_owned(), timeouts.clone());
         }
@@ -528,6 +560,7 @@ impl DescriptionArgs {
             let names: Vec<&str> = strategy.iter().map(|strategy| strategy.name()).collect();
             parameters.insert(STRATEGY.to_owned(), ValueList(names.join(",")));
         }
+
         let file = SpecFile {
             seed: *seed,
             repetitions: *repetitions,
@@ -538,11 +571,16 @@ impl DescriptionArgs {
             limits: limits.given(),
             ..SpecFile::default()
         };
-        let order = own.iter().map(|(name, _)| name.clone()).collect();
-        let source = program.source.source.as_ref().map(|_| SourceTable {
-            bin: program.bin.clone(),
-            ..SourceTable::default()
-        });
+        let order = param_flags.iter().map(|(name, _)| name.clone()).collect();
+        let source = if program.source.source.is_some() {
+            Some(SourceTable {
+                bin: program.bin.clone(),
+                ..SourceTable::default()
+            })
+        } else {
+            None
+        };
+
         Ok(Description {
             file,
             build: Build {
@@ -577,7 +615,9 @@ pub(crate) fn ensure_same_working_directory(
         no_effect::of_other_node(spec, stored_at);
         return Ok(());
     };
-    let (node, start) = (spec.node.shown(), start.display());
+
+    let node = spec.node.shown();
+    let start = start.display();
     anyhow::bail!("the sweep's node {node} is in {start}; run this command there")
 }
 
@@ -587,10 +627,8 @@ pub(crate) fn seed_in(
     resumes: bool,
     default: impl FnOnce() -> u64,
 ) -> anyhow::Result<u64> {
-    let there = if resumes {
-        folder::spec_in(directory)?
-    } else {
-        None
-    };
-    Ok(there.map_or_else(default, |spec| spec.seed))
+    if resumes && let Some(stored) = folder::spec_in(directory)? {
+        return Ok(stored.seed);
+    }
+    Ok(default())
 }

@@ -23,10 +23,10 @@
 //! - **Responsibility.** The origin is responsible for a value until the hub has acknowledged it, then the
 //!   hub until every leaf has. [Links](crate::link) deliver after any fault that ends, so every accepted
 //!   value reaches every node.
-//! - **Start.** A leaf cannot aim before the hub has answered it. In a short period it sends each value at
-//!   once. In a long one that would cost 7 % more messages in a run of 20 s. But all nodes learn the topology
+//! - **Start.** A leaf cannot aim before the hub has answered it. If the period is short, it sends each value at
+//!   once. With a long period, that would cost 7 % more messages in a run of 20 s. But all nodes learn the topology
 //!   at about the same time. So leaves hold their first batches until nearly a period after that, and the hub
-//!   flushes when they have arrived.
+//!   flushes when the batches have arrived.
 //! - **End.** The hub learns that its last flush arrived only from each leaf's next message. A leaf with
 //!   nothing else to send must send a bare acknowledgement.
 //! - **Restarts.** A restarted node and its peer on each link send each other everything that they know. The

@@ -68,6 +68,7 @@ pub(crate) fn render(
             &[Metric::P50, Metric::P95, Metric::Max].map(Metric::def),
         );
     }
+
     let panels: Vec<LatencyPanel<'_>> = series
         .iter()
         .zip(curves)
@@ -79,12 +80,15 @@ pub(crate) fn render(
     {
         bail!(nothing_to_draw(series));
     }
+
     // The check above found a run, so `series` is not empty.
-    let (words, x_title) = (series[0].axis.words(), series[0].axis_title());
+    let words = series[0].axis.words();
+    let x_title = series[0].axis_title();
     let latency = Series::latency_name(series);
     let title = format!("Latency against {words}");
     let max_points = runs::points_per_group(panels.len() * QUANTILES.len());
     let (x, y, limits, above) = axes_around(&panels, limits, levels);
+
     let layout = Layout {
         page,
         title: &title,
@@ -105,6 +109,7 @@ pub(crate) fn render(
         ],
         footer: layout::settings(series),
     };
+
     let per_row = if page.width().is_some() {
         1
     } else {
@@ -114,6 +119,7 @@ pub(crate) fn render(
     let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, layout::COLUMN);
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
+
     let equations: Vec<Vec<KeyRow>> = panels
         .iter()
         .map(|panel| panel.equations(width - INDENT, page))
@@ -122,6 +128,7 @@ pub(crate) fn render(
         .iter()
         .map(|panel| panel.symbols(recommended, &above, width - INDENT))
         .collect();
+
     let legend = height_of(&equations) + 3 * LEGEND_ROW / 2;
     let strip = panels[0].strip.height();
     let above_symbols = legend + chart_height + strip + axes::BELOW;
@@ -135,19 +142,20 @@ pub(crate) fn render(
         "{} series are too many for one plot",
         panels.len()
     );
+
     Ok(layout.draw(size, |canvas, top| {
         for (index, panel) in panels.iter().enumerate() {
-            let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
-            let (left, top) = (
-                MARGIN + column * (width + MARGIN),
-                top + row * (height + ROW_GAP),
-            );
+            let column = (index % per_row) as i32;
+            let row = (index / per_row) as i32;
+            let left = MARGIN + column * (width + MARGIN);
+            let top = top + row * (height + ROW_GAP);
             // The panels of a row share a vertical axis, so one title is enough.
             let y = if column == 0 {
                 y.clone().titled(format!("{latency} (ms)"))
             } else {
                 y.clone()
             };
+
             canvas.write(
                 (left, top + 12),
                 &shortened(&panel.title, bold(16), width.into()),
@@ -166,6 +174,7 @@ pub(crate) fn render(
                     ),
                 );
             }
+
             let axes = Axes {
                 left: left + axes::LEFT,
                 top: top + legend,
@@ -175,17 +184,22 @@ pub(crate) fn render(
                 y,
             };
             axes.write_x_title(canvas, &x.clone().titled(x_title.as_str()), strip);
+
             let mut chart = Chart::new(canvas, axes);
             panel.strip.draw_guides(&mut chart);
-            limits.iter().for_each(|limit| limit.draw(&mut chart));
+            for limit in &limits {
+                limit.draw(&mut chart);
+            }
             panel.draw_chart(&mut chart, max_points);
-            let curves = || panel.curves.iter().map(|curve| &*curve.runs);
-            curves().for_each(|runs| chart.avoid_line(&runs::medians(runs)));
-            let all = panel
+
+            for curve in &panel.curves {
+                chart.avoid_line(&runs::medians(&curve.runs));
+            }
+            let points = panel
                 .curves
                 .iter()
                 .flat_map(|curve| curve.runs.iter().chain(&curve.further));
-            recommended::avoid_runs(&mut chart, all);
+            recommended::avoid_runs(&mut chart, points);
             panel.strip.draw(&mut chart);
             LimitLine::label_all(&limits, &mut chart);
         }
@@ -204,26 +218,27 @@ fn axes_around(
     limits: &[Limits],
     levels: &Levels<'_>,
 ) -> (Axis, Axis, Vec<LimitLine>, Vec<LimitLine>) {
-    let runs = || {
-        panels
-            .iter()
-            .flat_map(|panel| &panel.curves)
-            .flat_map(|curve| curve.runs.iter().chain(&curve.further))
-    };
+    let points: Vec<Point> = panels
+        .iter()
+        .flat_map(|panel| &panel.curves)
+        .flat_map(|curve| curve.runs.iter().chain(&curve.further))
+        .map(|run| run.at)
+        .collect();
 
-    let y = runs().map(|run| run.at.1).fold(0.0, f64::max);
+    let y = points.iter().map(|point| point.1).fold(0.0, f64::max);
     let mut lines = Vec::new();
     for (metric, quantile) in [(Metric::P50, Quantile::P50), (Metric::Max, Quantile::Max)] {
         let colour = style::of(quantile).colour;
         lines.extend(LimitLine::all(limits, metric, colour));
         lines.extend(levels.lines(metric.def(), &format!("{} ", quantile.label()), colour));
     }
+
     let (near, above): (Vec<_>, Vec<_>) = lines
         .into_iter()
         .partition(|line| line.value <= MAX_LIMIT_FACTOR * y);
     let y = near.iter().map(|line| line.value).fold(y, f64::max);
     (
-        Axis::of_parameter(runs().map(|run| run.at.0)),
+        Axis::of_parameter(points.iter().map(|point| point.0)),
         Axis::linear(y),
         near,
         above,
@@ -244,7 +259,7 @@ struct LatencyPanel<'a> {
 struct FittedCurve<'a> {
     quantile: Quantile,
     runs: Vec<RunPoint<'a>>,
-    /// The runs that followed the grid.
+    /// The runs that were made after those of the grid. They are drawn hollow, and are not fitted.
     further: Vec<RunPoint<'a>>,
     fit: Result<Fit, FitError>,
 }
@@ -256,10 +271,13 @@ impl<'a> LatencyPanel<'a> {
             .iter()
             .filter(|record| record.is_ok())
             .count();
-        let runs = match series.records.len() {
-            all if all == ok => count(all, "run"),
-            all => format!("{ok} of {} correct", count(all, "run")),
+        let total = series.records.len();
+        let runs = if ok == total {
+            count(total, "run")
+        } else {
+            format!("{ok} of {} correct", count(total, "run"))
         };
+
         let mut quantiles: Vec<Quantile> = QUANTILES
             .into_iter()
             .filter(|quantile| !series.lacks(*quantile))
@@ -272,12 +290,14 @@ impl<'a> LatencyPanel<'a> {
             .map(|quantile| FittedCurve::new(series, quantile, curve))
             .collect();
         let strip = Strip::new(series, curve, content.limits, content.recommended);
+
         let name = &series.name;
         let title = if name.ends_with(')') {
             format!("{name}, {runs}")
         } else {
             format!("{name} ({runs})")
         };
+
         LatencyPanel {
             title,
             series,
@@ -294,6 +314,7 @@ impl<'a> LatencyPanel<'a> {
         for curve in &self.curves {
             curve.draw_line(chart);
         }
+
         // Draw the maximum last, so that the nearby 95th percentile does not cover it.
         for curve in self.curves.iter().rev() {
             let note = |record: &RunRecord| note(self.series, record);
@@ -314,22 +335,23 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Says where the lines hold, and whether they are uncertain. The lowest quantile with a doubt stands for all.
+    /// Says where the lines hold, and whether they are uncertain. Only the lowest quantile's caveat is shown.
     fn remark(&self) -> String {
         let doubt = self.curves.iter().rev().find_map(|curve| {
             let caveat = Caveat::of(self.series, curve.quantile, curve.fit.as_ref().ok()?)?;
-            (!matches!(caveat, Caveat::Off { .. }))
-                .then(|| format!("{}: {caveat}", curve.quantile.label()))
+            match caveat {
+                Caveat::Off { .. } => None,
+                _ => Some(format!("{}: {caveat}", curve.quantile.label())),
+            }
         });
         let has_dashes = self.curves.iter().any(|curve| !curve.dashed().is_empty());
-        let dashes = has_dashes.then(|| "dashed where over 10 % off the runs".to_owned());
-        self.range
-            .iter()
-            .cloned()
-            .chain(dashes)
-            .chain(doubt)
-            .collect::<Vec<_>>()
-            .join("; ")
+
+        let mut parts: Vec<String> = self.range.iter().cloned().collect();
+        if has_dashes {
+            parts.push("dashed where over 10 % off the runs".to_owned());
+        }
+        parts.extend(doubt);
+        parts.join("; ")
     }
 
     /// Lays out the equations within `width` pixels.
@@ -346,15 +368,17 @@ impl<'a> LatencyPanel<'a> {
                     None => (curve.quantile.label().to_owned(), error.to_string()),
                 },
             };
-            // The quantiles usually lack a line for one reason.
-            let is_told =
+
+            // The fits of all quantiles usually fail for the same reason, so show it only once.
+            let is_repeated =
                 curve.fit.is_err() && curves.iter().any(|(.., earlier)| *earlier == remark);
             curves.push((
                 curve.look(),
                 text,
-                if is_told { String::new() } else { remark },
+                if is_repeated { String::new() } else { remark },
             ));
         }
+
         let mut rows = KeyRow::equations(&curves, (width, page));
         let remark = self.remark();
         if !remark.is_empty() {
@@ -373,12 +397,14 @@ impl<'a> LatencyPanel<'a> {
         let has_hollow = self.curves.iter().any(|curve| {
             !curve.further.is_empty() || curve.fit.as_ref().is_ok_and(|fit| fit.left_out() > 0)
         });
-        entries.extend(has_hollow.then_some((KeySymbol::Hollow, "not fitted")));
+        if has_hollow {
+            entries.push((KeySymbol::Hollow, "not fitted"));
+        }
         let star = Recommended::entry(recommended, [self.series]);
-        entries.extend(
-            star.as_ref()
-                .map(|star| (KeySymbol::Star, star.name.as_str())),
-        );
+        if let Some(star) = &star {
+            entries.push((KeySymbol::Star, star.name.as_str()));
+        }
+
         let mut rows = KeyRow::side_by_side(entries.into_iter(), width);
         if !above.is_empty() {
             let labels: Vec<&str> = above.iter().map(|limit| limit.label.as_str()).collect();
@@ -397,18 +423,17 @@ impl<'a> FittedCurve<'a> {
     fn new(series: &'a Series<'_>, quantile: Quantile, curve: &Curve<'a>) -> FittedCurve<'a> {
         let runs = series.runs(|record| record.latency(quantile).map(milliseconds));
         let runs = runs.map(|(at, record)| RunPoint { at, record }).collect();
-        let point = |&record| {
-            Some(RunPoint {
-                at: (series.x(record)?, milliseconds(record.latency(quantile)?)),
-                record,
-            })
-        };
+
         let further = curve
             .further()
             .iter()
             .filter(|record| record.is_ok())
-            .filter_map(point)
+            .filter_map(|&record| {
+                let at = (series.x(record)?, milliseconds(record.latency(quantile)?));
+                Some(RunPoint { at, record })
+            })
             .collect();
+
         FittedCurve {
             quantile,
             runs,
@@ -420,7 +445,7 @@ impl<'a> FittedCurve<'a> {
     fn look(&self) -> Look {
         let holds_nowhere = self.fit.as_ref().is_ok_and(|fit| fit.holds().is_empty());
         Look {
-            dash: holds_nowhere.then_some(DASH),
+            dash: if holds_nowhere { Some(DASH) } else { None },
             ..style::of(self.quantile)
         }
     }
@@ -455,19 +480,17 @@ impl<'a> FittedCurve<'a> {
     /// Draws the confidence band where the line holds. Elsewhere it would not contain the true latency.
     fn draw_band(&self, chart: &mut Chart<'_>) {
         let Ok(fit) = &self.fit else { return };
-        // Its band would fill the chart.
+        // The band of an uncertain line would fill the chart.
         if fit.is_uncertain() {
             return;
         }
+
         let line = &fit.line;
         for part in self.solid() {
             let xs = steps(part, &chart.axes.x);
-            let edge = |sign: f64| -> Vec<Point> {
-                xs.iter()
-                    .map(|&x| (x, line.at(x) + sign * line.band_margin(x)))
-                    .collect()
-            };
-            chart.band([&edge(1.0), &edge(-1.0)], self.look().colour, 0.16);
+            let upper = band_edge(line, &xs, 1.0);
+            let lower = band_edge(line, &xs, -1.0);
+            chart.band([&upper, &lower], self.look().colour, 0.16);
         }
     }
 
@@ -481,6 +504,7 @@ impl<'a> FittedCurve<'a> {
             if part.is_empty() {
                 continue;
             }
+
             let xs = if chart.axes.x.is_logarithmic() {
                 steps(part, &chart.axes.x)
             } else {
@@ -498,6 +522,13 @@ impl<'a> FittedCurve<'a> {
             chart.avoid_line(&points);
         }
     }
+}
+
+/// Returns the upper edge of the confidence band if `sign` is 1, and the lower edge if it is -1.
+fn band_edge(line: &Line, xs: &[f64], sign: f64) -> Vec<Point> {
+    xs.iter()
+        .map(|&x| (x, line.at(x) + sign * line.band_margin(x)))
+        .collect()
 }
 
 /// Returns the ends of `range`, and between them enough x for a smooth curve on `axis`.

@@ -20,7 +20,7 @@ use crate::stats::theil_sen::TheilSen;
 #[doc(hidden)]
 pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
 
-/// The values on the horizontal axis to which lines are fitted, with both ends. Durations are in milliseconds.
+/// The inclusive range on the horizontal axis within which lines are fitted. Durations are in milliseconds.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct FitRange {
@@ -39,18 +39,10 @@ impl FromStr for FitRange {
     type Err = String;
 
     fn from_str(text: &str) -> Result<FitRange, String> {
-        let end = |text: &str, open: f64| match text.trim() {
-            "" => Some(open),
-            text => text.parse().ok().or_else(|| {
-                parse_duration(text, DefaultUnit::Milliseconds)
-                    .ok()
-                    .map(milliseconds)
-            }),
-        };
         let ends = text.split_once("..").and_then(|(from, to)| {
             Some((
-                end(from, FitRange::ALL.from)?,
-                end(to.trim_start_matches('='), FitRange::ALL.to)?,
+                parse_bound(from, FitRange::ALL.from)?,
+                parse_bound(to.trim_start_matches('='), FitRange::ALL.to)?,
             ))
         });
         match ends {
@@ -59,6 +51,20 @@ impl FromStr for FitRange {
                 .to_owned()),
         }
     }
+}
+
+/// Parses one end of a range: a number or a duration. Returns `default` if the end is left out.
+fn parse_bound(text: &str, default: f64) -> Option<f64> {
+    let text = text.trim();
+    if text.is_empty() {
+        return Some(default);
+    }
+    if let Ok(number) = text.parse::<f64>() {
+        return Some(number);
+    }
+    parse_duration(text, DefaultUnit::Milliseconds)
+        .ok()
+        .map(milliseconds)
 }
 
 impl fmt::Display for FitRange {
@@ -117,18 +123,22 @@ impl Flatness {
         const MAX_SLOPE: f64 = 0.25;
         /// The number of runs needed to trust the medians.
         const MIN_ROBUST_RUNS: usize = 6;
-        let (line, groups) = (Line::fit(points)?, Groups::of(points));
+
+        let line = Line::fit(points)?;
+        let groups = Groups::of(points);
         if line.slope.abs() > 2.0 * line.slope_margin()
             || misses::is_linear(&groups, &line) == Some(false)
         {
             return Ok(Flatness::Excluded);
         }
-        let medians = groups
+
+        let spreads = groups
             .as_slice()
             .iter()
             .filter_map(|group| Spread::of(group.ys.iter().copied()));
-        let are_medians_alike = Spread::of(medians.map(|runs| runs.median))
+        let are_medians_alike = Spread::of(spreads.map(|spread| spread.median))
             .is_some_and(|medians| medians.max - medians.min <= misses::tolerance(medians.median));
+
         let is_flat = line.slope.abs() + line.slope_margin() < MAX_SLOPE
             || line.count >= MIN_ROBUST_RUNS && are_medians_alike;
         Ok(if is_flat {
@@ -141,22 +151,32 @@ impl Flatness {
 
 impl Fit {
     /// Fits a line to those `(x, latency in milliseconds)` pairs that are within `range`.
-    fn from_points(all: &[(f64, f64)], range: FitRange) -> Result<Fit, FitError> {
-        let flatness = Flatness::from_points(all)?;
-        let points = within(all, &(range.from..=range.to));
-        let (line, groups) = (Line::fit_hc3(&points)?, Groups::of(&points));
+    fn from_points(all_points: &[(f64, f64)], range: FitRange) -> Result<Fit, FitError> {
+        let flatness = Flatness::from_points(all_points)?;
+        let points = within(all_points, &(range.from..=range.to));
+        let line = Line::fit_hc3(&points)?;
+        let groups = Groups::of(&points);
         let xs = Spread::of(points.iter().map(|point| point.0)).ok_or(FitError::OneX)?;
         let is_linear = misses::is_linear(&groups, &line);
+
         Ok(Fit {
             line,
             robust: TheilSen::fit(&points).ok_or(FitError::OneX)?,
             lack_of_fit: LackOfFit::test(&points, &line),
-            linear: (is_linear == Some(true)).then_some((xs.min..=xs.max, line)),
+            linear: if is_linear == Some(true) {
+                Some((xs.min..=xs.max, line))
+            } else {
+                None
+            },
             model: None,
             range: xs.min..=xs.max,
             is_linear,
-            misses: Misses::find(&groups, &line).filter(|_| is_linear != Some(true)),
-            left_out: all.len() - points.len(),
+            misses: if is_linear == Some(true) {
+                None
+            } else {
+                Misses::find(&groups, &line)
+            },
+            left_out: all_points.len() - points.len(),
             flatness,
         })
     }
@@ -198,10 +218,8 @@ impl Fit {
     #[doc(hidden)]
     pub fn is_uncertain(&self) -> bool {
         let (start, end) = self.range.clone().into_inner();
-        let (margin, middle) = (
-            self.line.slope_margin(),
-            self.line.at(f64::midpoint(start, end)),
-        );
+        let margin = self.line.slope_margin();
+        let middle = self.line.at(f64::midpoint(start, end));
         margin > self.line.slope.abs() / 2.0 && margin * (end - start) > misses::tolerance(middle)
     }
 
@@ -225,12 +243,15 @@ impl Fit {
     /// Returns the largest relative distance between the robust and least-squares lines over the fitted
     /// range.
     fn robust_distance(&self) -> f64 {
-        let distance = |x: f64| {
-            let robust = self.robust.intercept + self.robust.slope * x;
-            ((robust - self.line.at(x)) / self.line.at(x)).abs()
-        };
         // Both are straight lines, so the distance is largest at an endpoint.
-        distance(*self.range.start()).max(distance(*self.range.end()))
+        let at_start = self.robust_distance_at(*self.range.start());
+        let at_end = self.robust_distance_at(*self.range.end());
+        at_start.max(at_end)
+    }
+
+    fn robust_distance_at(&self, x: f64) -> f64 {
+        let robust = self.robust.intercept + self.robust.slope * x;
+        ((robust - self.line.at(x)) / self.line.at(x)).abs()
     }
 }
 

@@ -48,10 +48,11 @@ impl CsvFile {
                 } else {
                     rows.parameters()
                 };
-                let own = lines(&rows.records, &parameters, true);
-                Ok(((rows, parameters), own))
+                let encoded = lines(&rows.records, &parameters, true);
+                Ok(((rows, parameters), encoded))
             })?
         };
+
         if matches!(file.file().try_lock(), Err(TryLockError::Error(_))) {
             // This file system does not support locks.
             file.detach()?;
@@ -111,8 +112,10 @@ pub fn is_being_written(path: &Path) -> bool {
 
 /// Returns whether the file at `path` looks like a `sweep.csv`, possibly a truncated one.
 pub fn may_be_one(path: &Path) -> bool {
-    let is_one = |text: &str| Table::find(text, &layout::REQUIRED).is_ok() || is_torn_header(text);
-    text::read(path).is_ok_and(|text| is_one(&text))
+    let Ok(text) = text::read(path) else {
+        return false;
+    };
+    Table::find(&text, &layout::REQUIRED).is_ok() || is_torn_header(&text)
 }
 
 /// Opens or creates the file, with an exclusive lock that lasts until it is closed.
@@ -132,17 +135,22 @@ fn open_locked(path: &Path) -> anyhow::Result<TableFile> {
 fn lock(file: &File, path: &Path) -> anyhow::Result<()> {
     /// [`is_being_written`] holds a shared lock briefly, so retry once after this delay.
     const RETRY_DELAY: Duration = Duration::from_millis(50);
-    // Some network file systems have no locks. Proceed anyway, since concurrent sweeps are rare.
-    let is_taken = || matches!(file.try_lock(), Err(TryLockError::WouldBlock));
-    if is_taken() {
+
+    if !try_lock(file) {
         std::thread::sleep(RETRY_DELAY);
         ensure!(
-            !is_taken(),
+            try_lock(file),
             "another sweep is writing to {}; wait for it, or give another --out or --name",
             path.display()
         );
     }
     Ok(())
+}
+
+/// Tries to take an exclusive lock, and returns `false` only if the file is already locked.
+fn try_lock(file: &File) -> bool {
+    // Some network file systems have no locks. Proceed anyway, since concurrent sweeps are rare.
+    !matches!(file.try_lock(), Err(TryLockError::WouldBlock))
 }
 
 /// The rows of a `sweep.csv`, and whether its last line was only partly written.
@@ -183,18 +191,22 @@ pub fn read_to_extend(path: &Path) -> anyhow::Result<Rows> {
 fn parse_for_append(text: &str, path: &Path) -> anyhow::Result<Rows> {
     if is_torn_header(text) {
         return Ok(Rows {
-            torn_line: (!text.is_empty()).then_some(1),
+            torn_line: if text.is_empty() { None } else { Some(1) },
             ..Rows::default()
         });
     }
+
     let rows = recent::parsed(text, parse).with_context(|| unreadable(path))?;
     let parameters = rows.parameters();
-    let lost = rows
+    let unknown_column = rows
         .more
         .iter()
-        .find(|name| parameters.names().all(|own| own != **name));
+        .find(|name| parameters.names().all(|parameter| parameter != **name));
+
     // Refuse a file with unknown columns only if it has rows. Without rows, no data can be lost.
-    if let Some(name) = lost.filter(|_| !rows.records.is_empty()) {
+    if let Some(name) = unknown_column
+        && !rows.records.is_empty()
+    {
         bail!(
             "{} has a column {name:?}, added by you or another version of bench-cli, that would be lost; give \
              another --out or --name, or remove the column",
@@ -220,6 +232,7 @@ pub fn parse(text: &str) -> anyhow::Result<Rows> {
     if !text.contains('\n') {
         bail!("it is empty; a sweep that ended before its first run leaves such a file");
     }
+
     let table = Table::find(text, &layout::REQUIRED)
         .map_err(|column| anyhow!("no header line found: there is no column {column:?}"))?;
     let Lines {
@@ -231,6 +244,7 @@ pub fn parse(text: &str) -> anyhow::Result<Rows> {
     if let Some(problem) = unread.first() {
         bail!("{problem}");
     }
+
     Ok(Rows {
         records: rows.into_iter().map(|(record, ())| record).collect(),
         torn_line: torn,

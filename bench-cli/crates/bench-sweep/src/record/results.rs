@@ -90,6 +90,7 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
         "{shown} is larger than {} MiB; no results.edn is",
         MAX_BYTES >> 20
     );
+
     let text = text::decode(bytes)
         .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
     let results = results_edn::parse(&text)
@@ -111,6 +112,7 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         return Err("it is not a map".to_owned());
     };
     let validity = ResultField::new(results, &[":valid?"]).validity()?;
+
     if results.get(":workload").is_none()
         && let Some(error) = results.get(":error")
     {
@@ -130,25 +132,25 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
         }
         .with_value_counts(counts));
     }
-    let count = |path: &[&str]| ResultField::new(results, path).count();
-    let ratio = |path: &[&str]| ResultField::new(results, path).optional(ResultField::ratio);
+
     // Require the workload checker's verdict, to reject files that are not a run's results.
     ResultField::new(results, &[":workload", ":valid?"]).validity()?;
     let mut metrics = Metrics {
         validity,
-        operations: count(&[":stats", ":count"])?,
-        fail_count: count(&[":stats", ":fail-count"])?,
-        info_count: count(&[":stats", ":info-count"])?,
-        ok_fraction: ratio(&[":availability", ":ok-fraction"])?,
-        msgs_per_op: ratio(&[":net", ":servers", ":msgs-per-op"])?,
-        msgs_per_op_all: ratio(&[":net", ":all", ":msgs-per-op"])?,
+        operations: count_at(results, &[":stats", ":count"])?,
+        fail_count: count_at(results, &[":stats", ":fail-count"])?,
+        info_count: count_at(results, &[":stats", ":info-count"])?,
+        ok_fraction: ratio_at(results, &[":availability", ":ok-fraction"])?,
+        msgs_per_op: ratio_at(results, &[":net", ":servers", ":msgs-per-op"])?,
+        msgs_per_op_all: ratio_at(results, &[":net", ":all", ":msgs-per-op"])?,
         ..Metrics::default()
     };
+
     if workload.is_set() {
-        metrics.attempt_count = count(&[":workload", ":attempt-count"])?;
-        metrics.stable_count = count(&[":workload", ":stable-count"])?;
-        metrics.lost_count = count(&[":workload", ":lost-count"])?;
-        metrics.never_read_count = count(&[":workload", ":never-read-count"])?;
+        metrics.attempt_count = count_at(results, &[":workload", ":attempt-count"])?;
+        metrics.stable_count = count_at(results, &[":workload", ":stable-count"])?;
+        metrics.lost_count = count_at(results, &[":workload", ":lost-count"])?;
+        metrics.never_read_count = count_at(results, &[":workload", ":never-read-count"])?;
         metrics.stable = ResultField::new(results, &[":workload", ":stable-latencies"])
             .optional(ResultField::latencies)?;
         if metrics.stable.is_some() != (metrics.stable_count > 0) {
@@ -157,11 +159,20 @@ pub fn metrics(results: &Value, workload: WorkloadKind) -> Result<Metrics, Strin
             );
         }
     }
+
     if metrics.operations > 0 && metrics.msgs_per_op.is_none() {
         return Err(":net :servers has no :msgs-per-op although there were operations".to_owned());
     }
     metrics.complaints = complaints(results, metrics.lost_count > 0);
     Ok(metrics)
+}
+
+fn count_at(results: &Value, path: &[&str]) -> Result<u64, String> {
+    ResultField::new(results, path).count()
+}
+
+fn ratio_at(results: &Value, path: &[&str]) -> Result<Option<f64>, String> {
+    ResultField::new(results, path).optional(ResultField::ratio)
 }
 
 /// A possibly missing value, with its key path for error messages.
@@ -222,24 +233,27 @@ impl<'a> ResultField<'a> {
             .ok_or_else(|| self.mismatch("a number of at least 0"))
     }
 
+    /// Reads a latency from this map of quantiles. `keys` are the two spellings of the quantile.
+    fn quantile(&self, keys: [&str; 2]) -> Result<Duration, String> {
+        let value = self
+            .value
+            .and_then(|map| keys.iter().find_map(|&key| map.get(key)));
+        let field = ResultField {
+            path: format!("{} {}", self.path, keys[0]),
+            value,
+        };
+        field.count().map(Duration::from_millis)
+    }
+
     fn latencies(self) -> Result<StableLatencies, String> {
-        let quantile = |keys: [&str; 2]| {
-            let value = self
-                .value
-                .and_then(|map| keys.iter().find_map(|&key| map.get(key)));
-            let field = ResultField {
-                path: format!("{} {}", self.path, keys[0]),
-                value,
-            };
-            field.count().map(Duration::from_millis)
-        };
         let latencies = StableLatencies {
-            p0: quantile(["0", "0.0"])?,
-            p50: quantile(["0.5", "1/2"])?,
-            p95: quantile(["0.95", "19/20"])?,
-            p99: quantile(["0.99", "99/100"])?,
-            max: quantile(["1", "1.0"])?,
+            p0: self.quantile(["0", "0.0"])?,
+            p50: self.quantile(["0.5", "1/2"])?,
+            p95: self.quantile(["0.95", "19/20"])?,
+            p99: self.quantile(["0.99", "99/100"])?,
+            max: self.quantile(["1", "1.0"])?,
         };
+
         let StableLatencies {
             p0,
             p50,
@@ -278,6 +292,7 @@ fn complaints(results: &Value, has_lost_values: bool) -> Vec<String> {
             Some(format!("{name} is {verdict}{detail}"))
         })
         .collect();
+
     // Sort the messages, so that the result does not depend on the order of the checkers in the file.
     complaints.sort_unstable();
     complaints

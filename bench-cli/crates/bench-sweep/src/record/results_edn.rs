@@ -42,8 +42,9 @@ const MAP: &str = "#map [";
 /// If the guard refuses the text. The error is then a [`ReadError`], with line and column.
 pub(crate) fn parse(text: &str) -> anyhow::Result<Value> {
     let guarded = Guard::new(text).rewrite()?;
-    let read = move || to_value(guarded.parse::<Edn>().map_err(anyhow::Error::msg)?);
-    let parser = thread::Builder::new().stack_size(STACK_BYTES).spawn(read)?;
+    let parser = thread::Builder::new()
+        .stack_size(STACK_BYTES)
+        .spawn(move || to_value(guarded.parse::<Edn>().map_err(anyhow::Error::msg)?))?;
     parser
         .join()
         .unwrap_or_else(|_| anyhow::bail!("edn-rs panicked"))
@@ -51,12 +52,6 @@ pub(crate) fn parse(text: &str) -> anyhow::Result<Value> {
 
 /// Converts the output of `edn-rs`, and resolves the tags that the guard wrote.
 fn to_value(edn: Edn) -> anyhow::Result<Value> {
-    let to_values = |items: Vec<Edn>| {
-        items
-            .into_iter()
-            .map(to_value)
-            .collect::<anyhow::Result<Vec<_>>>()
-    };
     Ok(match edn {
         Edn::Nil => Value::Nil,
         Edn::Bool(value) => Value::Bool(value),
@@ -81,6 +76,10 @@ fn to_value(edn: Edn) -> anyhow::Result<Value> {
         },
         other => anyhow::bail!("edn-rs returned the unexpected value {other:?}"),
     })
+}
+
+fn to_values(items: Vec<Edn>) -> anyhow::Result<Vec<Value>> {
+    items.into_iter().map(to_value).collect()
 }
 
 /// The state of the lexical pass. All positions are byte offsets into `text`.
@@ -123,13 +122,12 @@ impl<'a> Guard<'a> {
             let Some(parent) = self.open.last_mut() else {
                 break;
             };
+
             let source = &self.text[start..self.position];
             parent.len += 1;
             if parent.len % 2 == 1
-                && parent
-                    .keys
-                    .as_mut()
-                    .is_some_and(|keys| !keys.insert(source))
+                && let Some(keys) = &mut parent.keys
+                && !keys.insert(source)
             {
                 return Err(self.error(
                     start,
@@ -137,6 +135,7 @@ impl<'a> Guard<'a> {
                 ));
             }
         }
+
         match self.peek() {
             None => Ok(self.output),
             Some(_) => Err(self.error(self.position, "a second value where the text should end")),
@@ -148,6 +147,7 @@ impl<'a> Guard<'a> {
         self.peek();
         let start = self.position;
         self.skip_tags()?;
+
         match self.peek() {
             None => return Err(self.unexpected_end()),
             Some(b'(') => return self.open(start, "(", ')').map(|()| None),
@@ -189,7 +189,6 @@ impl<'a> Guard<'a> {
 
     fn take_token(&mut self) -> &'a str {
         let rest = self.rest();
-        let is_delimiter = |byte: u8| byte <= b' ' || b",\";\\()[]{}".contains(&byte);
         let token = &rest[..rest.bytes().position(is_delimiter).unwrap_or(rest.len())];
         self.position += token.len();
         token
@@ -199,6 +198,7 @@ impl<'a> Guard<'a> {
         while self.peek() == Some(b'#') && self.rest()[1..].starts_with(char::is_alphabetic) {
             let tag = self.position;
             self.take_token();
+
             match self.peek() {
                 None => return Err(self.error(tag, "a tag without a value; the text is cut off")),
                 Some(b')' | b']' | b'}') => {
@@ -214,7 +214,12 @@ impl<'a> Guard<'a> {
         if self.open.len() >= MAX_DEPTH {
             return Err(self.error(self.position, format!("nested more than {MAX_DEPTH} deep")));
         }
-        let keys = (opening == MAP).then(FxHashSet::default);
+
+        let keys = if opening == MAP {
+            Some(FxHashSet::default())
+        } else {
+            None
+        };
         self.open.push(Collection {
             bracket: self.position,
             start,
@@ -251,6 +256,7 @@ impl<'a> Guard<'a> {
         let quote = self.position;
         let mut chars = self.rest()[1..].chars();
         self.output.push('"');
+
         while let Some(next) = chars.next() {
             let end = self.text.len() - chars.as_str().len();
             if next != '\\' {
@@ -261,6 +267,7 @@ impl<'a> Guard<'a> {
                 }
                 continue;
             }
+
             let Some(escape) = chars.next() else { break };
             let decoded = match escape {
                 't' | 'r' | 'n' | '\\' | '"' => {
@@ -285,6 +292,7 @@ impl<'a> Guard<'a> {
                 }
             }
         }
+
         Err(self.error(quote, "a string that never ends; the text is cut off"))
     }
 
@@ -295,11 +303,7 @@ impl<'a> Guard<'a> {
         let number = token.strip_suffix(['N', 'M']).unwrap_or(token);
         let unsigned = number.strip_prefix(['+', '-']).unwrap_or(number);
         let is_number = unsigned.starts_with(|c: char| c.is_ascii_digit());
-        let is_ratio = || {
-            unsigned
-                .split_once('/')
-                .is_some_and(|(p, q)| is_digits(p) && is_digits(q))
-        };
+
         match token {
             "##NaN" | "##Inf" | "##-Inf" => self.output.extend(["#float \"", &token[2..], "\""]),
             _ if number.parse::<i64>().is_ok() => self.output.push_str(number),
@@ -307,7 +311,7 @@ impl<'a> Guard<'a> {
                 self.output
                     .extend(["#integer \"", number.trim_start_matches('+'), "\""]);
             }
-            _ if is_number && (is_ratio() || number.parse::<f64>().is_ok()) => {
+            _ if is_number && (is_ratio(unsigned) || number.parse::<f64>().is_ok()) => {
                 self.output.push_str(number)
             }
             _ if !is_number && is_keyword_or_symbol(token) => self.output.push_str(token),
@@ -340,6 +344,15 @@ impl<'a> Guard<'a> {
     }
 }
 
+fn is_delimiter(byte: u8) -> bool {
+    byte <= b' ' || b",\";\\()[]{}".contains(&byte)
+}
+
+fn is_ratio(text: &str) -> bool {
+    text.split_once('/')
+        .is_some_and(|(numerator, denominator)| is_digits(numerator) && is_digits(denominator))
+}
+
 fn is_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -349,12 +362,20 @@ fn is_digits(text: &str) -> bool {
 fn is_keyword_or_symbol(token: &str) -> bool {
     let keyword = token.strip_prefix(':');
     let name = keyword.unwrap_or(token);
-    let is_allowed = |c: char| {
-        c.is_ascii_alphanumeric()
-            || "-?_!.*+$%&=<>/:#'|".contains(c)
-            || keyword.is_some() && ("@^~`".contains(c) || !c.is_ascii() && !c.is_whitespace())
+    let is_allowed = if keyword.is_some() {
+        is_keyword_char
+    } else {
+        is_symbol_char
     };
     !name.is_empty() && !name.starts_with(['#', ':']) && name.chars().all(is_allowed)
+}
+
+fn is_symbol_char(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "-?_!.*+$%&=<>/:#'|".contains(c)
+}
+
+fn is_keyword_char(c: char) -> bool {
+    is_symbol_char(c) || "@^~`".contains(c) || (!c.is_ascii() && !c.is_whitespace())
 }
 
 #[cfg(test)]

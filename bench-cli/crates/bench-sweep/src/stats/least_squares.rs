@@ -56,6 +56,7 @@ impl Line {
         if points.len() < 3 {
             return Err(FitError::TooFew(points.len()));
         }
+
         let count = points.len() as f64;
         let mean_x = points.iter().map(|p| p.0).sum::<f64>() / count;
         let mean_y = points.iter().map(|p| p.1).sum::<f64>() / count;
@@ -68,8 +69,10 @@ impl Line {
         if sum_yy == 0.0 {
             return Err(FitError::OneY);
         }
+
         let slope = sum_xy / sum_xx;
         let intercept = mean_y - slope * mean_x;
+
         // Sum the squared residuals directly. The shortcut `sum_yy − slope·sum_xy` loses precision to
         // cancellation.
         let residuals: f64 = points
@@ -77,6 +80,7 @@ impl Line {
             .map(|p| (p.1 - intercept - slope * p.0).powi(2))
             .sum();
         let variance = residuals / (count - 2.0);
+
         Ok(Line {
             slope,
             intercept,
@@ -97,6 +101,7 @@ impl Line {
     /// errors are then the ordinary ones.
     pub(crate) fn fit_hc3(points: &[(f64, f64)]) -> Result<Line, FitError> {
         let line = Line::fit(points)?;
+
         let mut covariance = [0.0; 3];
         for &(x, y) in points {
             let remainder = 1.0 - line.weight(x, x);
@@ -104,11 +109,13 @@ impl Line {
                 return Ok(line);
             }
             let variance = ((y - line.at(x)) / remainder).powi(2);
-            let (of_mean, of_slope) = (1.0 / line.count as f64, line.slope_weight(x));
-            covariance[0] += variance * of_mean * of_mean;
-            covariance[1] += variance * of_mean * of_slope;
-            covariance[2] += variance * of_slope * of_slope;
+            let mean_weight = 1.0 / line.count as f64;
+            let slope_weight = line.slope_weight(x);
+            covariance[0] += variance * mean_weight * mean_weight;
+            covariance[1] += variance * mean_weight * slope_weight;
+            covariance[2] += variance * slope_weight * slope_weight;
         }
+
         let line = Line {
             covariance,
             slope_error: covariance[2].sqrt(),
@@ -152,7 +159,8 @@ impl Line {
 
     /// Returns the standard error of the line at `x`.
     fn error_at(&self, x: f64) -> f64 {
-        let ([centre, mixed, slope], offset) = (self.covariance, x - self.mean_x);
+        let [centre, mixed, slope] = self.covariance;
+        let offset = x - self.mean_x;
         (centre + 2.0 * offset * mixed + offset.powi(2) * slope)
             .max(0.0)
             .sqrt()

@@ -42,6 +42,7 @@ impl Engine {
         if needs_data_folder(&request.run) {
             std::fs::create_dir_all(request.directory.join(DATA_FOLDER))?;
         }
+
         let mut command = Command::new(&self.program);
         command
             // Ask pyenv once, and not in each run.
@@ -63,11 +64,11 @@ impl Engine {
     fn arguments(&self, run: &RunSpec, node: &NodeCommand, has_plan: bool) -> Vec<OsString> {
         let mut arguments = self.leading_args.clone();
         arguments.extend(test_arguments(&run.settings));
-        arguments.extend(
-            run.seed
-                .iter()
-                .flat_map(|seed| ["--seed".into(), seed.to_string().into()]),
-        );
+        if let Some(seed) = run.seed {
+            arguments.push("--seed".into());
+            arguments.push(seed.to_string().into());
+        }
+
         if let Backend::Runner(clock) = self.backend(run) {
             // Skip the plots, since drawing them would take CPU time from concurrent runs.
             arguments.push("--no-plots".into());
@@ -82,6 +83,7 @@ impl Engine {
             arguments.extend(node_arguments(&batched));
             return arguments;
         }
+
         arguments.extend(node_arguments(node));
         arguments
     }
@@ -91,23 +93,24 @@ impl Engine {
         if self.backend(run) == Backend::InProcess {
             return None;
         }
+
         let program = self.program.display().to_string();
         let arguments = self.arguments(run, node, false);
         let words = arguments
             .iter()
             .map(|word| word.to_string_lossy().into_owned());
         let words: Vec<String> = std::iter::once(program).chain(words).collect();
-        // The run's directory does not exist yet, so use a temporary one.
-        let data = needs_data_folder(run).then(|| format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
-        let variables =
-            variables_of(node).map(|(name, value)| format!("{name}={}", shell::quote(&value)));
-        Some(
-            data.into_iter()
-                .chain(variables)
-                .chain([shell::join(&words)])
-                .collect::<Vec<_>>()
-                .join(" "),
-        )
+
+        let mut parts = Vec::new();
+        if needs_data_folder(run) {
+            // The run's directory does not exist yet, so use a temporary one.
+            parts.push(format!("{DATA_VARIABLE}=\"$(mktemp -d)\""));
+        }
+        for (name, value) in variables_of(node) {
+            parts.push(format!("{name}={}", shell::quote(&value)));
+        }
+        parts.push(shell::join(&words));
+        Some(parts.join(" "))
     }
 
     /// Executes one run in a child process and reads its `results.edn`.
@@ -135,6 +138,7 @@ impl Engine {
         let log = request.directory.join(LOG_FILE);
         let mut phases = PhaseReader::open(&log)?;
         progress.enter(Phase::Starting);
+
         let mut heartbeat = Heartbeat::new(
             request
                 .directory
@@ -143,8 +147,12 @@ impl Engine {
             Instant::now(),
         );
         // Without a deadline, only a run that has stopped advancing is killed.
-        let max_silence =
-            (request.deadline == Duration::MAX).then(|| default_deadline(&request.run.settings));
+        let max_silence = if request.deadline == Duration::MAX {
+            Some(default_deadline(&request.run.settings))
+        } else {
+            None
+        };
+
         let mut has_begun = false;
         let is_hung = |leader| {
             if let Some(phase) = phases.poll() {
@@ -157,12 +165,14 @@ impl Engine {
             }
             max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
         };
-        // In real time, the next run of a wave waits for this one's set-up.
+
+        // Poll more often in real time, where the next run of a wave waits for this run's set-up.
         let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
         let tick = if is_real { TICK / 10 } else { TICK };
         let ended = supervise_until(command, request.deadline, stop.clone(), tick, is_hung).await;
         progress.cpu_at_end.get_or_init(children_cpu);
         orphans::end_run(&request.directory);
+
         let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
         let fallback = files.fallback();
         let status = match ended? {
@@ -180,8 +190,10 @@ impl Engine {
                 }));
             }
             Exit::TimedOut => {
-                let (limit, what) =
-                    max_silence.map_or((request.deadline, "ending"), |max| (max, "advancing"));
+                let (limit, what) = match max_silence {
+                    Some(silence) => (silence, "advancing"),
+                    None => (request.deadline, "ending"),
+                };
                 let reason = format!(
                     "killed after {} s without {what}; --run-timeout sets another limit",
                     limit.as_secs()
@@ -192,6 +204,7 @@ impl Engine {
                 }));
             }
         };
+
         let output = maelstrom_log::tail(&log)?;
         let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
         if outcome.status() == Status::Crashed
@@ -204,11 +217,13 @@ impl Engine {
         {
             return Ok(Err(Interrupted));
         }
+
         let outcome = outcome.judged(files.findings(&request.run.settings));
         let outcome = self.blame_maelstrom(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
+
         let MessageFigures {
             routes,
             causes,
@@ -220,9 +235,10 @@ impl Engine {
             }
             _ => files.stored_figures(),
         };
+
         let result = EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files)
-                .map(|it| it.with_routes(routes)),
+                .map(|distribution| distribution.with_routes(routes)),
             timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
             outcome,
@@ -234,8 +250,8 @@ impl Engine {
             .with_tally(Tally::read(&request.directory))))
     }
 
-    /// Returns whether Maelstrom has yet to launch a node, whose log it opens first. Of a program that is not known to be
-    /// Maelstrom's JVM, only its own output shows that it is loading.
+    /// Returns whether Maelstrom has yet to launch a node, judging by the folder of node logs, which it creates first.
+    /// A program that is not known to be Maelstrom's JVM counts as loading only if it has printed something.
     fn is_still_loading(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
         let has_output = directory
             .join(LOG_FILE)
@@ -259,6 +275,7 @@ impl Engine {
         {
             return outcome;
         }
+
         match lost_replies::count(files, &run.settings) {
             None => outcome,
             Some(replies) => outcome.excused(format!(
@@ -275,12 +292,16 @@ fn needs_data_folder(run: &RunSpec) -> bool {
 
 /// Returns the variables to add to the nodes' environment, including the data directory if they need one.
 fn variables(run: &RunSpec, node: &NodeCommand, directory: &Path) -> Vec<(String, String)> {
-    let data = std::path::absolute(directory.join(DATA_FOLDER))
-        .unwrap_or_else(|_| directory.join(DATA_FOLDER));
-    let data =
-        needs_data_folder(run).then(|| (DATA_VARIABLE.to_owned(), data.display().to_string()));
+    let mut variables = Vec::new();
+    if needs_data_folder(run) {
+        let folder = directory.join(DATA_FOLDER);
+        let folder = std::path::absolute(&folder).unwrap_or(folder);
+        variables.push((DATA_VARIABLE.to_owned(), folder.display().to_string()));
+    }
+
     // The user's variables come last, so they can override the data directory.
-    data.into_iter().chain(variables_of(node)).collect()
+    variables.extend(variables_of(node));
+    variables
 }
 
 /// Returns a wall-clock limit that only a hung run exceeds.
@@ -290,6 +311,7 @@ pub(in crate::engine) fn default_deadline(settings: &Settings) -> Duration {
     const CHECK: Duration = Duration::from_secs(60);
     // Final reads time out after 5 s.
     const FINAL_READS: Duration = Duration::from_secs(10);
+
     let operations = settings.rate * settings.time_limit.as_secs_f64();
     // Allow 10 ms per operation, which only a very slow checker needs.
     let checks = CHECK + Duration::from_secs_f64(operations.min(1e6) / 100.0);
