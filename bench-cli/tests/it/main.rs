@@ -33,6 +33,8 @@ mod parity;
 mod parsers;
 mod plot;
 mod printed_commands;
+#[cfg(simulated)]
+mod results;
 mod routes;
 mod serve;
 mod simulate;
