@@ -20,13 +20,14 @@ use super::flags::description::{ensure_same_working_directory, seed_in};
 use super::flags::engine::{EngineArgs, engine_help};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::RunArgs;
-use super::gate::UNDECIDED;
+use super::gate::{UNDECIDED, print_killed};
 use super::output;
 use super::output::artifacts::CONFIRMATION;
-use super::output::{answer, artifacts, invocation};
+use super::output::files::Outputs;
+use super::output::{answer, answer_files, artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
-use super::sweep::{read, undecided_status};
+use super::sweep::read;
 
 /// Repeat the configurations that a sweep recommends, and check its predictions
 #[derive(Clone, Debug, Args)]
@@ -148,7 +149,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let fresh = SweepRuns::read_folder(&directory, Some(&spec), &records);
-    let failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
+    let reservation = confirmation::reservation(&conclusions.answers());
+    let mut failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
+    failed.extend(reservation.map(str::to_owned));
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
@@ -170,20 +173,25 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
             .iter()
             .all(|record| record.is_ok() || record.is_undecided())
     {
-        return Ok(undecided_status(undecided));
+        print_killed(undecided);
+        return Ok(ExitCode::from(UNDECIDED));
     }
-    let stored_limits = &LimitArgs::default().for_runs(&recorded.records, recorded.spec.as_ref());
+
+    // The new runs count for the sweep's result, and may have refuted its patch.
+    let runs = SweepRuns::read(&recorded);
+    let stored_limits = LimitArgs::default().for_runs(&recorded.records, recorded.spec.as_ref());
+    let outputs = Outputs::next_to(&recorded.csv);
+    if let Err(error) = answer_files::update(&conclude(&runs, View::new(&stored_limits)), &outputs)
+    {
+        errln!("warning: {error:#}");
+    }
+
     output::print_failures(
         &conclude(&fresh, View::new(&limits)),
         &directory,
         args.runs.extent(),
     );
     if !confirmations.iter().all(Confirmation::is_confirmed) {
-        // The sweep's patch may be that of a value which has just failed.
-        answer::write_patches(
-            &conclude(&SweepRuns::read(&recorded), View::new(stored_limits)),
-            &folder,
-        )?;
         outln!("{}", confirmation::verdict(&confirmations));
         return Ok(ExitCode::FAILURE);
     }
@@ -196,6 +204,9 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(UNDECIDED));
     }
     answer::print(&sentences::answer::all(&conclusions), &conclusions, &folder);
-    outln!("{}", confirmation::verdict(&confirmations));
+    outln!(
+        "{}",
+        reservation.unwrap_or(confirmation::verdict(&confirmations))
+    );
     Ok(ExitCode::SUCCESS)
 }

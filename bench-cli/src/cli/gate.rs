@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
-use bench_runner::out;
 use bench_runner::output::wrap;
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_runner::{out, outln};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
 use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required};
 use clap::Args;
@@ -122,31 +123,34 @@ pub(super) fn exit_status_of(runs: &SweepRuns, gate: &Gate) -> ExitCode {
     ExitCode::from(gate.exit_status_of(runs))
 }
 
-/// Returns the exit status of a finished sweep without a gate. Says why, if the sweep is undecided.
-pub(super) fn ungated_status(sweep: &StoredSweep, runs: &SweepRuns) -> ExitCode {
-    if has_failed_or_no_result(runs) {
-        return ExitCode::FAILURE;
-    }
+/// Returns the exit status of a sweep that has ended. Prints the answer of its `gate`, or why it is undecided without one.
+pub(super) fn finish(
+    sweep: &StoredSweep,
+    conclusions: &Conclusions<'_>,
+    gate: Option<Gate>,
+) -> ExitCode {
+    let runs = conclusions.runs();
+    let is_gated = gate.is_some();
+    let gate =
+        gate.or_else(|| gate::unexplained_failure(&GatedSweep::new(&name(sweep), sweep, runs)));
+    let status = gate::exit_status(runs, &conclusions.answers(), gate.as_ref());
+
     let killed = sweep
         .records
         .iter()
         .filter(|record| record.is_undecided())
         .count();
-    if killed > 0 {
-        return super::sweep::undecided_status(killed);
+    if is_gated || status == UNDECIDED && killed == 0 {
+        gate.iter().for_each(print);
+    } else if status == UNDECIDED {
+        print_killed(killed);
     }
-    let doubt = gate::unexplained_failure(&GatedSweep::new(&name(sweep), sweep, runs));
-    doubt.iter().for_each(print);
-    exit_status(&doubt)
+    ExitCode::from(status)
 }
 
-/// Returns whether the node has failed, or the runner has in a row of `sweep.csv`.
-pub(super) fn has_failed_or_no_result(runs: &SweepRuns) -> bool {
-    gate::has_failed(runs)
-        || runs
-            .grid()
-            .iter()
-            .any(|record| !record.is_result() && !record.is_undecided())
+pub(super) fn print_killed(runs: usize) {
+    let killed = format!("{} {} killed", count(runs, "run"), were(runs));
+    outln!("undecided: {killed}; to decide, resume with a longer --run-timeout");
 }
 
 pub(super) fn print(gate: &Gate) {

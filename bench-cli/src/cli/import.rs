@@ -105,6 +105,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     output::print(&conclusions, None, &args.out, Extent::Brief);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
+    output::answer_files::update(&conclusions, &outputs)?;
     write_all(
         sweep,
         &conclusions,

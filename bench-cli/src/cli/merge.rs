@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::SweepRuns;
+use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
@@ -129,7 +129,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     Ok(if lacks_runs {
         ExitCode::FAILURE
     } else {
-        gate::ungated_status(&stored, &runs)
+        gate::finish(&stored, &conclude(&runs, View::new(&[])), None)
     })
 }
 

@@ -5,7 +5,8 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
 
 use bench_runner::options::engine::EngineKind;
-use bench_sweep::analysis::plan::Proposal;
+
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::runs::{Attempt, Purpose};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 
@@ -68,14 +69,9 @@ impl Stored {
     fn read(place: &Place) -> Stored {
         let runs = SweepRuns::read_so_far(&place.path("out")).unwrap();
         let limits = runs.spec.clone().unwrap().limits;
-        let proposed_ms = Proposal::all(&runs, &limits)[0]
-            .run
-            .batch_timeout_ms()
-            .unwrap();
         let conclusions = conclude(&runs, View::new(&limits));
-        let answer_ms = conclusions
-            .decisions()
-            .find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms());
+        let proposed_ms = passing_timeout_ms(conclusions.simulated().unwrap()).unwrap();
+        let answer_ms = passing_timeout_ms(&conclusions);
         let patch = fs::read_to_string(place.path("out/best.patch")).unwrap_or_default();
         Stored {
             runs: runs.clone(),
@@ -94,6 +90,14 @@ impl Stored {
     fn has_patch_for(&self, ms: u64) -> bool {
         self.patch.contains(&format!("+BATCH_MS={ms}\n"))
     }
+}
+
+fn passing_timeout_ms(conclusions: &Conclusions<'_>) -> Option<u64> {
+    conclusions.answers()[0]
+        .outcome
+        .passed()?
+        .run()
+        .batch_timeout_ms()
 }
 
 #[test]

@@ -1,80 +1,18 @@
-//! Prints the answer of a sweep, and writes it as `best.patch`.
+//! Prints the answer of a sweep, with commands that work from the current directory.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use bench_report::sentences::answer::{Line, resume_command};
+use bench_report::sentences::answer::{Line, resume_command, values};
 use bench_report::sentences::forecast::repeat_command;
 use bench_report::sentences::unfinished::confirm_command;
 use bench_runner::options::shell;
+use bench_runner::out;
 use bench_runner::output::wrap;
-use bench_runner::{errln, out};
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::plan::Proposal;
-use bench_sweep::campaign::answer;
+use bench_sweep::campaign::answer::{PatchState, patch_file};
 
-use super::{artifacts, invocation, width};
-
-/// Pairs the name of each recommendation's patch with the stored patch of its configuration.
-fn patches(conclusions: &Conclusions<'_>, folder: &Path) -> Vec<(String, PathBuf)> {
-    let mut patches = Vec::new();
-    for best in conclusions
-        .decisions()
-        .filter_map(|(_, decision)| decision.recommendation())
-    {
-        patches.extend(
-            best.patch_names()
-                .map(|name| (name.to_owned(), answer::patch_file(folder, best.run()))),
-        );
-    }
-    // `best.patch` is for the last limits, even while only simulated time has an answer to those.
-    for Proposal {
-        patches: names,
-        run,
-        ..
-    } in conclusions.open_proposals()
-    {
-        patches.retain(|(name, _)| !names.contains(name));
-        patches.extend(
-            names
-                .into_iter()
-                .map(|name| (name, answer::patch_file(folder, &run))),
-        );
-    }
-    patches
-}
-
-/// Replaces the patches in `folder` with those of `conclusions`.
-pub(crate) fn write_patches(conclusions: &Conclusions<'_>, folder: &Path) -> anyhow::Result<()> {
-    if conclusions.runs().patch_base.is_none() {
-        return Ok(());
-    }
-    artifacts::remove_patches(folder)?;
-    for (name, stored) in patches(conclusions, folder) {
-        match fs::read(&stored) {
-            Ok(patch) => {
-                artifacts::write(folder, [(name.as_str(), patch)])?;
-                artifacts::note_written(folder, [name])?;
-            }
-            Err(error) => {
-                errln!(
-                    "warning: cannot read {}: {error}; resume the sweep to get {name}",
-                    stored.display()
-                )
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Removes the patches of an answer that was withdrawn.
-pub(crate) fn remove_patches(conclusions: &Conclusions<'_>, folder: &Path) -> anyhow::Result<()> {
-    if conclusions.runs().patch_base.is_some() {
-        artifacts::remove_patches(folder)
-    } else {
-        Ok(())
-    }
-}
+use super::{answer_files, invocation, width};
 
 pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) {
     out!("{}", text(lines, conclusions, folder));
@@ -82,7 +20,7 @@ pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path
 
 pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) -> String {
     let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
-    let mut text = String::new();
+    let mut text = undo_of_rejected_patch(conclusions, folder).unwrap_or_default();
     for line in lines {
         let command = match &line.for_current_node(conclusions) {
             Line::Prose(prose) => {
@@ -109,48 +47,51 @@ pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path)
 }
 
 fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> String {
+    let mut file = folder.join(name);
     // A command that writes no report leaves `best.patch` as it is, perhaps for other limits.
-    let is_other = |(own, stored): &(String, PathBuf)| {
-        *own == name && fs::read(stored).ok() != fs::read(folder.join(name)).ok()
+    for (other, stored) in answer_files::patches(&conclusions.answers(), folder) {
+        if other == name && fs::read(&stored).ok() != fs::read(&file).ok() {
+            file = stored;
+        }
+    }
+
+    let Some(base) = &conclusions.runs().patch_base else {
+        return format!("git apply {}", shell::path(&file));
     };
-    let file = patches(conclusions, folder)
-        .into_iter()
-        .find(is_other)
-        .map_or_else(|| folder.join(name), |(_, stored)| stored);
-    match conclusions
-        .runs()
-        .patch_base
-        .as_ref()
-        .map(|base| &base.source)
-    {
-        Some(source) if is_stale(&file, source) => {
+    match PatchState::read(&file, &base.source) {
+        PatchState::Applied => format!("{name} is applied already"),
+        PatchState::Stale if undo_of_rejected_patch(conclusions, folder).is_none() => {
             format!("{name} no longer applies, since that constant has another value by now")
         }
-        Some(source) if Path::new(".").canonicalize().ok().as_ref() != Some(source) => {
-            format!(
-                "git -C {} apply {}",
-                shell::path(source),
-                shell::quote(&super::absolute(&file))
-            )
-        }
-        _ => format!("git apply {}", shell::path(&file)),
+        PatchState::Applies | PatchState::Stale => git("apply", &file, &base.source),
     }
 }
 
-/// Returns whether a file in `source` lacks a line that `patch` replaces, as it does once the patch is applied.
-fn is_stale(patch: &Path, source: &Path) -> bool {
-    let patch = fs::read(patch).unwrap_or_default();
-    let mut file = None;
-    for line in String::from_utf8_lossy(&patch).lines() {
-        if let Some(path) = line.strip_prefix("--- a/") {
-            file = fs::read(source.join(path)).ok();
-        } else if let Some((old, file)) = line.strip_prefix('-').zip(file.as_ref())
-            && !String::from_utf8_lossy(file)
-                .lines()
-                .any(|line| line == old)
-        {
-            return true;
-        }
+/// Says how to undo a patch that the user has applied during the sweep, and that later runs have rejected.
+fn undo_of_rejected_patch(conclusions: &Conclusions<'_>, folder: &Path) -> Option<String> {
+    let source = &conclusions.runs().patch_base.as_ref()?.source;
+    let applied = conclusions
+        .withdrawn()
+        .into_iter()
+        .find(|run| PatchState::read(&patch_file(folder, run), source) == PatchState::Applied)?;
+    let undo = git("apply -R", &patch_file(folder, applied), source);
+    Some(format!(
+        "Your code has {}, which is no longer recommended. To undo that patch:\n    {undo}\n",
+        values(applied)
+    ))
+}
+
+fn git(command: &str, patch: &Path, source: &Path) -> String {
+    if Path::new(".")
+        .canonicalize()
+        .is_ok_and(|here| here == source)
+    {
+        format!("git {command} {}", shell::path(patch))
+    } else {
+        format!(
+            "git -C {} {command} {}",
+            shell::path(source),
+            shell::quote(&super::absolute(patch))
+        )
     }
-    false
 }

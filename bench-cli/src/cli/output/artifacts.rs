@@ -19,6 +19,8 @@ pub(crate) const REPORT: &str = "report.html";
 pub(crate) const JSON: &str = "sweep.json";
 /// The medians of each configuration, for github-action-benchmark.
 pub(crate) const BENCHMARK: &str = "benchmark.json";
+/// The result of the sweep, for scripts.
+pub(crate) const ANSWER: &str = "answer.json";
 /// The summary tables in Markdown.
 pub(crate) const SUMMARY: &str = "summary.md";
 /// The CSV file with the median results of each configuration.
@@ -135,7 +137,7 @@ pub(super) fn note_written(
 }
 
 /// Removes the artifacts whose names match, and that bench-cli has written.
-fn remove_written(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()> {
+fn remove_written(folder: &Path, matches: impl Fn(&str) -> bool) -> anyhow::Result<()> {
     let mut written = read_written(folder);
     remove_matching(folder, |name| {
         matches(name) && (has_fixed_name(name) || written.contains(name))
@@ -144,34 +146,40 @@ fn remove_written(folder: &Path, matches: fn(&str) -> bool) -> anyhow::Result<()
     store_written(folder, &written)
 }
 
-/// Removes the reports and the patches if one of those is `patch`, which a run has just refuted.
-pub(crate) fn withdraw(folder: &Path, patch: &Path) -> anyhow::Result<()> {
-    let Ok(refuted) = fs::read(patch) else {
-        return Ok(());
-    };
-    let patches = found(folder, |name| {
-        USUAL_PATCHES.contains(&name) || is_like_patch(name)
-    })?;
-    if patches
-        .iter()
-        .any(|file| fs::read(file).is_ok_and(|patch| patch == refuted))
-    {
-        remove(folder)
-    } else {
-        Ok(())
-    }
+/// Removes the patches that bench-cli has written, except for those with the names in `kept`.
+pub(super) fn remove_patches(folder: &Path, kept: &[&str]) -> anyhow::Result<()> {
+    remove_written(folder, |name| is_patch(name) && !kept.contains(&name))
 }
 
-pub(super) fn remove_patches(folder: &Path) -> anyhow::Result<()> {
-    remove_written(folder, |name| {
-        USUAL_PATCHES.contains(&name) || is_like_patch(name)
-    })
+/// Returns whether one of the patches in `folder` is a copy of `stored`.
+pub(crate) fn has_patch(folder: &Path, stored: &Path) -> bool {
+    let Ok(wanted) = fs::read(stored) else {
+        return false;
+    };
+    let patches = found(folder, is_patch).unwrap_or_default();
+    patches
+        .iter()
+        .any(|file| fs::read(file).is_ok_and(|patch| patch == wanted))
+}
+
+fn is_patch(name: &str) -> bool {
+    USUAL_PATCHES.contains(&name) || is_like_patch(name)
+}
+
+/// Removes the reports and the plots, which a new run may have outdated.
+pub(crate) fn remove_reports(folder: &Path) -> anyhow::Result<()> {
+    remove_written(folder, |name| [REPORT, SUMMARY].contains(&name))?;
+    remove_plots(folder)
 }
 
 /// Returns whether `path` is a [`BENCHMARK`] file that bench-cli wrote. The name alone does not tell, since users'
 /// scripts write such files for the same action.
 pub(crate) fn is_own_benchmark(path: &Path) -> bool {
     fs::read_to_string(path).is_ok_and(|text| bench_report::formats::data::benchmark::is_own(&text))
+}
+
+pub(super) fn is_own_answer(path: &Path) -> bool {
+    text::read(path).is_ok_and(|text| bench_report::formats::data::answer::is_own(&text))
 }
 
 /// Returns whether bench-cli has derived `entry` of a sweep's folder from its runs.
@@ -185,6 +193,7 @@ pub(crate) fn is_own(entry: &Path) -> bool {
     {
         WRITTEN => true,
         BENCHMARK => is_own_benchmark(entry),
+        ANSWER => is_own_answer(entry),
         FIGURES | COMPARISON_FOLDER => {
             entry.is_dir() && files_in(entry).iter().all(|file| is_figure(file))
         }
@@ -258,6 +267,9 @@ pub(crate) fn write<'a>(
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     if is_own_benchmark(&folder.join(BENCHMARK)) {
         remove_matching(folder, |name| name == BENCHMARK)?;
+    }
+    if is_own_answer(&folder.join(ANSWER)) {
+        remove_matching(folder, |name| name == ANSWER)?;
     }
     remove_written(folder, is_artifact)
 }

@@ -69,6 +69,10 @@ impl Outputs {
         }
     }
 
+    pub(crate) fn in_folder(sweep: &Path) -> Outputs {
+        Outputs::next_to(&sweep.join(CSV_FILE))
+    }
+
     pub(crate) fn absolute_folder(&self) -> String {
         absolute(&self.folder)
     }
@@ -80,7 +84,7 @@ impl Outputs {
         pictures
     }
 
-    fn file(&self, name: &str) -> PathBuf {
+    pub(super) fn file(&self, name: &str) -> PathBuf {
         self.folder.join(format!("{}{name}", self.prefix))
     }
 }

@@ -1,6 +1,7 @@
 //! Terminal output and report files. This module prints a sweep's tables and recommendations.
 
 pub(crate) mod answer;
+pub(crate) mod answer_files;
 pub mod artifacts;
 pub(crate) mod earlier;
 mod estimate;
@@ -21,8 +22,8 @@ use bench_report::sentences::next_steps::{self, Described};
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, SweepRuns, conclude};
-use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, SweepSpec};
 
@@ -113,12 +114,33 @@ impl Reports<'_> {
             limits: &limits,
         };
         let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
-        let outputs = Outputs::next_to(&self.directory.join(CSV_FILE));
-        answer::write_patches(&conclusions, self.directory)?;
+        let outputs = Outputs::in_folder(self.directory);
+        answer_files::update(&conclusions, &outputs)?;
         show(&conclusions, &|| {
             write_all(sweep, &conclusions, &outputs, self.formats, self.plots)
         })
     }
+}
+
+/// Prints and stores the result of a sweep that gets no report, because it has no rows or must end at once.
+pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Result<()> {
+    let runs = SweepRuns::read_so_far(directory)?.with_changed_files(directory);
+    let Some(spec) = &runs.spec else {
+        return Ok(());
+    };
+    let conclusions = conclude(&runs, View::new(&limits.for_spec(spec)?));
+
+    answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
+    let lines = conclusions
+        .answers()
+        .iter()
+        .flat_map(bench_report::sentences::answer::lines)
+        .collect::<Vec<_>>();
+    if conclusions.runs().storm().is_none() {
+        print_failures(&conclusions, directory, Extent::Brief);
+    }
+    answer::print(&lines, &conclusions, directory);
+    Ok(())
 }
 
 /// Prints how much disk space a large sweep takes.
@@ -180,8 +202,9 @@ pub(crate) fn print_advice(
     });
     let has_answer = conclusions.scenarios().len() == 1
         && conclusions
-            .decisions()
-            .any(|(_, one)| one.recommendation().is_some());
+            .answers()
+            .iter()
+            .any(|answer| answer.outcome.passed().is_some());
     if has_answer
         && conclusions.runs().changed_files.is_empty()
         && spec.is_some_and(can_confirm_under_maelstrom)

@@ -118,6 +118,15 @@ impl Screen {
         terminal::bars().remove(&self.sweep);
     }
 
+    /// Starts over for the runs of another engine, whose number and duration differ.
+    pub(crate) fn restart(&mut self) {
+        self.finish();
+        *self = Screen {
+            live: self.live.take(),
+            ..Screen::new(self.detail)
+        };
+    }
+
     /// Withholds time estimates until a run has finished. In simulated time, the duration of a run depends on
     /// the speed of the node program, which can differ by a factor of ten between programs.
     pub(crate) fn await_measurement(&mut self) {

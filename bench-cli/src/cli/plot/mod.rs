@@ -17,6 +17,7 @@ use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
+use bench_sweep::campaign::sweep::folder::has_rows;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use clap::Args;
@@ -232,6 +233,11 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
+    if path.is_dir() && !has_rows(path) && args.output.is_none() && !args.formats.has_markdown() {
+        // There is nothing to draw, but a storm or the simulated runs may have given a result.
+        output::publish_answer(path, &args.limits)?;
+    }
+
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let runs = SweepRuns::read(&stored);
     let Some(answer) = args
@@ -280,7 +286,7 @@ fn redraw(
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
     if args.output.is_none() && !args.paper.given() {
-        output::answer::write_patches(&conclusions, &outputs.folder)?;
+        output::answer_files::update(&conclusions, &outputs)?;
     }
     if runs.patch_base.is_none()
         && !args.limits.given().is_empty()

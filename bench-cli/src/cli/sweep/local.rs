@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
-use bench_runner::options::engine::EngineKind;
+use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
-use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::plan::{Agenda, Question, plan};
+
+use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::answer::simulation::Simulation;
+
 use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
-use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, folder};
+use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
@@ -20,11 +20,11 @@ use super::{SweepArgs, done, versions};
 use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::{description, no_effect};
-use crate::cli::output::Reports;
 use crate::cli::output::earlier::Earlier;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
+use crate::cli::output::{self, Reports};
 use crate::cli::signals;
 
 /// The default seed of a sharded sweep. All shards need the same seed, but cannot communicate.
@@ -41,8 +41,8 @@ pub(super) struct LocalSweep {
     engine_reason: String,
     is_resumed: bool,
     /// Present for a whole sweep of the user's node.
-    version: Option<Version>,
-    earlier: Option<Earlier>,
+    pub version: Option<Version>,
+    pub earlier: Option<Earlier>,
     _lock: Option<Lock>,
 }
 
@@ -180,51 +180,10 @@ impl LocalSweep {
         {
             question.earlier_answer_ms = question
                 .earlier_answer_ms
+                .or_else(|| earlier.in_simulated_time().answer_ms(&question.limits))
                 .or_else(|| earlier.answer_ms(&question.limits));
         }
         Ok(question)
-    }
-
-    /// Returns what simulated time does before Maelstrom, with the sweep's own question. If it does nothing, and
-    /// Maelstrom will take minutes, names a faster engine.
-    pub fn simulation(
-        &self,
-        args: &SweepArgs,
-        screen: &Screen,
-    ) -> anyhow::Result<Option<(Simulation, Question)>> {
-        let LocalSweep { spec, options, .. } = self;
-        if options.shard.is_some() || spec.engine != EngineKind::Maelstrom {
-            return Ok(None);
-        }
-        sweep::validate(spec, options)?;
-        let question = self.question(args)?;
-        let mut may_simulate = true;
-        if let Some(simulation) = Simulation::before(&question, options)? {
-            let Err(reason) = simulation.probe()? else {
-                return Ok(Some((simulation, question)));
-            };
-            screen.note(&format!("Maelstrom searches by itself, since {reason}"));
-            may_simulate = false;
-        }
-        if folder::engine_in(&options.directory).is_none() {
-            let runs = plan(&question, &SweepRuns::default())?.runs_left();
-            let hint = args
-                .description
-                .engine
-                .faster_than_maelstrom(spec, runs, may_simulate);
-            hint.iter().for_each(|note| screen.note(note));
-        }
-        Ok(None)
-    }
-
-    pub fn earlier(&self) -> Option<&Earlier> {
-        self.earlier.as_ref()
-    }
-
-    pub fn store_version(&self) -> anyhow::Result<()> {
-        self.version
-            .iter()
-            .try_for_each(|version| version.store_as_latest(&self.options.directory))
     }
 
     /// Makes the runs. Also returns the last plan.
@@ -251,11 +210,27 @@ impl LocalSweep {
                 "unless --source or --batcher has one series, with a limit on latency",
             );
         }
-        let mut narration = Narration::new(screen, &question, options, self.version.as_ref());
-        if spec.engine == EngineKind::Maelstrom {
-            narration.follow_proposals(&answer::attempts_so_far(options));
+
+        let mut narration = Narration::new(screen, &question, self, args);
+        let result = answer::run(&question, options, &mut narration);
+        let has_begun = narration.finish();
+
+        // A sweep that ends without a report still shows what it knows.
+        let has_report = result
+            .as_ref()
+            .is_ok_and(|(ended, _)| self.gets_report(&ended.sweep));
+        if has_begun
+            && !has_report
+            && question.has_follow_up()
+            && let Err(error) = output::publish_answer(&options.directory, &args.limits)
+        {
+            errln!("warning: {error:#}");
         }
-        answer::run(&question, options, &mut narration)
+        result
+    }
+
+    fn gets_report(&self, sweep: &SweepResult) -> bool {
+        self.options.stop.current() != Stop::Now && !sweep.records.is_empty()
     }
 
     /// Prints the tables, and writes the plots and reports, however the sweep has ended.
@@ -274,7 +249,7 @@ impl LocalSweep {
                 directory.display(),
                 shell::path(&self.whole)
             ));
-        } else if self.options.stop.current() != Stop::Now && !sweep.records.is_empty() {
+        } else if self.gets_report(sweep) {
             let limits = if let End::Futile(_) = end {
                 &LimitArgs::none()
             } else {

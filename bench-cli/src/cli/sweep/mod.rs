@@ -6,7 +6,7 @@ mod help;
 mod local;
 mod narration;
 mod shard;
-mod simulation;
+
 mod slurm;
 mod versions;
 
@@ -14,22 +14,21 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
-use bench_harness::plural::{are, count, were};
-use bench_report::sentences::storm;
+use bench_harness::plural::{are, count};
+
 use bench_runner::options::engine::ClockKind;
-use bench_runner::output::wrap::wrapped;
-use bench_runner::runner::budget::Ending;
-use bench_runner::{errln, outln};
+
+use bench_runner::errln;
 use bench_sweep::analysis::plan::{Abridged, Agenda};
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::simulation::after_opening;
+
 use bench_sweep::campaign::sweep::{
     CSV_FILE, CannotResume, End, Existing, Options, StoredSweep, SweepResult,
 };
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
-use bench_sweep::record::RunRecord;
+
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
@@ -146,17 +145,11 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
-    let mut sweep = LocalSweep::new(args)?;
+    let sweep = LocalSweep::new(args)?;
     if args.dry_run {
         return dry_run::run(&sweep, args);
     }
-    let mut screen = sweep.announce(args);
-    if let Some((simulation, question)) = sweep.simulation(args, &screen)? {
-        if let Some(status) = simulation::run(&sweep, simulation, &question, args)? {
-            return Ok(status);
-        }
-        sweep.options = after_opening(&sweep.options);
-    }
+
     let LocalSweep {
         spec,
         options,
@@ -164,97 +157,58 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         ..
     } = &sweep;
     let directory = &options.directory;
+    let mut screen = sweep.announce(args);
     if options.shard.is_some()
         && !shard::wait_for_predecessor(&directory.join(CSV_FILE), &options.stop, &screen)
     {
         return Ok(ExitCode::from(INTERRUPTED));
     }
+
     let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| {
         sweep.execute(args, screen)
     })?;
     sweep.report(args, &ended, &screen)?;
-    if plan.abridged == Some(Abridged::Storm) && ended.sweep.records.is_empty() {
-        return report_storm(&ended.sweep, args, directory);
-    }
+
+    let anyway = invocation::resume_with("--skip-preflight", directory);
     if plan.abridged == Some(Abridged::Fails) {
-        let resume = invocation::resume_with("--skip-preflight", directory);
-        screen.note(&format!(
-            "stopped, since the node fails as it is written; to measure all runs anyway:\n  {resume}"
-        ));
+        screen.note(&format!("stopped, since the node fails as it is written; to measure all runs anyway:\n  {anyway}"));
     }
-    let resume = match ended.end {
-        End::Finished => None,
-        End::Interrupted
-            if plan.has_follow_up || ended.sweep.records.len() >= ended.sweep.planned =>
-        {
-            return Ok(report_interruption(&plan, commands));
-        }
+    match ended.end {
+        End::Finished => finish(args, ended.sweep, directory, None),
         End::Interrupted => {
-            let (done, csv) = (done(&ended.sweep), directory.join(CSV_FILE));
             errln!(
-                "interrupted: {done} in {}; to resume:\n  {}",
-                csv.display(),
+                "{}; to resume:\n  {}",
+                interruption(&ended.sweep, &plan, directory),
                 commands.resume
             );
-            return Ok(ExitCode::from(INTERRUPTED));
+            Ok(ExitCode::from(INTERRUPTED))
         }
         // Stopping early is not a failure, but it leaves a gate undecided.
         End::Futile(why) => {
-            let resume = invocation::resume_with("--skip-preflight", directory);
             let runs = count(ended.sweep.records.len(), "run");
             errln!("warning: {why}");
             errln!(
-                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {resume}"
+                "stopped after {runs}, with no recommendation; to measure all runs anyway:\n  {anyway}"
             );
-            Some(resume)
+            finish(args, ended.sweep, directory, Some(anyway))
         }
-    };
-    Ok(exit_status(args, ended.sweep, directory, resume))
+    }
 }
 
-/// Says how to resume a sweep whose rows do not tell how far it got, and returns the exit status.
-fn report_interruption(plan: &Agenda, commands: &Commands) -> ExitCode {
-    match plan.runs_left() {
-        left if left > 0 && plan.has_follow_up => {
-            errln!(
-                "interrupted, with about {} left; to resume:\n  {}",
-                count(left, "run"),
-                commands.resume
-            );
-        }
-        _ => errln!(
-            "interrupted; finished runs are saved; to resume:\n  {}",
-            commands.resume
-        ),
-    }
-    ExitCode::from(INTERRUPTED)
-}
-
-/// Prints the verdict of a sweep that a storm has ended before its first row, and returns the exit status.
-fn report_storm(
-    sweep: &SweepResult,
-    args: &SweepArgs,
-    directory: &Path,
-) -> anyhow::Result<ExitCode> {
-    let runs = SweepRuns::read_folder(directory, Some(&sweep.spec), &[]);
-    if let Some(verdict) = args
-        .limits
-        .for_spec(&sweep.spec)?
-        .last()
-        .and_then(|limits| storm::verdict(&runs, limits))
-    {
-        outln!("{}", wrapped(&verdict, super::output::width()).trim_end());
-    }
-    // A whole run would have failed in the same storm. After a budget, nobody knows.
-    let would_fail = runs
-        .storm()
-        .and_then(RunRecord::storm)
-        .is_some_and(|tally| tally.ending == Ending::Storm);
-    Ok(if would_fail {
-        ExitCode::FAILURE
+/// Says how far an interrupted sweep has got. The rows alone tell that only if the sweep has no other runs.
+fn interruption(sweep: &SweepResult, plan: &Agenda, directory: &Path) -> String {
+    let left = plan.runs_left();
+    if plan.has_follow_up && left > 0 {
+        format!("interrupted, with about {} left", count(left, "run"))
+    } else if plan.has_follow_up || sweep.records.len() >= sweep.planned {
+        "interrupted; finished runs are saved".to_owned()
     } else {
-        ExitCode::from(gate::UNDECIDED)
-    })
+        format!(
+            "interrupted: {} in {}",
+            done(sweep),
+            directory.join(CSV_FILE).display()
+        )
+    }
 }
 
 /// Formats progress as the start of a sentence: `1 of 3 runs is`.
@@ -273,49 +227,39 @@ fn done(
 
 /// Reports the `--fail-if` conditions, and returns the exit status of a sweep that was not interrupted. `resume` is the
 /// command that finishes a sweep which ended early.
-fn exit_status(
+fn finish(
     args: &SweepArgs,
     ended: SweepResult,
     directory: &Path,
     resume: Option<String>,
-) -> ExitCode {
-    let is_stopped = ended.stopped;
+) -> anyhow::Result<ExitCode> {
+    let limits = args.limits.for_spec(&ended.spec)?;
+    let has_named_limits = !ended.spec.limits.is_empty();
     let stored = gate::stored(ended, directory);
     let runs = SweepRuns::read(&stored);
-    let has_failed = is_stopped || gate::has_failed_or_no_result(&runs);
-    let answer = args
+    let conclusions = conclude(&runs, View::new(&limits));
+
+    let gate = args
         .fail_if
         .evaluate(&stored, &runs, &args.limits, |sweep| match resume {
             Some(resume) => sweep.finished_by(resume),
             None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
             None => sweep,
         });
-    answer.iter().for_each(gate::print);
-    if has_failed {
-        return ExitCode::FAILURE;
-    }
-    if answer.is_some() {
-        return gate::exit_status(&answer);
-    }
-    let status = gate::ungated_status(&stored, &runs);
-    if status == ExitCode::SUCCESS
-        && args.shard.is_none()
+    let status = gate::finish(&stored, &conclusions, gate);
+
+    let could_be_gated = has_named_limits && !args.fail_if.given() && args.shard.is_none();
+    if could_be_gated
+        && status == ExitCode::SUCCESS
+        && runs.gaps.search.is_none()
         && runs.of_design(Design::BATCHER).is_none()
-        && let Some(spec) = &stored.spec
-        && let Some(condition) = unmet(&conclude(&runs, View::new(&spec.limits)))
+        && let Some(condition) = unmet(&conclusions)
     {
         Screen::new(args.runs.detail()).note(&format!(
             "to exit with status 3 if the limits are not met, add --fail-if {condition}"
         ));
     }
-    status
-}
-
-/// Says that `runs` simulated runs were killed, and returns the exit status for that.
-pub(super) fn undecided_status(runs: usize) -> ExitCode {
-    let killed = format!("{} {} killed", count(runs, "run"), were(runs));
-    outln!("undecided: {killed}; to decide, resume with a longer --run-timeout");
-    ExitCode::from(gate::UNDECIDED)
+    Ok(status)
 }
 
 /// Executes a sweep into `options.directory`. Errors include the command that resumes or restarts it.
@@ -330,12 +274,13 @@ pub(super) fn measure<T>(
     if spec.backend() == Backend::Runner(ClockKind::Simulated) {
         screen.await_measurement();
     }
+
     execute(screen).map_err(|error| {
         if screen.has_begun() && !error.is::<CannotResume>() {
-            error.context(format!(
-                "the sweep has ended early; to resume it: {}",
+            anyhow!(
+                "{error:#}\nthe sweep has ended early; to resume it:\n  {}",
                 commands.resume
-            ))
+            )
         } else {
             with_restart(error, commands)
         }

@@ -1,280 +1,263 @@
-//! What a sweep says while it runs: each result, the answer as soon as it is confirmed, and its withdrawal.
+//! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
-use std::path::Path;
-
+use bench_harness::plural::count;
 use bench_report::sentences;
-use bench_sweep::analysis::conclusions::{Candidate, Decision};
-use bench_sweep::analysis::plan::Proposal;
-use bench_sweep::analysis::plan::{Agenda, Question};
+use bench_source::Source;
+use bench_sweep::analysis::conclusions::{Answer, Basis, Outcome};
+use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::{Narrator, patch_file};
-use bench_sweep::campaign::sweep::Options;
-use bench_sweep::campaign::sweep::versions::Version;
-use bench_sweep::campaign::sweep::{Event, Observer};
+use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
+use bench_sweep::campaign::sweep::{Event, Existing, Observer, folder};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::RunSpec;
+use bench_sweep::spec::{Limits, RunSpec};
 
-use crate::cli::output::progress::Screen;
+use super::SweepArgs;
+use super::local::LocalSweep;
+use crate::cli::output::files::Outputs;
+use crate::cli::output::progress::{Screen, rounded};
 use crate::cli::output::results::Results;
-use crate::cli::output::{answer, artifacts};
-use bench_source::Source;
+use crate::cli::output::{answer, answer_files, artifacts};
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
     question: &'a Question,
-    directory: &'a Path,
-    /// What the folder gets to store, once it is known to hold this sweep.
-    version: Option<&'a Version>,
+    sweep: &'a LocalSweep,
+    args: &'a SweepArgs,
     results: Results,
-    /// The title of each decision that has been announced, with its answer.
-    announced: Vec<(String, RunSpec)>,
-    /// The answers of simulated time that Maelstrom has yet to judge.
-    proposals: Vec<Proposal>,
+    announced: Vec<Announced>,
+    /// Whether the folder is known to hold this sweep.
+    has_begun: bool,
     /// The answers of a sweep's simulated part are told at its end, with the patches of the whole sweep.
     is_simulated_part: bool,
     has_offered_to_stop: bool,
-    has_told_loss: bool,
-    /// Whether the search for the batch timeout has printed a short run of the source as it is written.
-    has_shown_first_look: bool,
+    has_told_failure: bool,
+}
+
+/// A value that the user has been told.
+struct Announced {
+    limits: Limits,
+    run: RunSpec,
+    awaits_maelstrom: bool,
+}
+
+impl Announced {
+    /// Returns `None` unless a check has confirmed a value for a correct node, or for its forecast.
+    fn new(answer: &Answer<'_, '_>) -> Option<Announced> {
+        let best = match &answer.outcome {
+            Outcome::Passed(pass) => pass.recommendation(),
+            Outcome::Incorrect { .. } => return None,
+            Outcome::Missed(_) | Outcome::Undecided(_) => answer.forecast?.outcome().passed()?,
+        };
+        best.confirmation?;
+
+        Some(Announced {
+            limits: answer.limits,
+            run: best.run().clone(),
+            awaits_maelstrom: matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_)),
+        })
+    }
+
+    fn is_about(&self, answer: &Answer<'_, '_>) -> bool {
+        self.limits == answer.limits && self.run.settings == answer.scenario.settings
+    }
 }
 
 impl<'a> Narration<'a> {
     pub fn new(
         screen: &'a mut Screen,
         question: &'a Question,
-        options: &'a Options,
-        version: Option<&'a Version>,
+        sweep: &'a LocalSweep,
+        args: &'a SweepArgs,
     ) -> Narration<'a> {
         Narration {
             screen,
             question,
-            directory: &options.directory,
-            has_shown_first_look: options
-                .kept_node
-                .source()
-                .is_some_and(Source::has_shown_figures),
-            version,
+            sweep,
+            args,
             results: Results::default(),
             announced: Vec::new(),
-            proposals: Vec::new(),
+            has_begun: false,
             is_simulated_part: false,
             has_offered_to_stop: false,
-            has_told_loss: false,
+            has_told_failure: false,
         }
     }
 
-    pub fn of_simulation(
-        screen: &'a mut Screen,
-        question: &'a Question,
-        options: &'a Options,
-    ) -> Narration<'a> {
-        let mut narration = Narration::new(screen, question, options, None);
-        narration.is_simulated_part = true;
-        narration
+    /// Removes the progress bar, and returns whether the sweep has opened its folder.
+    pub fn finish(self) -> bool {
+        self.screen.finish();
+        self.has_begun
     }
 
-    /// Has the sweep say what becomes of the simulated answers among its `attempts`.
-    pub fn follow_proposals(&mut self, attempts: &SweepRuns) {
-        self.proposals = Proposal::all(attempts, &self.question.limits);
-        self.proposals.retain(|proposal| proposal.is_open(attempts));
-    }
-
-    /// Says of each simulated answer that Maelstrom has judged whether it stands.
-    fn judge_proposals(
-        &mut self,
-        plan: &Agenda,
-        conclusions: &Conclusions<'_>,
-    ) -> anyhow::Result<()> {
-        let judged = self
-            .proposals
-            .extract_if(.., |proposal| !proposal.is_open(conclusions.runs()));
-        for Proposal {
-            title, run, design, ..
-        } in judged.collect::<Vec<_>>()
+    fn note_beginning(&mut self) -> anyhow::Result<()> {
+        if !std::mem::replace(&mut self.has_begun, true)
+            && let Some(version) = &self.sweep.version
         {
-            let value = sentences::answer::values(&run);
-            let mut confirmed = decisions(conclusions).filter_map(confirmed_answer);
-            if confirmed.any(|(other, answer)| {
-                other == title && answer.configuration() == run.configuration()
-            }) {
-                self.screen.note(&format!(
-                    "{title}: Maelstrom confirms {value}{}",
-                    design.suffix()
-                ));
-                continue;
-            }
-            let why = why_withdrawn(conclusions, &title, &run);
-            let next = if plan.wave.is_some() && !plan.is_answered {
-                ". The search goes on under Maelstrom"
-            } else {
-                ""
-            };
-            self.screen.note(&format!(
-                "{title}: Maelstrom disagrees, and {value} is withdrawn, since {why}{next}"
-            ));
-            answer::write_patches(conclusions, self.directory)?;
+            version.store_as_latest(&self.sweep.options.directory)?;
         }
         Ok(())
     }
 
     fn goals(&self) -> Vec<Goal> {
-        self.question
-            .limits
-            .iter()
-            .map(|limits| limits.goal())
-            .collect()
+        self.question.limits.iter().map(Limits::goal).collect()
     }
 
-    /// Returns whether `record` rules out its value for the node itself, within all limits.
-    fn refutes_its_value(&self, record: &RunRecord) -> bool {
-        let Question {
-            spec,
-            limits,
-            can_search,
-            ..
-        } = self.question;
-        *can_search
-            && (record.has_failed()
-                || !record.is_late() && limits.iter().all(|limits| limits.are_exceeded_by(record)))
-            && spec
-                .first_run()
-                .is_ok_and(|listed| record.run.is_on_line_of(&listed))
+    fn update_files(&self, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
+        answer_files::update(
+            conclusions,
+            &Outputs::in_folder(&self.sweep.options.directory),
+        )
     }
 
-    /// Says at once that the node, as it is written, fails with partitions. The rest of the sweep cannot change that.
-    fn tell_loss(&mut self, conclusions: &Conclusions<'_>) {
-        let loss = conclusions
-            .decisions()
-            .find_map(|(_, decision)| Some((decision.unfitness()?, decision.title())));
-        let Some((loss, title)) = loss.filter(|_| !self.has_told_loss) else {
-            return;
-        };
-        if self.question.is_as_written(&loss.record.run) || self.question.written.is_empty() {
-            let lines = sentences::answer::failure_with_partitions(loss, title);
-            self.screen
-                .note(answer::text(&lines, conclusions, self.directory).trim_end());
-            self.has_told_loss = true;
+    fn show(&self, answer: &Answer<'_, '_>, conclusions: &Conclusions<'_>) {
+        let lines = sentences::answer::lines(answer);
+        self.screen
+            .note(answer::text(&lines, conclusions, &self.sweep.options.directory).trim_end());
+    }
+
+    /// Says at once that the unmodified node fails with partitions. The rest of the sweep cannot change that.
+    fn tell_failure(&mut self, conclusions: &Conclusions<'_>) {
+        for answer in conclusions.answers() {
+            if let Outcome::Incorrect {
+                failure,
+                cuts: Some(_),
+                ..
+            } = answer.outcome
+                && self.question.is_as_written(&failure.run)
+                && !std::mem::replace(&mut self.has_told_failure, true)
+            {
+                self.show(&answer, conclusions);
+            }
         }
     }
 
-    /// Withdraws each announced answer that no longer stands, and announces those that are new.
-    fn update_answers(&mut self, plan: &Agenda, attempts: &SweepRuns) -> anyhow::Result<()> {
-        let conclusions = conclude(attempts, View::new(&self.question.limits));
-        let mut confirmed: Vec<_> = decisions(&conclusions)
-            .filter_map(confirmed_answer)
-            .collect();
-        if self.is_simulated_part {
-            confirmed.clear();
-        }
-        self.judge_proposals(plan, &conclusions)?;
+    /// Says how the answers have changed since they were last told.
+    fn tell_changes(&mut self, plan: &Agenda, conclusions: &Conclusions<'_>) {
+        for answer in conclusions.answers() {
+            let before = self
+                .announced
+                .extract_if(.., |told| told.is_about(&answer))
+                .next();
+            let now = Announced::new(&answer);
+            let title = answer.title();
 
-        for (title, run) in self
-            .announced
-            .extract_if(.., |answer| !confirmed.contains(answer))
-        {
-            let value = sentences::answer::values(&run);
-            self.screen.note(&format!(
-                "{title}: {value} is withdrawn, since {}",
-                why_withdrawn(&conclusions, &title, &run)
-            ));
-            answer::remove_patches(&conclusions, self.directory)?;
-        }
-        if plan.wave.is_some() && confirmed.is_empty() {
-            self.tell_loss(&conclusions);
-        }
-        if plan.wave.is_none() || confirmed.is_empty() {
-            return Ok(());
-        }
-        answer::write_patches(&conclusions, self.directory)?;
-        for design in [&conclusions].into_iter().chain(conclusions.with_batcher()) {
-            for (_, decision) in design.decisions() {
-                let Some(answer) =
-                    confirmed_answer(decision).filter(|answer| !self.announced.contains(answer))
-                else {
-                    continue;
-                };
-                let lines = sentences::answer::lines(decision, design);
-                self.screen
-                    .note(answer::text(&lines, &conclusions, self.directory).trim_end());
-                self.announced.push(answer);
+            let is_news = match (&before, &now) {
+                (Some(before), Some(now))
+                    if before.run.configuration() == now.run.configuration() =>
+                {
+                    let is_confirmed = before.awaits_maelstrom && !now.awaits_maelstrom;
+                    if is_confirmed {
+                        let forecast = if now.run.has_batcher() {
+                            "the forecast for "
+                        } else {
+                            ""
+                        };
+                        self.screen.note(&format!(
+                            "{title}: Maelstrom confirms {forecast}{}",
+                            sentences::answer::values(&now.run)
+                        ));
+                    }
+                    is_confirmed
+                }
+                (Some(before), _) => {
+                    let by = if before.awaits_maelstrom {
+                        "Maelstrom disagrees, and "
+                    } else {
+                        ""
+                    };
+                    self.screen.note(&format!(
+                        "{title}: {by}{}",
+                        sentences::rejections::withdrawal(&before.run, &answer)
+                    ));
+                    now.is_some()
+                }
+                (None, _) => now.is_some(),
+            };
+
+            if is_news && plan.wave.is_some() {
+                self.show(&answer, conclusions);
                 if !plan.is_answered {
                     self.screen
                         .note("The search goes on. Ctrl-C keeps this answer.");
                 }
             }
+            self.announced.extend(now);
         }
-        if plan.is_answered
+    }
+
+    fn offer_to_stop(&mut self, plan: &Agenda) {
+        let has_answer = plan.is_answered && (!self.announced.is_empty() || self.has_told_failure);
+        if has_answer
             && !self.question.freedom.skips_rest
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
         {
-            self.screen.note(
-                "The other runs are for the plots. Ctrl-C keeps this answer, and --answer-only skips them.",
-            );
+            self.screen.note("The other runs are for the plots. Ctrl-C keeps this answer, and --answer-only skips them.");
+        }
+    }
+
+    fn tell_simulated_answer(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
+        let conclusions = conclude(attempts, View::new(&self.question.limits));
+        self.update_files(&conclusions)?;
+
+        if let Some((earlier, simulated)) = self.sweep.earlier.as_ref().zip(conclusions.simulated())
+            && let Some(change) = earlier.in_simulated_time().change(simulated)
+        {
+            self.screen.note(change.trim_end());
+        }
+        for answer in conclusions.answers() {
+            self.show(&answer, &conclusions);
+            self.has_told_failure |= matches!(answer.outcome, Outcome::Incorrect { .. });
+            self.announced.extend(Announced::new(&answer));
         }
         Ok(())
     }
-}
 
-fn decisions<'c, 'a>(conclusions: &'c Conclusions<'a>) -> impl Iterator<Item = &'c Decision<'a>> {
-    let designs = [conclusions].into_iter().chain(conclusions.with_batcher());
-    designs
-        .flat_map(Conclusions::decisions)
-        .map(|(_, decision)| decision)
-}
-
-fn confirmed_answer(decision: &Decision<'_>) -> Option<(String, RunSpec)> {
-    let fresh = decision.recommendation()?.confirmation?.runs.first()?;
-    Some((
-        decision.title().to_owned(),
-        RunSpec {
-            repetition: 1,
-            seed: None,
-            ..fresh.run.clone()
-        },
-    ))
-}
-
-fn why_withdrawn(conclusions: &Conclusions<'_>, title: &str, run: &RunSpec) -> String {
-    let mut candidates = decisions(conclusions)
-        .filter(|decision| decision.title() == title)
-        .flat_map(Decision::candidates);
-    match candidates.find(|candidate| candidate.run().configuration() == run.configuration()) {
-        Some(Candidate {
-            failure: Some(failed),
-            ..
-        }) => {
-            format!("a later run failed: {}", failed.measured.reason)
+    /// Names a faster engine, before Maelstrom spends minutes on a new sweep.
+    fn suggest_faster_engine(&self, may_simulate: bool) -> anyhow::Result<()> {
+        if folder::engine_in(&self.sweep.options.directory).is_none() {
+            let runs = plan(self.question, &SweepRuns::default())?.runs_left();
+            let engine = &self.args.description.engine;
+            if let Some(hint) = engine.faster_than_maelstrom(&self.sweep.spec, runs, may_simulate) {
+                self.screen.note(&hint);
+            }
         }
-        Some(candidate) if !candidate.judgement.is_within_limits() => {
-            "a later run missed a limit".to_owned()
+        Ok(())
+    }
+
+    /// Keeps a refuted patch from outliving a sweep that is killed in the middle of a wave.
+    fn reconsider_after(&self, record: &RunRecord) -> anyhow::Result<()> {
+        let limits = &self.question.limits;
+        let directory = &self.sweep.options.directory;
+        let is_setback = !limits.iter().all(|limits| limits.are_met_by(record));
+        if self.is_simulated_part
+            || !is_setback
+            || !artifacts::has_patch(directory, &patch_file(directory, &record.run))
+        {
+            return Ok(());
         }
-        Some(Candidate {
-            confirmation: Some(_),
-            ..
-        }) => "another value needs fewer messages".to_owned(),
-        None => "the node as it is written does otherwise there".to_owned(),
-        _ => "the later runs leave it too little room below a limit".to_owned(),
+
+        let runs = SweepRuns::read_so_far(directory)?;
+        self.update_files(&conclude(&runs, View::new(limits)))?;
+        artifacts::remove_reports(directory)
     }
 }
 
 impl Observer for Narration<'_> {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
-        if let Event::Planned(_) = event
-            && let Some(version) = self.version.take()
-        {
-            version.store_as_latest(self.directory)?;
+        let mut lines = Vec::new();
+        match event {
+            // The simulated part of a resumed sweep is usually complete.
+            Event::Planned(plan) if self.is_simulated_part && plan.runs == 0 => return Ok(()),
+            Event::Planned(_) => self.note_beginning()?,
+            Event::Completed(_, record) => {
+                self.reconsider_after(record)?;
+                lines.extend(self.results.add(record, &self.goals()));
+            }
+            Event::Ended => lines = self.results.finish(&self.goals()),
+            _ => {}
         }
-        if let Event::Completed(_, record) = event
-            && self.refutes_its_value(record)
-        {
-            artifacts::withdraw(self.directory, &patch_file(self.directory, &record.run))?;
-        }
-        let lines = match &event {
-            Event::Completed(_, record) => Vec::from_iter(self.results.add(record, &self.goals())),
-            Event::Ended => self.results.finish(&self.goals()),
-            _ => Vec::new(),
-        };
+
         self.screen.on(event)?;
         lines.iter().for_each(|line| self.screen.note(line));
         Ok(())
@@ -282,34 +265,78 @@ impl Observer for Narration<'_> {
 }
 
 impl Narrator for Narration<'_> {
-    fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
-        if let Some(attempts) =
-            attempts.filter(|attempts| plan.has_follow_up && !attempts.grid().is_empty())
-        {
-            self.update_answers(plan, attempts)?;
+    fn begins(&mut self, stage: Stage<'_>) -> anyhow::Result<()> {
+        self.is_simulated_part = matches!(stage, Stage::Simulation);
+        match stage {
+            Stage::Simulation => {
+                if self.sweep.options.existing == Existing::Replace {
+                    artifacts::remove(&self.sweep.options.directory)?;
+                }
+                self.note_beginning()?;
+                self.screen.await_measurement();
+                self.screen
+                    .note("first in simulated time, which takes seconds");
+            }
+            Stage::Check {
+                attempts,
+                runs,
+                duration,
+            } => {
+                self.screen.restart();
+                self.tell_simulated_answer(attempts)?;
+                self.screen.note(&format!("Maelstrom now checks this, in about {} and {}. Ctrl-C keeps the simulated answer.", count(runs, "run"), rounded(duration)));
+            }
+            Stage::OnlyMaelstrom { obstacle } => {
+                if let Some(reason) = obstacle {
+                    self.screen
+                        .note(&format!("Maelstrom searches by itself, since {reason}"));
+                }
+                self.suggest_faster_engine(obstacle.is_none())?;
+            }
         }
+        Ok(())
+    }
+
+    fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+        if let Some(attempts) = attempts
+            && plan.has_follow_up
+            && !attempts.grid().is_empty()
+        {
+            let conclusions = conclude(attempts, View::new(&self.question.limits));
+            if !self.is_simulated_part {
+                self.update_files(&conclusions)?;
+                self.tell_changes(plan, &conclusions);
+            }
+            if plan.wave.is_some() {
+                self.tell_failure(&conclusions);
+                if !self.is_simulated_part {
+                    self.offer_to_stop(plan);
+                }
+            }
+        }
+
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.question.spec.first_run()?.settings);
             self.screen
                 .expect(plan.wave.as_ref(), plan.runs_after, full);
         }
+
         // A pipe has a line for each run, and a grid of several series would fill the screen.
-        if let Some(wave) = plan
-            .wave
-            .as_ref()
-            .filter(|_| self.screen.hides_runs() && self.question.is_one_line())
+        if let Some(wave) = &plan.wave
+            && self.screen.hides_runs()
+            && self.question.is_one_line()
         {
             self.results = Results::new(wave, |run| self.question.is_as_written(run));
-            if self.has_shown_first_look {
+            if self
+                .sweep
+                .options
+                .kept_node
+                .source()
+                .is_some_and(Source::has_shown_figures)
+            {
                 self.results.skip_first_look();
             }
         }
         Ok(())
-    }
-}
-
-impl Drop for Narration<'_> {
-    fn drop(&mut self) {
-        self.screen.finish();
     }
 }

@@ -22,7 +22,7 @@ use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
 use clap::Args;
 
-use super::{SweepArgs, exit_status};
+use super::{SweepArgs, finish};
 use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
@@ -168,7 +168,13 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             commands.resume
         );
     }
-    Ok(exit_status(args, ended, &directory, Some(commands.resume)))
+    let lacks_runs = ended.stopped;
+    let status = finish(args, ended, &directory, Some(commands.resume))?;
+    Ok(if lacks_runs {
+        ExitCode::FAILURE
+    } else {
+        status
+    })
 }
 
 /// Prints the scripts that would be submitted.

@@ -27,6 +27,7 @@ use super::flags::description::{self, DescriptionArgs, strategies_help, timeouts
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::{self, LimitArgs};
 use super::flags::runs::{OutputDirArgs, RunArgs};
+use super::gate;
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
 use super::output::{self, Reports, artifacts};
@@ -263,7 +264,8 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         .filter(|record| record.is_undecided())
         .count();
     Ok(if undecided > 0 {
-        super::sweep::undecided_status(undecided)
+        gate::print_killed(undecided);
+        ExitCode::from(gate::UNDECIDED)
     } else {
         ExitCode::FAILURE
     })

@@ -164,17 +164,9 @@ pub(super) fn print_answer(
         }
         let run = recommendation.sweep.first_run().ok();
         let id = run.as_ref().map(RunSpec::configuration);
-        for (_, decision) in conclusions.decisions() {
-            if decision
-                .recommendation()
-                .map(|best| best.run().configuration())
-                == id
-            {
-                output::answer::print(
-                    &answer::lines(decision, conclusions),
-                    conclusions,
-                    directory,
-                );
+        for result in conclusions.answers() {
+            if result.value().map(|(_, best)| best.run().configuration()) == id {
+                output::answer::print(&answer::lines(&result), conclusions, directory);
             }
         }
         let disclaimer = spec.limits.disclaimer(run.iter().map(|run| &run.settings));
@@ -188,28 +180,24 @@ pub(super) fn print_answer(
             "no candidate was confirmed; all runs are in {}",
             directory.display()
         );
-        let rejected = conclusions
-            .decisions()
-            .map(|(_, decision)| decision)
-            .filter(|decision| {
-                let mut checked = decision
-                    .rejections()
+        let rejected = conclusions.answers().into_iter().filter(|result| {
+            let Some(decision) = result.decision.or(result.forecast) else {
+                return false;
+            };
+            let mut checked = decision
+                .rejections()
+                .iter()
+                .map(|rejection| rejection.candidate.run());
+            checked.any(|run| {
+                found
+                    .searched
+                    .records
                     .iter()
-                    .map(|rejection| rejection.candidate.run());
-                checked.any(|run| {
-                    found
-                        .searched
-                        .records
-                        .iter()
-                        .any(|record| record.run == *run)
-                })
-            });
-        for decision in rejected {
-            output::answer::print(
-                &answer::lines(decision, conclusions),
-                conclusions,
-                directory,
-            );
+                    .any(|record| record.run == *run)
+            })
+        });
+        for result in rejected {
+            output::answer::print(&answer::lines(&result), conclusions, directory);
         }
         return;
     }

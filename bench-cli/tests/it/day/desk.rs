@@ -588,7 +588,6 @@ fn verdict(status: Option<i32>, folder: &Path) -> Verdict {
     let runs = SweepRuns::read(&stored);
     let conclusions = conclude(&runs, View::new(&stored.spec.as_ref().unwrap().limits));
     let mut decisions = conclusions.decisions();
-    let has_answer = decisions
-        .all(|(_, decision)| decision.recommendation().is_some() && decision.unfitness().is_none());
+    let has_answer = decisions.all(|(_, decision)| decision.outcome().passed().is_some());
     Verdict { status, has_answer }
 }

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_harness::settings::Topology;
+use bench_runner::options::engine::EngineKind;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
 use bench_sweep::examples::{example, with_bytes};
@@ -47,15 +48,23 @@ pub enum Mishap {
     LosesAgain(usize),
     /// The user presses Ctrl-C as the run ends.
     Stops(usize),
+    /// Maelstrom does not start, in this run or any later one.
+    NoStart(usize),
+    /// The machine is overloaded during this run, whose figures therefore miss every limit.
+    Late(usize),
+    /// Every run with partitions loses values.
+    NeverResends,
 }
 
 impl Mishap {
     pub fn index(self) -> Option<usize> {
         match self {
-            Mishap::None => None,
-            Mishap::LosesOnce(index) | Mishap::LosesAgain(index) | Mishap::Stops(index) => {
-                Some(index)
-            }
+            Mishap::None | Mishap::NeverResends => None,
+            Mishap::LosesOnce(index)
+            | Mishap::LosesAgain(index)
+            | Mishap::Stops(index)
+            | Mishap::NoStart(index)
+            | Mishap::Late(index) => Some(index),
         }
     }
 }
@@ -114,6 +123,15 @@ impl Cluster {
             if mishap == Mishap::Stops(index) {
                 stop.send_replace(Stop::Soon);
             }
+            match mishap {
+                Mishap::NoStart(first)
+                    if index >= first && request.run.engine == EngineKind::Maelstrom =>
+                {
+                    return Outcome::failed(Status::RunnerFailed, "Java did not start").into();
+                }
+                Mishap::Late(late) if index == late => return overloaded(),
+                _ => {}
+            }
             if !history.loses(mishap, index, &request.run) {
                 return measure(node, &request.run);
             }
@@ -129,6 +147,7 @@ impl History {
         match (mishap, &self.failed) {
             (Mishap::LosesOnce(first) | Mishap::LosesAgain(first), None) => index == first,
             (Mishap::LosesAgain(_), Some(failed)) => has_same_fate(&failed.run, run),
+            (Mishap::NeverResends, _) => Configuration::of(run).has_partitions,
             _ => false,
         }
     }
@@ -187,6 +206,25 @@ fn measure(node: Node, run: &RunSpec) -> EngineResult {
             .measured
             .distribution
             .map(|figures| figures.with_routes(routes)),
+        ..Outcome::of(metrics, Duration::MAX, || None).into()
+    }
+}
+
+/// Returns a correct run that was two seconds late, and made a tenth of its operations.
+fn overloaded() -> EngineResult {
+    let slow = Duration::from_secs(4);
+    let mut metrics = example(0, 1).metrics_mut().clone();
+    metrics.operations = 188;
+    metrics.msgs_per_op = Some(33.0);
+    metrics.stable = Some(StableLatencies {
+        p0: Duration::ZERO,
+        p50: slow,
+        p95: slow,
+        p99: slow,
+        max: slow,
+    });
+    EngineResult {
+        timer_p99: Some(Duration::from_secs(2)),
         ..Outcome::of(metrics, Duration::MAX, || None).into()
     }
 }

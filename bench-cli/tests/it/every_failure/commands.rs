@@ -9,7 +9,7 @@ use bench_runner::options::value_list::ValueList;
 use bench_source::{Profile, Purpose, Recipe, Source};
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::simulation::{self, Simulation};
+
 use bench_sweep::campaign::sweep::{
     self, Event, Existing, KeptNode, Observer, Options, StoredSweep,
 };
@@ -103,6 +103,37 @@ impl Project {
         self
     }
 
+    /// Gives the node a build that fails for this timeout, as a static assertion would.
+    pub fn refusing(mut self, ms: u64) -> Project {
+        let command = format!("! grep -qx 'FLUSH_MS = {ms}' node.py && cp node.py node");
+        let bin = self.folder.path().join("node");
+        let recipe = Recipe {
+            path: self.folder.path(),
+            command: Some(&command),
+            bin: Some(&bin),
+        };
+        self.node = self.node_with_timer(recipe);
+        self
+    }
+
+    /// Runs `sweep --answer-only`.
+    pub fn find_answer(&self, folder: &Path, cluster: &Cluster) -> anyhow::Result<()> {
+        cluster.serve(|stop| {
+            let options = Options {
+                stop,
+                ..self.options(folder)
+            };
+            let freedom = Freedom {
+                of_timeouts: true,
+                of_runs: true,
+                of_topology: true,
+                skips_rest: true,
+            };
+            let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, &options)?;
+            answer::run(&question, &options, &mut ()).map(drop)
+        })
+    }
+
     /// Replaces the code below the timer.
     pub fn edit(&mut self, code: &str) {
         let path = self.folder.path().join("node.py");
@@ -115,19 +146,23 @@ impl Project {
             command: None,
             bin: None,
         };
+        self.node = self.node_with_timer(recipe);
+    }
+
+    fn node_with_timer(&self, recipe: Recipe<'_>) -> KeptNode {
         let mut source = Source::open(recipe, Purpose::default(), Profile::Release, true).unwrap();
         source.select(&["FLUSH_MS".parse().unwrap()], &[]).unwrap();
         let table = SourceTable {
             vary: source.anchors(&self.spec.first_run().unwrap().values()),
             ..SourceTable::default()
         };
-        self.node = KeptNode::new(
+        KeptNode::new(
             Build {
                 source: Some(table),
                 ..Build::default()
             },
             Some(source),
-        );
+        )
     }
 
     pub fn run(&self, command: Command, folder: &Path, existing: Existing, cluster: &Cluster) {
@@ -195,22 +230,7 @@ impl Project {
             skips_rest: false,
         };
         let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
-        if let Some(Simulation {
-            question: simulated,
-            options: of_simulation,
-        }) = Simulation::before(&question, options).unwrap()
-        {
-            simulation::open(&question, options, narrator).unwrap();
-            if answer::run(&simulated, &of_simulation, &mut Strict)
-                .unwrap()
-                .0
-                .sweep
-                .stopped
-            {
-                return;
-            }
-            simulation::store_progress(&question, options).unwrap();
-        }
+
         answer::run(&question, options, narrator).unwrap();
     }
 
@@ -228,13 +248,13 @@ impl Project {
     }
 }
 
-/// Fails the test on an error that a sweep only warns of.
+/// Fails the test on a failed build, which a sweep only warns of.
 pub struct Strict;
 
 impl Observer for Strict {
     fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
         if let Event::Warned(warning) = event {
-            assert!(!warning.contains("ended early"), "{warning}");
+            assert!(!warning.contains("does not build"), "{warning}");
         }
         Ok(())
     }

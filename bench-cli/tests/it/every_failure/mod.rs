@@ -7,6 +7,7 @@ mod checkpoints;
 mod cluster;
 pub mod commands;
 mod readers;
+mod trouble;
 mod versions;
 
 use std::collections::BTreeSet;

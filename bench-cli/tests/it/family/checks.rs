@@ -174,11 +174,10 @@ impl Examination {
     fn check_answer(&mut self, subject: &Subject, plain: &Swept, swept: &Swept, name: &str) {
         let conclusions = swept.conclusions();
         let answer = conclusions.decisions().find_map(|(_, decision)| {
-            let as_it_is = decision.as_it_is().filter(|_| decision.is_met());
             decision
-                .recommendation()
+                .outcome()
+                .within_limits()
                 .map(|answer| &answer.best)
-                .or(as_it_is)
         });
         let Some(answer) = answer else {
             return self.expect(

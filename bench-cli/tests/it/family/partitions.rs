@@ -2,6 +2,7 @@
 
 use bench_harness::settings::Faults;
 use bench_runner::parallel::{cores, in_parallel};
+use bench_sweep::analysis::conclusions::Outcome;
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::spec::{Limits, RunSpec};
 use test_family::{Bug, Design, Sends};
@@ -38,9 +39,9 @@ fn examine(design: Design, seed: u64) -> Option<Finding> {
     let swept = subject.planned_sweep(ANSWER_ONLY);
     let conclusions = swept.conclusions();
     let (_, decision) = conclusions.decisions().next()?;
-    let mut run = decision.recommendation()?.run().clone();
-    if let Some(unfitness) = decision.unfitness() {
-        run.batch_timeout = unfitness.record.run.batch_timeout;
+    let mut run = decision.outcome().within_limits()?.run().clone();
+    if let Outcome::Incorrect { failure, .. } = decision.outcome() {
+        run.batch_timeout = failure.run.batch_timeout;
     }
     run.settings.nemesis.faults = Faults::partition();
     let runs = (1..=SEEDS).map(|seed| {
@@ -52,7 +53,7 @@ fn examine(design: Design, seed: u64) -> Option<Finding> {
     let losses = runs.filter(|record| record.has_lost_values()).count();
     Some(Finding {
         design,
-        is_accused: decision.unfitness().is_some(),
+        is_accused: matches!(decision.outcome(), Outcome::Incorrect { .. }),
         losses,
     })
 }

@@ -1,5 +1,6 @@
 //! Each kind of result, as every output shows it.
 
+mod agreement;
 mod stored;
 
 use std::process::Command;

@@ -7,6 +7,7 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::{self, Point};
 use super::style::INK;
+use bench_sweep::analysis::conclusions::Outcome;
 use bench_sweep::analysis::{Conclusions, Series};
 
 pub(super) const LABEL_SIZE: i32 = 15;
@@ -32,12 +33,10 @@ impl Recommended {
     ) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
-            let Some(best) = decision.recommendation().map(|one| &one.best) else {
+            let Outcome::Passed(pass) = decision.outcome() else {
                 continue;
             };
-            if best.has_unfit_design {
-                continue;
-            }
+            let best = &pass.recommendation().best;
             for (one, is_unclear) in [(best, false)]
                 .into_iter()
                 .chain(decision.contender().map(|one| (one, true)))

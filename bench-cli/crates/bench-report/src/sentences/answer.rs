@@ -6,17 +6,17 @@ use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::conclusions::{
-    Candidate, Choice, Decision, OPERATIONS_ON_A_MAC, Partitioned, Recommendation,
+    Answer, Basis, Candidate, Decision, Doubt, Miss, OPERATIONS_ON_A_MAC, Outcome, Recommendation,
 };
 use bench_sweep::analysis::passing::Judgement;
-use bench_sweep::analysis::plan::{Abridged, Proposal};
+use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::runs::{Cuts, Searcher};
 use bench_sweep::analysis::{Conclusions, Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::first_names;
 use bench_sweep::spec::{Parameter, RunSpec};
 
-use super::no_answer::{no_answer, obstacle, timeouts_tried};
+use super::no_answer::{no_answer, obstacle, timeouts_tried, trouble};
 use super::rejections::{broken_by_patch, failures_of_search, rejection, too_tight};
 use super::{cause, forecast, storm, unfinished};
 
@@ -99,8 +99,14 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
         .concat(),
         None => [decided(conclusions), outlook_lines(conclusions)].concat(),
     };
-    lines.extend(open_proposals(conclusions));
-    lines.extend(unfinished::lines(conclusions));
+
+    let answers = conclusions.answers();
+    if !answers
+        .iter()
+        .any(|answer| matches!(answer.basis, Basis::OnlySimulated))
+    {
+        lines.extend(unfinished::lines(conclusions));
+    }
     lines.extend(disclaimers(conclusions).map(Line::Prose));
     lines.extend(changed_files(conclusions));
     lines
@@ -109,29 +115,9 @@ pub fn all(conclusions: &Conclusions<'_>) -> Vec<Line> {
 /// Like [`all`], for a sweep that was interrupted and names its own command to resume.
 pub fn so_far(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = [decided(conclusions), outlook_lines(conclusions)].concat();
-    lines.extend(open_proposals(conclusions));
+
     lines.extend(unfinished::sentence("This answer", conclusions).map(Line::Prose));
     lines.extend(changed_files(conclusions));
-    lines
-}
-
-/// Names the answers of simulated time that Maelstrom has yet to judge.
-fn open_proposals(conclusions: &Conclusions<'_>) -> Vec<Line> {
-    let mut lines = Vec::new();
-    for Proposal {
-        title,
-        design,
-        run,
-        patches,
-        ..
-    } in conclusions.open_proposals()
-    {
-        let value = format!("{}{}", values(&run), design.suffix());
-        lines.push(Line::Prose(format!(
-            "{title}: the simulated answer is {value}. Maelstrom has yet to confirm it."
-        )));
-        lines.extend(patches.into_iter().next().map(Line::Patch));
-    }
     lines
 }
 
@@ -147,7 +133,7 @@ fn changed_files(conclusions: &Conclusions<'_>) -> Option<Line> {
 /// Returns what follows the verdicts on the node itself: the forecasts, or how to get them.
 pub(crate) fn outlook_lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
     let mut lines = forecast::way_on(conclusions);
-    lines.extend(conclusions.with_batcher().into_iter().flat_map(decided));
+
     lines.extend(forecast::on_tree(
         conclusions.with_batcher().unwrap_or(conclusions),
     ));
@@ -155,77 +141,69 @@ pub(crate) fn outlook_lines(conclusions: &Conclusions<'_>) -> Vec<Line> {
 }
 
 fn decided(conclusions: &Conclusions<'_>) -> Vec<Line> {
-    let mut decisions: Vec<_> = conclusions
-        .decisions()
-        .map(|(_, decision)| decision)
-        .enumerate()
-        .collect();
-    if conclusions.runs().tuned.is_some()
-        && decisions.iter().any(|(_, decision)| is_confirmed(decision))
-    {
+    let mut answers = conclusions.answers();
+    let for_all_limits = value_for_all_limits(&answers, conclusions);
+    if answers.iter().any(is_confirmed) {
         // `tune` has chosen among the topologies, each of which is a scenario.
-        decisions.retain(|(_, decision)| decision.recommendation().is_some() || !decision.is_met());
+        answers.retain(|answer| !matches!(answer.outcome, Outcome::Undecided(Doubt::Unconfirmed)));
     }
-    let omitted = decisions.len().saturating_sub(MAX_DECISIONS);
-    decisions.sort_by_key(|(_, decision)| (!is_confirmed(decision), decision.is_met()));
-    decisions.truncate(MAX_DECISIONS);
+
+    let omitted = answers.len().saturating_sub(MAX_DECISIONS);
+    let mut shown: Vec<_> = answers.iter().enumerate().collect();
+    shown.sort_by_key(|(_, answer)| (!is_confirmed(answer), answer.outcome.passed().is_some()));
+    shown.truncate(MAX_DECISIONS);
     // A source that no timeout can save needs an edit, which comes last.
     let has_source = conclusions.runs().patch_base.is_some();
-    decisions.sort_by_key(|(index, decision)| (has_source && decision.remedy().is_some(), *index));
-    let mut answers: Vec<Line> = decisions
-        .iter()
-        .flat_map(|(_, decision)| lines(decision, conclusions))
-        .collect();
-    answers.extend(value_for_all_limits(conclusions).map(Line::Prose));
+    shown.sort_by_key(|(index, answer)| {
+        (
+            has_source && matches!(answer.outcome, Outcome::Missed(_)),
+            *index,
+        )
+    });
+
+    let mut text: Vec<Line> = shown.iter().flat_map(|(_, answer)| lines(answer)).collect();
+    text.extend(for_all_limits.map(Line::Prose));
     if omitted > 0 {
-        answers.push(Line::Prose(format!("{omitted} more answers in summary.md")));
+        text.push(Line::Prose(format!("{omitted} more answers in summary.md")));
     }
-    answers
+    text
 }
 
 /// Says which of the different answers to two challenges passes both.
-fn value_for_all_limits(conclusions: &Conclusions<'_>) -> Option<String> {
-    let decisions: Vec<&Decision<'_>> = conclusions
-        .decisions()
-        .map(|(_, decision)| decision)
-        .collect();
-    let ([first, last], [_]) = (&decisions[..], conclusions.scenarios()) else {
+fn value_for_all_limits(
+    answers: &[Answer<'_, '_>],
+    conclusions: &Conclusions<'_>,
+) -> Option<String> {
+    let ([first, last], [_]) = (answers, conclusions.scenarios()) else {
         return None;
     };
-    let answers = [&first.recommendation()?.best, &last.recommendation()?.best];
-    let [one, other] = [
-        first.limits().goal().challenge?,
-        last.limits().goal().challenge?,
-    ];
-    if answers[0].run().configuration() == answers[1].run().configuration()
-        || first.unfitness().is_some()
-    {
+    let best = [&first.outcome.passed()?.best, &last.outcome.passed()?.best];
+    let both = format!(
+        "both {} and {}",
+        first.limits.goal().challenge?,
+        last.limits.goal().challenge?
+    );
+    if best[0].run().configuration() == best[1].run().configuration() {
         return None;
     }
-    let meets_all = |answer: &&&Candidate<'_>| {
-        decisions.iter().all(|decision| {
-            answer
-                .runs
-                .iter()
-                .all(|run| decision.limits().are_met_by(run))
-        })
-    };
-    Some(
-        match answers
+
+    let passing = best.into_iter().filter(|candidate| {
+        answers
             .iter()
-            .filter(meets_all)
-            .min_by(|a, b| a.messages().total_cmp(&b.messages()))
-        {
-            Some(answer) => format!("{} passes both {one} and {other}.", values(answer.run())),
-            None => format!("Neither value passes both {one} and {other}."),
+            .all(|answer| answer.passes_with(candidate.run()))
+    });
+    Some(
+        match passing.min_by(|a, b| a.messages().total_cmp(&b.messages())) {
+            Some(candidate) => format!("{} passes {both}.", values(candidate.run())),
+            None => format!("Neither value has passed {both}."),
         },
     )
 }
 
-fn is_confirmed(decision: &Decision<'_>) -> bool {
-    decision
-        .recommendation()
-        .is_some_and(|best| best.confirmation.is_some())
+fn is_confirmed(answer: &Answer<'_, '_>) -> bool {
+    answer
+        .value()
+        .is_some_and(|(_, best)| best.confirmation.is_some())
 }
 
 /// Says of each challenge that no scenario has its settings, if so.
@@ -244,40 +222,87 @@ fn disclaimers<'a>(conclusions: &'a Conclusions<'_>) -> impl Iterator<Item = Str
     })
 }
 
-/// Returns the answer to one decision: the configuration, its evidence and its patch, and what speaks against it.
-pub fn lines(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Vec<Line> {
-    if let Some(verdict) = storm::verdict(conclusions.runs(), decision.limits()) {
-        return vec![Line::Prose(verdict)];
+/// Words one answer: the configuration, its evidence and its patch, and what speaks against it.
+pub fn lines(answer: &Answer<'_, '_>) -> Vec<Line> {
+    let conclusions = answer.conclusions;
+    let title = &answer.title();
+    let mut lines = match (&answer.outcome, answer.decision) {
+        (Outcome::Missed(Miss::Storm(record)) | Outcome::Undecided(Doubt::Storm(record)), _) => {
+            Vec::from_iter(
+                storm::verdict(record, conclusions.runs(), &answer.limits).map(Line::Prose),
+            )
+        }
+        (
+            Outcome::Incorrect {
+                failure,
+                cuts: Some(_),
+                ..
+            },
+            decision,
+        ) => {
+            let mut lines = failure_with_partitions(failure, conclusions, title);
+            let title = format!("{title}, once that is mended");
+            lines.extend(
+                decision
+                    .into_iter()
+                    .flat_map(|decision| on_limits(decision, conclusions, &title, None)),
+            );
+            lines
+        }
+        (Outcome::Undecided(Doubt::OnlyForecast), _) => Vec::new(),
+        (Outcome::Undecided(Doubt::NoPartitions(best)), _) => vec![Line::Prose(format!(
+            "{title}: undecided, since {} meets the limits, but has no result with partitions",
+            values(best.run())
+        ))],
+        (_, Some(decision)) => on_limits(decision, conclusions, title, answer.patches.first()),
+        (Outcome::Incorrect { failure, .. }, None) => vec![Line::Prose(format!(
+            "{title}: as it is written, the node fails: {}",
+            failure.measured.reason
+        ))],
+        (_, None) => vec![Line::Prose(format!(
+            "{title}: undecided, since no whole run has ended"
+        ))],
+    };
+
+    if let Some(forecast) = answer.forecast {
+        lines.extend(on_limits(
+            forecast,
+            conclusions.with_batcher().unwrap_or(conclusions),
+            title,
+            None,
+        ));
     }
-    let title = decision.title();
-    let Some(unfitness) = decision.unfitness() else {
-        return on_limits(decision, conclusions, title);
-    };
-    let mut earlier = conclusions
-        .decisions()
-        .map(|(_, other)| other)
-        .take_while(|other| !std::ptr::eq(*other, decision));
-    let is_told = earlier.any(|other| {
-        other
-            .unfitness()
-            .is_some_and(|told| std::ptr::eq(told.record, unfitness.record))
-    });
-    let mut lines = if is_told {
-        Vec::new()
-    } else {
-        failure_with_partitions(unfitness, title)
-    };
-    lines.extend(on_limits(
-        decision,
-        conclusions,
-        &format!("{title}, once that is mended"),
-    ));
+    match answer.basis {
+        Basis::Measured | Basis::Confirmed => {}
+        Basis::AwaitsMaelstrom => lines.push(Line::Prose(
+            "This is simulated. Maelstrom has yet to confirm it.".to_owned(),
+        )),
+        Basis::Unchecked(runs) => lines.push(Line::Prose(format!(
+            "This is simulated. Maelstrom could not check it: {}.",
+            trouble(runs)
+        ))),
+        Basis::OnlySimulated => lines.push(Line::Prose(
+            "Maelstrom makes no run, since it would take minutes to show the same storm."
+                .to_owned(),
+        )),
+    }
     lines
 }
 
 /// Says how the node stands to the limits, in a sentence that begins with `title`.
-fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str) -> Vec<Line> {
-    let Some(recommended) = decision.recommendation() else {
+fn on_limits(
+    decision: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+    title: &str,
+    patch: Option<&String>,
+) -> Vec<Line> {
+    if let Outcome::Undecided(Doubt::NoForecast(cause)) = decision.outcome() {
+        return vec![Line::Prose(format!(
+            "{title}: there is no forecast, since the batcher holds up the clients. {}",
+            cause.text
+        ))];
+    }
+    let Some(recommended) = decision.outcome().within_limits() else {
         let has_batcher = decision
             .candidates()
             .iter()
@@ -308,13 +333,6 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
         lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
         return lines;
     };
-    let has_batcher = recommended.run().has_batcher();
-    if let Some(cause) = cause::stalls_clients(&recommended.best.runs).filter(|_| has_batcher) {
-        return vec![Line::Prose(format!(
-            "{title}: there is no forecast, since the batcher holds up the clients. {}",
-            cause.text
-        ))];
-    }
     let mut clauses = vec![choice(decision, recommended, conclusions)];
     clauses.extend(reservations(decision));
     let mut text = format!("{title}: {}", clauses.join("; "));
@@ -332,16 +350,16 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     }
     let mut lines = Vec::from_iter(cause::remaining_bug(recommended).map(Line::Prose));
     lines.push(Line::Prose(text));
-    lines.extend(recommended.patch.clone().map(Line::Patch));
+    lines.extend(patch.cloned().map(Line::Patch));
     lines.extend(forecast::with_acknowledgements(decision, &recommended.best).map(Line::Prose));
     lines.extend(
         cause::of_written(recommended, &decision.limits().goal(), conclusions).map(Line::Prose),
     );
     let needs_no_change = conclusions.decisions().all(|(_, other)| {
-        other.unfitness().is_none()
-            && other
-                .recommendation()
-                .is_some_and(|answer| answer.is_as_written)
+        other
+            .outcome()
+            .passed()
+            .is_some_and(|answer| answer.is_as_written)
     });
     if needs_no_change {
         lines.push(Line::Prose("    the source needs no change".to_owned()));
@@ -350,19 +368,17 @@ fn on_limits(decision: &Decision<'_>, conclusions: &Conclusions<'_>, title: &str
     lines.extend(broken_by_patch(decision, conclusions).map(Line::Prose));
     lines.extend(decision.too_tight().map(too_tight).map(Line::Prose));
     lines.extend(failures_of_search(decision, recommended, conclusions).map(Line::Prose));
-    if let Some(partitioned) = recommended
-        .partitioned
-        .first()
-        .filter(|run| !run.record.is_ok())
-        && decision.unfitness().is_none()
+    if let Outcome::Incorrect { failure, .. } = decision.outcome()
+        && conclusions.runs().design.batcher
     {
-        lines.extend(failure_with_partitions(partitioned, title));
+        lines.extend(failure_with_partitions(failure, conclusions, title));
     }
     lines
 }
 
-pub fn failure_with_partitions(
-    Partitioned { record, command }: &Partitioned<'_>,
+fn failure_with_partitions(
+    record: &RunRecord,
+    conclusions: &Conclusions<'_>,
     title: &str,
 ) -> Vec<Line> {
     let node = if record.run.has_batcher() {
@@ -389,7 +405,7 @@ pub fn failure_with_partitions(
         .cause_of_miss(record)
         .map(|cause| format!(". {}", cause.text.trim_end_matches('.')));
     let what = what + &cause.unwrap_or_default();
-    match command {
+    match conclusions.runs().test_command(record) {
         Some(command) => vec![
             Line::Prose(format!("{what}. To see it:")),
             Line::Command(command.clone()),
@@ -439,9 +455,9 @@ fn choice(
         return advice;
     }
     let outlook = outlook(decision, &conclusions.by_default_axis()[0].axis);
-    match decision.choice() {
+    match recommended.is_cheapest {
         _ if has_batcher => format!("{advice}{outlook}"),
-        Choice::Best(cheapest) if cheapest.is(best) && !best.listed.is_empty() => {
+        true if !best.listed.is_empty() => {
             format!("{name} passes with the fewest messages: {figures}{outlook}")
         }
         _ => format!("{advice}{outlook}"),
@@ -465,7 +481,9 @@ fn saving(recommended: &Recommendation<'_>) -> String {
 /// Says what is wrong with the source as it is written, as a clause that begins with a semicolon.
 fn fault_as_written(recommended: &Recommendation<'_>, conclusions: &Conclusions<'_>) -> String {
     let Some(written) = &recommended.instead_of else {
-        let is_unknown = recommended.patch.is_some() && !conclusions.runs().lacks_as_written();
+        let is_unknown = !recommended.is_as_written
+            && conclusions.runs().patch_base.is_some()
+            && !conclusions.runs().lacks_as_written();
         return if is_unknown {
             "; the source as it is written was not measured"
         } else {
@@ -525,12 +543,12 @@ fn evidence(subject: &str, best: &Recommendation<'_>, goal: &Goal) -> Vec<String
     /// The ratio to a limit from which another machine or engine can make the difference.
     const TIGHT: f64 = 0.98;
     let has_survived =
-        !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.record.is_ok());
+        !best.best.has_unfit_design && best.partitioned.iter().all(|run| run.is_ok());
     let survived = best
         .partitioned
         .iter()
         .filter(|_| has_survived)
-        .map(|run| Cuts::describe(&run.record.run));
+        .map(|run| Cuts::describe(&run.run));
     let survived = survived.collect::<Vec<_>>().join(", and one with ");
     let Some(fresh) = best.confirmation else {
         return (!survived.is_empty())
@@ -585,7 +603,10 @@ pub(crate) fn reservations(decision: &Decision<'_>) -> impl Iterator<Item = Stri
 }
 
 fn fewer_bytes(decision: &Decision<'_>) -> Option<String> {
-    let (best, leaner) = (&decision.recommendation()?.best, decision.leaner()?);
+    let (best, leaner) = (
+        &decision.outcome().within_limits()?.best,
+        decision.leaner()?,
+    );
     Some(format!(
         "{} passes with far fewer bytes: {:.0} bytes/op instead of {:.0}, at {}",
         leaner.assessed.configuration(),

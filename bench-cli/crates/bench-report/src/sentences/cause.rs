@@ -3,7 +3,6 @@
 use bench_runner::causes::{Explanation, Habit};
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
-use bench_sweep::record::RunRecord;
 
 use super::answer::values;
 
@@ -72,12 +71,6 @@ pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
         "There is no forecast with a batcher. {}",
         cause.text
     ))
-}
-
-/// Finds the habit for which the runs with a batcher make only a fraction of their operations.
-pub(super) fn stalls_clients<'a>(runs: &[&'a RunRecord]) -> Option<&'a Explanation> {
-    runs.iter()
-        .find_map(|record| record.causes().of(Habit::ClientWaits))
 }
 
 fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explanation> {

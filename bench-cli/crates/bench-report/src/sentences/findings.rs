@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bench_sweep::analysis::advice::describe::describe;
-use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
+use bench_sweep::analysis::conclusions::{Candidate, Decision, Doubt, Outcome, Scenario};
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter};
@@ -31,11 +31,14 @@ pub struct Answer {
 /// Returns the section of each decision. `sweep` is the measured sweep, if its spec is known.
 pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<Answer> {
     let mut sections = Vec::new();
-    for (scenario, decision) in conclusions.decisions() {
+    for ((scenario, decision), answer) in conclusions.decisions().zip(conclusions.answers()) {
         sections.push(Answer {
             question: question(scenario, decision),
-            findings: findings(scenario, decision, conclusions),
-            is_met: decision.is_met() && decision.unfitness().is_none(),
+            findings: findings(&answer::lines(&answer), scenario, decision, conclusions),
+            is_met: matches!(
+                decision.outcome(),
+                Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
+            ),
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
     }
@@ -63,31 +66,35 @@ fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
         .disclaimer([&scenario.run().settings])
         .map(|text| format!(" (this is {text})"))
         .unwrap_or_default();
-    if decision.as_it_is().is_some() && !decision.is_met() {
+    if decision.as_it_is().is_some() && decision.outcome().passed().is_none() {
         return format!("How the node stands to {limits}{at}{disclaimer}");
     }
     format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}")
 }
 
 fn findings(
+    lines: &[answer::Line],
     scenario: &Scenario<'_>,
     decision: &Decision<'_>,
     conclusions: &Conclusions<'_>,
 ) -> Vec<String> {
-    let lines = answer::lines(decision, conclusions);
     let mut findings: Vec<String> = lines
         .iter()
         .map(|line| line.text(conclusions).trim().to_owned())
         .collect();
     if decision.as_it_is().is_some()
-        || decision.unfitness().is_some()
-        || conclusions.runs().batches == Some(false) && !decision.is_met()
+        || matches!(
+            decision.outcome(),
+            Outcome::Incorrect { cuts: Some(_), .. }
+                | Outcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
+        )
+        || conclusions.runs().batches == Some(false) && decision.outcome().passed().is_none()
     {
         return findings;
     }
-    if !matches!(decision.choice(), Choice::Indifferent) {
+    if decision.outcome().passed().is_some() {
         for best in decision.advice().recommended() {
-            let candidate = match decision.recommendation() {
+            let candidate = match decision.outcome().passed() {
                 Some(recommended) if best.aim == FEWEST_MESSAGES => Some(&recommended.best),
                 _ => decision
                     .candidates()

@@ -1,6 +1,7 @@
 //! What a node without a batch timeout needs, and what a batcher or another topology would give.
 
 use bench_runner::options::usage::PROGRAM;
+use bench_sweep::analysis::conclusions::Outcome;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision};
 use bench_sweep::analysis::plan::{Abridged, TIMER};
 use bench_sweep::analysis::{Goal, MetricDef};
@@ -57,7 +58,9 @@ pub(super) fn as_it_is(decision: &Decision<'_>, node: &Candidate<'_>) -> String 
                 missed(node, &goal)
             )
         }
-        None if decision.is_met() => format!("as it is written, the node passes: {figures}"),
+        None if decision.outcome().within_limits().is_some() => {
+            format!("as it is written, the node passes: {figures}")
+        }
         None => format!(
             "as it is written, the node {}: {figures}",
             no_answer::obstacle(decision, node)
@@ -147,10 +150,14 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
             .flat_map(|it| [Line::Prose("To see it:".to_owned()), Line::Command(it)])
             .collect();
     }
-    if conclusions.with_batcher().is_some() || decision.unfitness().is_some() {
+    if conclusions.with_batcher().is_some()
+        || matches!(decision.outcome(), Outcome::Incorrect { .. })
+    {
         return Vec::new();
     }
-    if let Some(why) = cause::of_no_forecast(conclusions).filter(|_| !decision.is_met()) {
+    if let Some(why) =
+        cause::of_no_forecast(conclusions).filter(|_| decision.outcome().within_limits().is_none())
+    {
         return vec![Line::Prose(why)];
     }
     // Batching would only hide a bug.
@@ -158,11 +165,14 @@ pub(super) fn way_on(conclusions: &Conclusions<'_>) -> Vec<Line> {
         .runs
         .iter()
         .any(|record| record.causes().bug().is_some())
-        && !decision.is_met()
+        && decision.outcome().within_limits().is_none()
     {
         return Vec::new();
     }
-    let invitation = match (decision.needs_batching(), decision.is_met()) {
+    let invitation = match (
+        decision.needs_batching(),
+        decision.outcome().within_limits().is_some(),
+    ) {
         _ if conclusions.runs().spec.is_none() => return Vec::new(),
         (true, _) => {
             "To pass, it needs fewer messages. To see what sending them in batches would give:"

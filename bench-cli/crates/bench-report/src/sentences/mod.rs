@@ -25,10 +25,10 @@ pub(crate) mod fitted_lines;
 pub mod forecast;
 pub mod next_steps;
 mod no_answer;
-mod rejections;
+pub mod rejections;
 pub mod slopes;
 pub mod standings;
-pub mod storm;
+mod storm;
 pub mod unfinished;
 pub(crate) mod version;
 

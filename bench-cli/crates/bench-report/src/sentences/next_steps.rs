@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
-use bench_sweep::analysis::conclusions::{Candidate, Choice, Decision, Scenario};
+use bench_sweep::analysis::conclusions::{Candidate, Decision, Doubt, Outcome, Scenario};
 use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
@@ -91,21 +91,24 @@ pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) 
     let is_too_close = conclusions
         .decisions()
         .any(|(_, decision)| decision.too_close().is_some());
-    let is_unfit = conclusions
-        .decisions()
-        .any(|(_, decision)| decision.unfitness().is_some());
+    let is_unfit = conclusions.decisions().any(|(_, decision)| {
+        matches!(decision.outcome(), Outcome::Incorrect { cuts: Some(_), .. })
+    });
     let has_other_way = conclusions.with_batcher().is_some()
         || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
     let is_outdated = !conclusions.runs().changed_files.is_empty();
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
     }
-    let is_any_met = conclusions
-        .decisions()
-        .any(|(_, decision)| decision.is_met());
+    let is_any_met = conclusions.decisions().any(|(_, decision)| {
+        matches!(
+            decision.outcome(),
+            Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
+        )
+    });
     for (scenario, decision) in conclusions.decisions() {
-        let is_open =
-            decision.contender().is_some() || matches!(decision.choice(), Choice::Undecided(_));
+        let is_open = decision.contender().is_some()
+            || matches!(decision.outcome(), Outcome::Undecided(Doubt::Unproven(..)));
         if (is_open || !is_any_met)
             && let Some((_, command)) = all(scenario, decision, conclusions, sweep)
                 .into_iter()
@@ -179,9 +182,7 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Str
 /// `None` if little is to be gained.
 fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String> {
     const MIN_GAIN: f64 = 1.1;
-    let Choice::Best(Candidate { assessed: best, .. }) = decision.choice() else {
-        return None;
-    };
+    let best = &decision.outcome().passed()?.best.assessed;
     let beyond_reach = || Some((decision.limits().timeout_bound_ms()? as f64, false));
     let has_timeouts = sweep.spec.grid.values(&Parameter::BatchTimeout).len() > 1;
     let crossing = decision

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bench_harness::plural::count;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{
-    Candidate, Choice, Conclusions, Decision, Obstacle, Remedy, Shortfall,
+    Candidate, Conclusions, Decision, Doubt, Obstacle, Outcome, Remedy, Shortfall, Trouble,
 };
 
 /// The text shown instead of a recommendation if the node ignores its batch timeout.
@@ -15,21 +15,27 @@ pub(crate) const NO_RECOMMENDATION: &str =
 /// Says why nothing is recommended.
 pub(super) fn no_answer(decision: &Decision<'_>) -> String {
     let remedy = decision.remedy().map(|found| remedy(found, decision));
-    let state = match (decision.choice(), decision.crossing()) {
+    let state = match (decision.outcome(), decision.crossing()) {
         _ if decision.is_settled() && !decision.is_too_short() => "no timeout can pass".to_owned(),
-        (Choice::Best(_), _) => "fresh runs have confirmed no configuration".to_owned(),
-        (Choice::Indifferent, _) => format!("passes; {NO_RECOMMENDATION}"),
-        (Choice::Undecided(one), _) => {
+        (Outcome::Undecided(Doubt::Machine(runs)), _) => {
+            format!("undecided, since {}", trouble(*runs))
+        }
+        (Outcome::Undecided(Doubt::Unfinished), _) => "undecided so far".to_owned(),
+        (Outcome::Undecided(Doubt::Unconfirmed), _) => {
+            "fresh runs have confirmed no configuration".to_owned()
+        }
+        (Outcome::Undecided(Doubt::NoEffect), _) => format!("passes; {NO_RECOMMENDATION}"),
+        (Outcome::Undecided(Doubt::Unproven(one, _)), _) => {
             format!(
                 "no measured configuration passes for certain; {} {}",
                 one.assessed.configuration(),
                 obstacle(decision, one)
             )
         }
-        (Choice::None, Some((name, crossing))) => {
+        (_, Some((name, crossing))) => {
             format!("no measured configuration passes; for {name}, {crossing}")
         }
-        (Choice::None, None) => "no measured configuration passes".to_owned(),
+        (_, None) => "no measured configuration passes".to_owned(),
     };
     [state]
         .into_iter()
@@ -140,5 +146,23 @@ pub(super) fn obstacle(decision: &Decision<'_>, candidate: &Candidate<'_>) -> St
         Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
         Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
         Obstacle::TooClose => "is too close to a limit to tell".to_owned(),
+    }
+}
+
+pub(super) fn trouble(
+    Trouble {
+        example,
+        affected,
+        total,
+    }: Trouble<'_>,
+) -> String {
+    let runs = format!("{affected} of {}", count(total, "run"));
+    if example.is_ok() {
+        format!("the machine was too busy in {runs}")
+    } else {
+        format!(
+            "{runs} gave no result ({})",
+            example.measured.reason.trim_end_matches('.')
+        )
     }
 }

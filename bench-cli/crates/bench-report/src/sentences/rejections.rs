@@ -2,11 +2,13 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::{Answer, Outcome};
 use bench_sweep::analysis::conclusions::{
     Candidate, Decision, Objection, Recommendation, Rejection,
 };
 use bench_sweep::analysis::runs::{Cuts, FailureKind};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::distinct;
 
 use super::answer::values;
@@ -100,4 +102,41 @@ pub(super) fn failures_at(failed: &[&RunRecord]) -> Option<String> {
         "fails"
     };
     (!places.is_empty()).then(|| format!("But at {} it {what}.", places.join(" and at ")))
+}
+
+/// Says why the configuration of `run`, which was announced earlier, is no longer that of `answer`.
+pub fn withdrawal(run: &RunSpec, answer: &Answer<'_, '_>) -> String {
+    let mut candidates = answer
+        .decision
+        .into_iter()
+        .chain(answer.forecast)
+        .flat_map(Decision::candidates);
+    let why = match (
+        candidates.find(|candidate| candidate.run().configuration() == run.configuration()),
+        &answer.outcome,
+    ) {
+        (
+            Some(Candidate {
+                failure: Some(failure),
+                ..
+            }),
+            _,
+        )
+        | (_, Outcome::Incorrect { failure, .. }) => {
+            format!("a later run failed: {}", failure.measured.reason)
+        }
+        (Some(candidate), _) if candidate.judgement.is_ruled_out() => {
+            "a later run missed a limit".to_owned()
+        }
+        (
+            Some(Candidate {
+                confirmation: Some(_),
+                ..
+            }),
+            _,
+        ) => "another value needs fewer messages".to_owned(),
+        (Some(_), _) => "later runs came too close to a limit".to_owned(),
+        (None, _) => "later runs of your node gave other figures".to_owned(),
+    };
+    format!("{} is withdrawn, since {why}", values(run))
 }

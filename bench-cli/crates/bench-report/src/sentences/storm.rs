@@ -2,19 +2,12 @@
 
 use bench_runner::runner::budget::Ending;
 use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::plan::Abridged;
+
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 
-/// Says what the run proves, and what to do. Returns `None` unless a storm has ended the sweep.
-pub fn verdict(runs: &SweepRuns, limits: &Limits) -> Option<String> {
-    let has_only_storms = runs.gaps.abridged.is_some()
-        && !runs.grid().is_empty()
-        && runs.grid().iter().all(|row| row.storm().is_some());
-    if runs.gaps.abridged != Some(Abridged::Storm) && !has_only_storms {
-        return None;
-    }
-    let record = runs.storm()?;
+/// Says what the run proves, and what to do.
+pub(super) fn verdict(record: &RunRecord, runs: &SweepRuns, limits: &Limits) -> Option<String> {
     let tally = record.storm()?;
     let at_least = record.min_msgs_per_op()?;
     let finding = match limits.msgs_per_op {

@@ -170,21 +170,17 @@ pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
 fn marked_verdict(row: &RowVerdict, is_forecast: bool) -> String {
     let verdict = instead_of_undecided(row)
         .map_or_else(|| verdict_or_forecast(row, is_forecast), str::to_owned);
-    if has_star(row) {
+    if row.is_recommended {
         format!("{verdict} {STAR}")
     } else {
         verdict
     }
 }
 
-fn has_star(verdict: &RowVerdict) -> bool {
-    verdict.is_recommended && !verdict.has_unfit_design
-}
-
 /// Explains the star, if a row has one.
 pub(crate) fn explain_marks(conclusions: &Conclusions<'_>) -> Option<String> {
     let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
-    rows.any(|row| row.verdicts.iter().any(has_star))
+    rows.any(Row::is_recommended)
         .then(|| format!("{STAR}: recommended."))
 }
 

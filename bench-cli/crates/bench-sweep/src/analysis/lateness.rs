@@ -2,7 +2,8 @@
 //! ask here.
 //!
 //! A busy machine delivers messages late, which inflates latencies. That puts in doubt only a latency that is too high
-//! by less than the lateness can add. It never excuses a failed run, or too many messages.
+//! by less than the lateness can add. A run on an *overloaded* machine has lost so many operations, or was so late, that
+//! its figures count neither for nor against the node. Nothing excuses a failed run.
 
 use std::time::Duration;
 
@@ -10,13 +11,54 @@ use bench_runner::options::durations::milliseconds;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::lateness::{self, MAX_HOPS};
 
-use super::MetricDef;
-use crate::record::RunRecord;
+use super::{MetricDef, SweepRuns};
+use crate::record::{RunRecord, max_operations, min_operations};
 use crate::spec::{Limits, RunSpec};
 
 /// The lateness (p99) up to which Maelstrom's measurement is the result. Sixteen published runs from three users'
 /// machines have up to 18 ms.
 const MAX_USUAL_FOR_MAELSTROM: Duration = Duration::from_millis(20);
+
+/// The lateness (p99) at which a machine is overloaded, unless the network is slower. It doubles a hop of the challenges.
+const MIN_OVERLOAD: Duration = Duration::from_millis(100);
+
+/// The share of its operations that a late run must make. Published runs from Macs have 83 % or more.
+const MIN_SHARE_OF_OPERATIONS: f64 = 0.75;
+
+/// The runs of a sweep that say nothing about the node, because of the machine.
+#[derive(Clone, Copy, Debug)]
+pub struct Trouble<'a> {
+    /// One of them. If it is ok, it was late.
+    pub example: &'a RunRecord,
+    pub affected: usize,
+    /// The number of all runs on the same engine.
+    pub total: usize,
+}
+
+impl SweepRuns {
+    pub fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
+        let attempts = self.attempts();
+        let last = attempts
+            .iter()
+            .filter(|attempt| attempt.retried.is_none())
+            .map(|attempt| attempt.record);
+        let example = last.clone().find(|record| limits.is_void(record))?;
+
+        let of_engine = last.filter(|record| record.run.engine == example.run.engine);
+        let affected = of_engine.clone().filter(|record| {
+            if example.is_ok() {
+                record.is_late()
+            } else {
+                !record.is_result()
+            }
+        });
+        Some(Trouble {
+            example,
+            affected: affected.count(),
+            total: of_engine.count(),
+        })
+    }
+}
 
 fn is_usual(run: &RunSpec, p99: Duration) -> bool {
     run.engine == EngineKind::Maelstrom && p99 <= MAX_USUAL_FOR_MAELSTROM
@@ -36,6 +78,27 @@ impl RunRecord {
                 .measured
                 .timer_p99
                 .is_some_and(|p99| is_usual(&self.run, p99))
+    }
+
+    /// Returns whether resuming repeats this late run. A node that makes its own runs a little late must not be repeated for ever.
+    pub(crate) fn awaits_idle_machine(&self) -> bool {
+        const MAX_ATTEMPTS: u32 = 3;
+        self.was_overloaded()
+            || self.is_ok() && self.is_late() && self.measured.attempts < MAX_ATTEMPTS
+    }
+
+    /// Returns whether the run was correct, but so late that its latencies and its number of operations mean nothing.
+    pub(crate) fn was_overloaded(&self) -> bool {
+        let (Some(p99), Some(metrics)) = (self.measured.timer_p99, self.metrics()) else {
+            return false;
+        };
+        if !self.is_ok() || !self.is_late() || p99 <= MAX_USUAL_FOR_MAELSTROM {
+            return false;
+        }
+
+        let too_few = MIN_SHARE_OF_OPERATIONS * min_operations(self.settings());
+        p99 >= MIN_OVERLOAD.max(self.settings().latency.mean)
+            || (metrics.operations as f64) < too_few
     }
 }
 
@@ -72,6 +135,24 @@ impl Limits {
         self.are_exceeded_by(record) && self.goal().bounds.into_iter().all(could_be_met)
     }
 
+    /// Returns whether the machine has kept `record` from deciding anything within these limits.
+    pub(crate) fn is_void(&self, record: &RunRecord) -> bool {
+        let has_no_result = !record.is_result() && record.storm().is_none();
+        has_no_result || self.ignores(record) || record.is_late() && self.excuse(record)
+    }
+
+    /// Returns whether `record` was overloaded, unless its messages would be too many even for all planned operations.
+    pub(crate) fn ignores(&self, record: &RunRecord) -> bool {
+        if !record.was_overloaded() {
+            return false;
+        }
+
+        let operations = record.metrics().map_or(0, |metrics| metrics.operations) as f64;
+        let share = (operations / max_operations(record.settings())).min(1.0);
+        let messages = record.msgs_per_op().zip(self.msgs_per_op);
+        messages.is_none_or(|(sent, limit)| share * sent < limit)
+    }
+
     /// Returns the runs of one configuration that count for its verdict. There may be none.
     ///
     /// If lateness excuses every miss, all late runs are left out: keeping those that meet the limits would select
@@ -81,7 +162,10 @@ impl Limits {
         &self,
         runs: impl IntoIterator<Item = &'a RunRecord>,
     ) -> Vec<&'a RunRecord> {
-        let mut runs: Vec<&RunRecord> = runs.into_iter().filter(|run| run.is_result()).collect();
+        let mut runs: Vec<&RunRecord> = runs
+            .into_iter()
+            .filter(|run| run.is_result() && !self.ignores(run))
+            .collect();
         let is_excused = runs.iter().any(|run| self.excuse(run))
             && runs
                 .iter()
@@ -174,6 +258,33 @@ mod tests {
             )),
             Verdict::Fail
         );
+    }
+
+    #[test]
+    fn a_run_on_an_overloaded_machine_neither_passes_nor_misses() {
+        assert_eq!(verdict(&runs(&[(400, 125); 3])), Verdict::Unclear);
+        assert_eq!(verdict(&runs(&[(9000, 125); 3])), Verdict::Unclear);
+        assert_eq!(
+            verdict(&runs(&[(400, 1), (400, 1), (9000, 125)])),
+            Verdict::Pass
+        );
+
+        for (late, msgs_per_op, expected) in [
+            (40, 33.0, Verdict::Unclear),
+            (40, 900.0, Verdict::Fail),
+            (1, 33.0, Verdict::Fail),
+        ] {
+            let mut records = runs(&[(400, late); 3]);
+            for record in &mut records {
+                record.metrics_mut().operations = 188;
+                record.metrics_mut().msgs_per_op = Some(msgs_per_op);
+            }
+            assert_eq!(
+                verdict(&records),
+                expected,
+                "{late} ms late, {msgs_per_op} msgs/op"
+            );
+        }
     }
 
     #[test]

@@ -52,10 +52,10 @@ pub fn chosen<'a>(
     let mut recommended = Vec::new();
     for (_, decision) in conclusions.decisions() {
         for (metric, aim) in AIMS {
-            let answer = decision
-                .recommendation()
-                .filter(|_| metric == Metric::MsgsPerOp)
-                .map(|one| &one.best);
+            let answer = match decision.outcome().within_limits() {
+                Some(recommendation) if metric == Metric::MsgsPerOp => Some(&recommendation.best),
+                _ => None,
+            };
             let listed = decision.advice().best(metric);
             let best = answer.or_else(|| {
                 decision

@@ -13,6 +13,7 @@ use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
 use crate::analysis::plan::{Agenda, Missing};
+use crate::analysis::runs::Cuts;
 use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, SweepRuns, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Distribution, Metrics, Outcome, RunRecord};
@@ -48,6 +49,11 @@ fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
         .iter()
         .any(SweepRuns::has_run_with_partitions);
     (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
+}
+
+/// Returns whether `sweep` was finished by a release whose challenges required no run with a long cut.
+pub(crate) fn has_ended_before_long_cuts(sweep: &SweepRuns) -> bool {
+    sweep.gaps.search.is_none() && !sweep.has_tried(Cuts::Long)
 }
 
 impl Assessed {

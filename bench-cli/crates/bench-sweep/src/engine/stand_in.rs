@@ -37,6 +37,10 @@ pub(super) fn run(request: &RunRequest) -> Option<EngineResult> {
     STAND_IN.with_borrow_mut(|stand_in| Some(stand_in.as_mut()?(request)))
 }
 
+pub(crate) fn is_active() -> bool {
+    STAND_IN.with_borrow(Option::is_some)
+}
+
 /// Judges and measures a run of `broadcast` from its history and its messages, as the runner and its sweep would.
 pub fn measure(
     settings: &Settings,

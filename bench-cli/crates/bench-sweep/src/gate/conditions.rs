@@ -5,6 +5,8 @@ use std::str::FromStr;
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::analysis::conclusions::Doubt;
+use crate::analysis::conclusions::Outcome;
 use crate::analysis::conclusions::{Candidate, Decision, Obstacle};
 use crate::analysis::passing::Judgement;
 use crate::analysis::plan::Abridged;
@@ -161,6 +163,17 @@ fn check_unmet(
             sweep.doubt_all_flaky(checks);
             continue;
         }
+        if !is_met_somewhere
+            && unmet
+                .iter()
+                .any(|decision| matches!(decision.outcome(), Outcome::Undecided(Doubt::Machine(_))))
+        {
+            checks.doubt(
+                format!("the runs of {} were late or have no result", sweep.name),
+                sweep.repeated(),
+            );
+            continue;
+        }
         let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
         // A value or a run that is missing may yet meet the limits.
         let is_certain = if condition == UNMET {
@@ -210,11 +223,16 @@ fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
     })
 }
 
+/// Unlike a pass, the gate accepts a single run. It leaves failed runs to [`GatedSweep::check_failures`].
 fn is_met(decision: &Decision<'_>) -> bool {
-    decision
-        .candidates()
-        .iter()
-        .any(|candidate| candidate.judgement.is_within_limits())
+    match decision.outcome() {
+        Outcome::Passed(_) => true,
+        Outcome::Missed(_) => false,
+        Outcome::Incorrect { .. } | Outcome::Undecided(_) => decision
+            .candidates()
+            .iter()
+            .any(|candidate| candidate.judgement.is_within_limits()),
+    }
 }
 
 /// Names a limited metric or the verdict that a configuration lacks which is otherwise within the limits.

@@ -204,7 +204,7 @@ impl<'a> GatedSweep<'a> {
                 let is_unbatched = run.batch_timeout.is_none() || self.runs.batches == Some(false);
                 let is_spared = conclusions.decisions().any(|(_, decision)| {
                     decision.too_close().is_some()
-                        || is_unbatched && decision.recommendation().is_none()
+                        || is_unbatched && decision.outcome().within_limits().is_none()
                 });
                 is_spared
                     && !gone.iter().any(|file| {

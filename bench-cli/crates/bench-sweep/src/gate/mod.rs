@@ -15,6 +15,7 @@ mod conditions;
 mod failures;
 mod parity;
 mod regression;
+mod status;
 mod sweep;
 
 use std::path::PathBuf;
@@ -26,6 +27,8 @@ pub use self::conditions::{Condition, conditions, unmet};
 pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
+#[doc(hidden)]
+pub use self::status::exit_status;
 pub use self::sweep::{GatedSweep, Unfinished};
 
 /// The answer of a gate.

@@ -70,9 +70,19 @@ fn whole_number(fields: &[&str], index: usize) -> Result<u64, String> {
 
 /// Returns a number of operations that no run with these settings exceeds, with its final reads.
 pub(crate) fn max_operations(settings: &Settings) -> f64 {
+    operations_at(settings, 5.0) + settings.client_count() as f64
+}
+
+/// Returns a number of operations that every run with these settings reaches, unless its clients are held up.
+pub(crate) fn min_operations(settings: &Settings) -> f64 {
+    operations_at(settings, -5.0)
+}
+
+/// Returns the number of operations that lies this many standard `deviations` from the mean.
+fn operations_at(settings: &Settings, deviations: f64) -> f64 {
     let planned = settings.rate * settings.time_limit.as_secs_f64();
     // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
-    planned + 5.0 * (planned / 3.0).sqrt() + settings.client_count() as f64
+    planned + deviations * (planned / 3.0).sqrt()
 }
 
 impl RunRecord {

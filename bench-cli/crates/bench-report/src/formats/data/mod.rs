@@ -1,6 +1,7 @@
 //! Machine-readable output: `sweep.json` with every run, `summary.csv` with a row per configuration, and
 //! `fits.csv` with a row per fitted line.
 
+pub mod answer;
 pub mod benchmark;
 pub mod comparison;
 pub mod parity;

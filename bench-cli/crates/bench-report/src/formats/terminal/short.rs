@@ -5,7 +5,7 @@ use std::path::Path;
 
 use bench_runner::output::wrap::wrapped;
 use bench_runner::spacing::evenly_spaced;
-use bench_sweep::analysis::conclusions::{Choice, Curve, Row, RowVerdict};
+use bench_sweep::analysis::conclusions::{Curve, Doubt, Outcome, Row, RowVerdict};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
 use bench_sweep::spec::SweepSpec;
@@ -126,11 +126,11 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
 fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
     let named = conclusions
         .decisions()
-        .flat_map(|(_, decision)| match decision.choice() {
-            Choice::Best(one) | Choice::Undecided(one) => [Some(one), decision.contender()],
-            Choice::Indifferent | Choice::None => [None; 2],
+        .flat_map(|(_, decision)| match decision.outcome() {
+            Outcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate),
+            _ => decision.contender(),
         });
-    let named: Vec<_> = named.flatten().map(|one| &one.runs[0].run).collect();
+    let named: Vec<_> = named.map(|one| &one.runs[0].run).collect();
     let curves = conclusions.curves().iter().enumerate();
     let rows: Vec<(usize, &Row<'_>)> = curves
         .flat_map(|(index, curve)| curve.table_rows().map(move |row| (index, row)))

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::step::Step;
-use crate::analysis::conclusions::ranking::standing;
+
 use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::Cuts;
@@ -133,7 +133,7 @@ impl<'a> Answer<'a> {
             ([scenario], _) => &scenario.decisions()[0],
         };
         lack_of_answer(decision, sweep, limits).map_or(Ok(()), Err)?;
-        let candidate = standing(decision, sweep).ok_or(NoAnswer::Unfinished)?;
+        let candidate = decision.subject(sweep).ok_or(NoAnswer::Unfinished)?;
         let mut decisions = [conclusions]
             .into_iter()
             .chain(conclusions.with_batcher())

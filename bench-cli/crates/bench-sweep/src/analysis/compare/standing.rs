@@ -70,7 +70,8 @@ impl Standing {
                 decisions.find(|(scenario, _)| is_only || scenario.name() == self.settings)
             {
                 *best = decision
-                    .recommendation()
+                    .outcome()
+                    .passed()
                     .map(|answer| answer.best.assessed.clone());
             }
         }

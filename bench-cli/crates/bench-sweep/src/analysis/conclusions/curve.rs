@@ -2,6 +2,7 @@
 
 use super::scenario::Verdicts;
 use super::{Candidate, Decision};
+use super::{Doubt, Outcome};
 use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
 use crate::analysis::passing::Judgement;
@@ -73,8 +74,16 @@ impl RowVerdict {
         let written = decision
             .recommendation()
             .and_then(|answer| answer.instead_of.as_ref());
+        let judgement = match decision.outcome() {
+            // These doubts apply to every configuration.
+            Outcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_)) => {
+                candidate.judgement.max(Judgement::WithinSoFar)
+            }
+            _ => candidate.judgement,
+        };
+
         RowVerdict {
-            judgement: candidate.judgement,
+            judgement,
             has_unfit_design: candidate.has_unfit_design,
             is_rejected: decision.has_only_rejected(candidate),
             is_single_reference: candidate.runs.len() == 1
@@ -85,7 +94,8 @@ impl RowVerdict {
                 .filter(|metric| missed.contains(metric))
                 .collect(),
             is_recommended: decision
-                .recommendation()
+                .outcome()
+                .passed()
                 .is_some_and(|answer| answer.best.is(candidate)),
         }
     }

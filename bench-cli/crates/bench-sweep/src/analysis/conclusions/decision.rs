@@ -6,7 +6,7 @@ use bench_harness::settings::Settings;
 use bench_runner::runner::message_storm;
 
 use super::curve::Curve;
-use super::{Candidate, MIN_GAIN, Partitioned, Recommendation, Rejection, Remedy, remedy};
+use super::{Candidate, Doubt, MIN_GAIN, Outcome, Recommendation, Rejection, Remedy, remedy};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::Judgement;
@@ -24,7 +24,7 @@ pub const OPERATIONS_ON_A_MAC: u64 = 1654;
 
 /// The answer to "which configuration should I use?".
 #[derive(Clone, Copy, Debug)]
-pub enum Choice<'d, 'a> {
+pub(in crate::analysis) enum Choice<'d, 'a> {
     /// It passes with the fewest messages.
     Best(&'d Candidate<'a>),
     /// Configurations pass, but the batch timeout has no effect, so they differ only by chance.
@@ -70,11 +70,11 @@ pub struct Decision<'a> {
     contender: Option<usize>,
     is_indifferent: bool,
     crossing: Option<(String, Crossing)>,
-    pub(super) recommendation: Option<Recommendation<'a>>,
+    recommendation: Option<Recommendation<'a>>,
     rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
-    unfitness: Option<Partitioned<'a>>,
+    outcome: Outcome<'a>,
 }
 
 impl<'a> Decision<'a> {
@@ -103,9 +103,7 @@ impl<'a> Decision<'a> {
             .collect();
         let advice = Advice::from_assessed(series, limits, assessed);
         let best = advice.best(Metric::MsgsPerOp);
-        let unfit = candidates
-            .iter()
-            .find(|candidate| candidate.has_unfit_design);
+
         let mut decision = Decision {
             title,
             other_settings,
@@ -120,9 +118,7 @@ impl<'a> Decision<'a> {
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
-            unfitness: unfit
-                .and_then(|unfit| sweep.failure_of_design(unfit.run()))
-                .map(|failed| Partitioned::new(failed, sweep)),
+            outcome: Outcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
             candidates,
@@ -137,6 +133,8 @@ impl<'a> Decision<'a> {
             decision.advice.next.clear();
         }
         decision.drop_repetitions_of_flaky();
+
+        decision.outcome = Outcome::new(&decision, sweep);
         decision
     }
 
@@ -160,14 +158,41 @@ impl<'a> Decision<'a> {
         self.advice.next.retain(|next| !next.timeouts_ms.is_empty());
     }
 
-    /// Returns the configuration to use.
-    pub fn recommendation(&self) -> Option<&Recommendation<'a>> {
+    /// Returns the best configuration by its figures, which the planner then tries with partitions.
+    pub(in crate::analysis) fn recommendation(&self) -> Option<&Recommendation<'a>> {
         self.recommendation.as_ref()
     }
 
-    /// Returns a run in which the design has failed with the partitions that the challenge requires.
-    pub fn unfitness(&self) -> Option<&Partitioned<'a>> {
-        self.unfitness.as_ref()
+    pub fn outcome(&self) -> &Outcome<'a> {
+        &self.outcome
+    }
+
+    /// Returns the configuration whose figures stand for the node: the best, or else the user's own, or else the closest.
+    pub fn subject(&self, sweep: &SweepRuns) -> Option<&Candidate<'a>> {
+        if let Some(recommendation) = self.recommendation() {
+            return Some(&recommendation.best);
+        }
+
+        let closest = self.candidates.iter().min_by(|a, b| {
+            let by_miss = self.highest_load(a).total_cmp(&self.highest_load(b));
+            a.judgement
+                .cmp(&b.judgement)
+                .then(by_miss)
+                .then(a.messages().total_cmp(&b.messages()))
+        })?;
+        if closest.judgement.is_within_limits() {
+            return Some(closest);
+        }
+        self.candidates
+            .iter()
+            .find(|candidate| sweep.is_as_written(candidate.run()))
+            .or(Some(closest))
+    }
+
+    /// Returns the highest ratio of a metric to its limit, or 1 if all are below.
+    fn highest_load(&self, candidate: &Candidate<'_>) -> f64 {
+        let loads = self.limits().goal().loads(&candidate.runs);
+        loads.iter().map(|(_, load)| *load).fold(1.0, f64::max)
     }
 
     /// Returns the most promising configuration, if none passes and that one is too close to a limit to tell.
@@ -271,7 +296,7 @@ impl<'a> Decision<'a> {
     }
 
     /// Returns what the verdicts alone suggest. [`Decision::recommendation`] also prefers what is confirmed or written.
-    pub fn choice(&self) -> Choice<'_, 'a> {
+    pub(in crate::analysis) fn choice(&self) -> Choice<'_, 'a> {
         match self.best {
             Some(_) if self.is_indifferent => Choice::Indifferent,
             Some(best) => Choice::Best(&self.candidates[best]),
@@ -285,11 +310,6 @@ impl<'a> Decision<'a> {
                     .map_or(Choice::None, Choice::Undecided)
             }
         }
-    }
-
-    /// Returns whether some configuration passes.
-    pub fn is_met(&self) -> bool {
-        self.best.is_some()
     }
 
     /// Returns an undecided configuration that needs fewer messages than the best.
@@ -457,7 +477,7 @@ fn crossing(
 }
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
-fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
+pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     if matches!(
         sweep.gaps.abridged,
         Some(Abridged::NoBatchTimeout | Abridged::OnRequest)

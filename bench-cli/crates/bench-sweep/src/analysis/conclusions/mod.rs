@@ -8,12 +8,17 @@
 //!                                              └─ failures and warnings
 //! ```
 //!
+//! Each decision ends in an [`Outcome`]. [`Conclusions::answers`] adds the forecast, the patch and what simulated time has
+//! found before Maelstrom. That is the result which every command shows.
+//!
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
 
+mod answer;
 mod candidate;
 pub mod combined;
 mod curve;
 mod decision;
+mod outcome;
 pub mod ranking;
 mod recommendation;
 mod rejection;
@@ -26,24 +31,28 @@ use bench_harness::settings::Settings;
 use std::cell::OnceCell;
 use std::sync::LazyLock;
 
+pub use self::answer::{Answer, Basis};
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
-pub use self::decision::{Choice, Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub(super) use self::decision::Choice;
+pub use self::decision::{Decision, OPERATIONS_ON_A_MAC, Obstacle};
+pub use self::outcome::{Doubt, Miss, Outcome, Pass};
+pub use self::recommendation::Recommendation;
 pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions};
-pub use self::recommendation::{Partitioned, Recommendation};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub(crate) use self::remedy::{could_use_tree, routes};
 pub use self::scenario::Scenario;
 use super::effects::Effects;
 pub use super::fit::Fits;
+pub use super::lateness::Trouble;
 use super::pareto::{self, Standing};
 use super::plan::Missing;
-use super::plan::Proposal;
+
 use super::runs::{Design, Failure, FailureKind};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::record::RunRecord;
-use crate::spec::names::plain_name;
+
 use crate::spec::{Limits, Parameter};
 
 /// What the user asks of the runs.
@@ -84,6 +93,7 @@ pub struct Conclusions<'a> {
     effects: OnceCell<Vec<Effects>>,
     /// The planner concludes too, and must not ask for this.
     missing: OnceCell<Vec<Missing>>,
+    simulated: OnceCell<Box<Conclusions<'a>>>,
 }
 
 /// Draws the conclusions from `runs`, wherever these come from.
@@ -149,10 +159,7 @@ impl<'a> Conclusions<'a> {
             .iter()
             .map(|series| Curve::new(series.clone(), runs, view.fit_range))
             .collect();
-        let mut scenarios = Scenario::all(&curves, runs, &failures, view.limits);
-        if runs.patch_base.is_some() {
-            name_patches(&mut scenarios, view.limits.len());
-        }
+        let scenarios = Scenario::all(&curves, runs, &failures, view.limits);
         let verdicts = scenario::verdicts(&scenarios);
         for curve in &mut curves {
             curve.judge_rows(&verdicts, &failures, view.limits.len());
@@ -183,11 +190,21 @@ impl<'a> Conclusions<'a> {
             standings: OnceCell::new(),
             effects: OnceCell::new(),
             missing: OnceCell::new(),
+            simulated: OnceCell::new(),
         }
     }
 
     pub fn runs(&self) -> &'a SweepRuns {
         self.runs
+    }
+
+    /// Returns the conclusions of the part in simulated time that precedes a search under Maelstrom.
+    pub fn simulated(&self) -> Option<&Conclusions<'a>> {
+        let runs = self.runs.simulated.as_deref()?;
+        Some(
+            self.simulated
+                .get_or_init(|| Box::new(conclude(runs, View::new(&self.limits)))),
+        )
     }
 
     /// Returns the forecast for the same node with a batcher, if one was measured. It decides no gate.
@@ -312,57 +329,5 @@ impl<'a> Conclusions<'a> {
 
     pub fn effects(&self) -> &[Effects] {
         self.effects.get_or_init(|| Effects::all(&self.series))
-    }
-}
-
-impl Conclusions<'_> {
-    /// Lists the values of simulated time that Maelstrom has yet to judge, and for which it has no recommendation.
-    pub fn open_proposals(&self) -> Vec<Proposal> {
-        let mut proposals = Proposal::all(self.runs(), self.limits());
-        proposals.retain(|proposal| {
-            let mut decisions = [self]
-                .into_iter()
-                .chain(self.with_batcher())
-                .flat_map(Conclusions::decisions);
-            proposal.is_open(self.runs())
-                && !decisions.any(|(_, other)| {
-                    other.title() == proposal.title && other.recommendation().is_some()
-                })
-        });
-        proposals
-    }
-}
-
-/// Names the patch of each recommendation. The last one, which is that of 3e by default, is also `best.patch`.
-fn name_patches(scenarios: &mut [Scenario<'_>], limits: usize) {
-    let decisions = scenarios.iter().flat_map(|scenario| &scenario.decisions);
-    let answers = decisions.filter_map(|decision| decision.recommendation.as_ref());
-    let has_several = answers.filter(|answer| !answer.is_as_written).count() > 1;
-    let mut is_last = true;
-    for index in (0..limits).rev() {
-        for scenario in scenarios.iter_mut().rev() {
-            let decision = &mut scenario.decisions[index];
-            let title = decision.title().to_owned();
-            let Some(recommendation) = &mut decision.recommendation else {
-                continue;
-            };
-            let of_tune = recommendation
-                .confirmation
-                .map(|confirmation| &confirmation.scenario);
-            let of_tune = of_tune.filter(|flags| !flags.is_empty());
-            let qualifier = of_tune.or((has_several || !is_last).then_some(&title));
-            recommendation.has_main_patch = is_last && of_tune.is_none();
-            is_last = false;
-            if !recommendation.is_as_written {
-                recommendation.patch = Some(patch_name(qualifier));
-            }
-        }
-    }
-}
-
-fn patch_name(qualifier: Option<&String>) -> String {
-    match qualifier {
-        Some(text) => format!("best-{}.patch", plain_name(text).trim_matches('-')),
-        None => recommendation::MAIN_PATCH.to_owned(),
     }
 }

@@ -3,12 +3,12 @@
 use bench_harness::settings::Settings;
 
 use super::curve::RowVerdict;
-use super::{Candidate, Conclusions, Decision, Scenario, decision};
+use super::{Conclusions, Scenario, decision};
 use crate::analysis::advice::Verdict;
 use crate::analysis::compare::answers::{NoAnswer, lack_of_answer};
 use crate::analysis::passing::Judge;
 use crate::analysis::series::{NO_BATCHING, has_idle_timer};
-use crate::analysis::{MetricDef, Series, SweepRuns};
+use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, RunSpec};
 
@@ -161,7 +161,7 @@ fn answer_entry<'a>(
 ) -> Option<Entry<'a>> {
     let decision = &competitor.scenario.decisions()[index];
     let recommendation = decision.recommendation();
-    let candidate = standing(decision, competitor.conclusions.runs())?;
+    let candidate = decision.subject(competitor.conclusions.runs())?;
     let failed = competitor
         .conclusions
         .runs()
@@ -177,50 +177,10 @@ fn answer_entry<'a>(
         name: competitor.name(configuration, field),
         runs: candidate.runs.clone(),
         verdict: Some(RowVerdict::new(candidate, decision)),
-        partitioned: failed.or_else(|| Some(recommendation?.partitioned.first()?.record)),
+        partitioned: failed.or_else(|| recommendation?.partitioned.first().copied()),
         has_failed_elsewhere: candidate.has_unfit_design,
         lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),
     })
-}
-
-/// Returns the configuration that stands for a design: its answer, or else the source as it is written, or else the
-/// one that comes closest.
-pub(crate) fn standing<'d, 'a>(
-    decision: &'d Decision<'a>,
-    sweep: &SweepRuns,
-) -> Option<&'d Candidate<'a>> {
-    let answer = decision.recommendation().map(|answer| &answer.best);
-    let closest = closest(decision);
-    let written = decision
-        .candidates()
-        .iter()
-        .find(|candidate| sweep.is_as_written(candidate.run()));
-    answer
-        .or(closest.filter(|closest| closest.judgement.is_within_limits()))
-        .or(written)
-        .or(closest)
-}
-
-/// Finds the candidate with the best judgement, and then with the fewest messages or the smallest miss.
-fn closest<'d, 'a>(decision: &'d Decision<'a>) -> Option<&'d Candidate<'a>> {
-    decision.candidates().iter().min_by(|a, b| {
-        let by_miss = miss(a, decision).total_cmp(&miss(b, decision));
-        a.judgement
-            .cmp(&b.judgement)
-            .then(by_miss)
-            .then(a.messages().total_cmp(&b.messages()))
-    })
-}
-
-/// Returns the highest ratio of a metric to its limit, or 1 if all are below.
-fn miss(candidate: &Candidate<'_>, decision: &Decision<'_>) -> f64 {
-    decision
-        .limits()
-        .goal()
-        .loads(&candidate.runs)
-        .iter()
-        .map(|(_, load)| *load)
-        .fold(1.0, f64::max)
 }
 
 /// Returns the competitor's cheapest configuration by each cost, without duplicates.

@@ -1,8 +1,9 @@
-//! The answer of a sweep: one configuration, its evidence and its patch. Every command and report prints this value.
+//! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::Outcome`].
 
 use super::{Candidate, Choice, Decision};
 
 use crate::analysis::SweepRuns;
+use crate::analysis::passing::Judgement;
 use crate::analysis::runs::{Confirmation, Cuts};
 use crate::record::RunRecord;
 use crate::spec::{Node, RunSpec, SweepSpec};
@@ -10,30 +11,19 @@ use crate::spec::{Node, RunSpec, SweepSpec};
 /// The smallest relative improvement that is worth a change.
 pub(crate) const MIN_GAIN: f64 = 0.03;
 
-pub(super) const MAIN_PATCH: &str = "best.patch";
-
 /// The configuration to use.
 #[derive(Clone, Debug)]
 pub struct Recommendation<'a> {
     pub best: Candidate<'a>,
     /// Whether the source has these values already.
     pub is_as_written: bool,
+    /// Whether no configuration passes with fewer messages.
+    pub is_cheapest: bool,
     /// The source as it is written, if that is another configuration and was measured.
     pub instead_of: Option<Candidate<'a>>,
     pub confirmation: Option<&'a Confirmation>,
     /// Its runs with partitions. One that has not passed comes first.
-    pub partitioned: Vec<Partitioned<'a>>,
-    /// The name of its patch in the sweep's folder.
-    pub patch: Option<String>,
-    /// Whether that patch is also `best.patch`, as the one for the last limits is.
-    pub has_main_patch: bool,
-}
-
-/// A run with partitions, and the command that repeats it.
-#[derive(Clone, Debug)]
-pub struct Partitioned<'a> {
-    pub record: &'a RunRecord,
-    pub command: Option<String>,
+    pub partitioned: Vec<&'a RunRecord>,
 }
 
 impl<'a> Recommendation<'a> {
@@ -62,6 +52,7 @@ impl<'a> Recommendation<'a> {
         partitioned.sort_by_key(|record| record.is_ok());
         Some(Recommendation {
             best: best.clone(),
+            is_cheapest: matches!(decision.choice(), Choice::Best(cheapest) if cheapest.is(best)),
             is_as_written,
             instead_of: if is_as_written {
                 None
@@ -69,22 +60,8 @@ impl<'a> Recommendation<'a> {
                 as_written.cloned()
             },
             confirmation: best.confirmation,
-            partitioned: partitioned
-                .into_iter()
-                .map(|record| Partitioned::new(record, sweep))
-                .collect(),
-            patch: None,
-            has_main_patch: false,
+            partitioned,
         })
-    }
-
-    /// Lists the files in the sweep's folder that have its patch.
-    pub fn patch_names(&self) -> impl Iterator<Item = &str> {
-        let own = self.patch.as_deref();
-        let main = own
-            .filter(|name| self.has_main_patch && *name != MAIN_PATCH)
-            .map(|_| MAIN_PATCH);
-        own.into_iter().chain(main)
     }
 
     /// Returns one run of the configuration.
@@ -117,7 +94,7 @@ fn latest_confirmed<'d, 'a>(
     })
 }
 
-/// Returns `winner`, unless it saves less than the fraction `gain` of the messages of the source as it is written.
+/// Returns `winner`, unless the source's own value passes too, and `winner` saves less than the fraction `gain` of its messages.
 fn unless_as_good<'d, 'a>(
     winner: &'d Candidate<'a>,
     as_written: Option<&'d Candidate<'a>>,
@@ -125,21 +102,12 @@ fn unless_as_good<'d, 'a>(
 ) -> &'d Candidate<'a> {
     match as_written {
         Some(written)
-            if written.judgement.is_within_limits()
+            if written.judgement == Judgement::Passed
                 && written.messages() * (1.0 - gain) <= winner.messages() =>
         {
             written
         }
         _ => winner,
-    }
-}
-
-impl<'a> Partitioned<'a> {
-    pub(super) fn new(record: &'a RunRecord, sweep: &SweepRuns) -> Partitioned<'a> {
-        Partitioned {
-            record,
-            command: sweep.test_command(record),
-        }
     }
 }
 

@@ -5,6 +5,7 @@ use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
+use crate::analysis::passing::Judgement;
 use crate::analysis::{Goal, MetricDef};
 use crate::record::RunRecord;
 
@@ -42,10 +43,10 @@ impl<'a> Remedy<'a> {
         let shortest = *correct.first()?;
         // Lateness can explain a latency, but never too many messages.
         let is_late = shortest.runs.iter().any(|run| run.is_late());
-        if correct
-            .iter()
-            .any(|candidate| goal.missed_by(&candidate.runs).is_empty())
-            || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
+        if correct.iter().any(|candidate| {
+            goal.missed_by(&candidate.runs).is_empty()
+                || candidate.judgement == Judgement::NoEvidence
+        }) || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
         {
             return None;
         }

@@ -42,3 +42,17 @@ pub(crate) fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Jud
         _ => Ruling::Rejected,
     }
 }
+
+/// Returns whether the machine has spoiled runs of a check that no other run has lost. The next command repeats them.
+pub(super) fn is_inconclusive(fresh: &[RunRecord], limits: &Limits) -> bool {
+    let is_repeated = fresh.iter().any(|record| awaits_repetition(record, limits));
+    let runs: Vec<&RunRecord> = fresh.iter().collect();
+    is_repeated
+        && !Judge::default()
+            .judge(limits, &runs, NextRun::Unknown)
+            .is_ruled_out()
+}
+
+pub(super) fn awaits_repetition(record: &RunRecord, limits: &Limits) -> bool {
+    limits.is_void(record) && (!record.is_result() || record.awaits_idle_machine())
+}

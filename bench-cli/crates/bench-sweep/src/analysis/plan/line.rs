@@ -100,6 +100,10 @@ impl<'a> Sample<'a> {
 
     /// Lists the metrics in which a whole run would reach `factor` times its limit. A late run misses no latency.
     pub(super) fn missed(&self, limits: &Limits, factor: f64) -> Vec<&'static MetricDef> {
+        if limits.ignores(self.record) {
+            return Vec::new();
+        }
+
         let mut bounds = limits.goal().bounds;
         bounds.retain(|(metric, limit)| {
             self.value(metric)
@@ -166,7 +170,10 @@ impl Line {
             ceiling_ms: f64::INFINITY,
             floor_ms: 0.0,
         };
-        for &sample in samples.iter().filter(|sample| sample.record.is_result()) {
+        for &sample in samples
+            .iter()
+            .filter(|sample| sample.record.is_result() && !limits.ignores(sample.record))
+        {
             let ms = sample.record.batch_timeout_ms().unwrap_or(0);
             if sample.spoils_forecast() {
                 line.ceiling_ms = line.ceiling_ms.min(ms as f64 / MIN_BASE);

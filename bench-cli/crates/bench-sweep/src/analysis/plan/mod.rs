@@ -50,7 +50,7 @@ use serde::{Deserialize, Serialize};
 pub use self::forecast::TIMER;
 pub(crate) use self::line::{AIMED_LOAD, room_for_maelstrom, timeout_step};
 pub use self::outlook::Missing;
-pub use self::proposal::Proposal;
+pub(crate) use self::proposal::has_objection;
 pub(crate) use self::search::has_lost;
 use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
@@ -98,7 +98,7 @@ pub struct Freedom {
 /// What to do next.
 #[derive(Clone, Debug, Default)]
 pub struct Agenda {
-    /// `None` if the sweep is finished.
+    /// `None` if the sweep is finished or blocked.
     pub wave: Option<Wave>,
     /// The steps that `wave` and the later ones belong to.
     pub missing: Vec<Missing>,
@@ -110,6 +110,8 @@ pub struct Agenda {
     pub has_follow_up: bool,
     /// Whether the answer is known. The remaining runs add lines and forecasts, unless they contradict it.
     pub is_answered: bool,
+    /// Whether the search waits for runs that the machine has spoiled, and that the next command repeats.
+    pub is_blocked: bool,
     /// Why listed runs are left out, if some are.
     pub abridged: Option<Abridged>,
     /// The designs whose search has ended.
@@ -154,6 +156,8 @@ pub struct Revision {
 enum Halt {
     Run(Wave),
     Revise(Revision),
+    /// Its runs say nothing about the node. More runs on the same machine would not either.
+    Machine,
     Invalid(anyhow::Error),
 }
 
@@ -179,8 +183,8 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda>
     let mut revisions = Vec::new();
     loop {
         let mut planner = Planner::new(question, &attempts);
-        let wave = match planner.walk() {
-            Ok(()) => None,
+        let wave = match planner.walk_until_blocked() {
+            Ok(()) | Err(Halt::Machine) => None,
             Err(Halt::Run(mut wave)) => {
                 planner.add_further_runs(&mut wave)?;
                 Some(wave)

@@ -39,6 +39,7 @@ impl Missing {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
             (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
+            (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
             _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
             (Some(Searcher::Sweep), _) => vec![Missing::Rest],
             (None, _) => Vec::new(),
@@ -68,6 +69,7 @@ impl Planner<'_> {
             revisions: Vec::new(),
             has_follow_up: self.question.has_follow_up(),
             is_answered: self.is_answered,
+            is_blocked: self.is_blocked,
             abridged: self.abridged,
             searched: self.searched,
         }

@@ -158,11 +158,25 @@ impl Planner<'_> {
         design == Design::OWN && self.missing_listed().is_ok_and(|runs| !runs.is_empty())
     }
 
+    fn fails_with_partitions(&self) -> bool {
+        let mut failed = self
+            .sweep
+            .failed_with_partitions()
+            .map(|attempt| &attempt.record.run);
+        self.question.is_one_line()
+            && failed.any(|run| run.batch_timeout.is_none() || self.sweep.is_as_written(run))
+    }
+
     /// Lists the runs with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
     fn missing_partitions(&self, design: Design, run: &RunSpec, limits: &Limits) -> Vec<RunSpec> {
         if limits.challenge().is_empty() || !is_tried_with_partitions(&self.question.spec) {
             return Vec::new();
         }
+        // Neither a batcher nor another timeout cures what the unmodified node gets wrong.
+        if self.fails_with_partitions() {
+            return Vec::new();
+        }
+
         let made = self.sweep.of_design(design);
 
         let mut missing = Vec::new();

@@ -1,67 +1,44 @@
 //! Where a search under Maelstrom starts: at what simulated time has found. Maelstrom has the last word.
 
 use super::TIMER;
-use super::search::has_lost;
+use super::check::is_inconclusive;
 use crate::analysis::conclusions::Decision;
+use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::runs::Design;
 use crate::analysis::{SweepRuns, View, conclude};
+use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 
-/// A value that simulated time recommends.
-#[derive(Clone, Debug, PartialEq)]
-pub struct Proposal {
-    /// The title of its decision.
-    pub title: String,
-    pub limits: Limits,
-    pub design: Design,
-    pub run: RunSpec,
-    /// The names of its patch in the sweep's folder.
-    pub patches: Vec<String>,
-}
+/// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
+pub(crate) fn has_objection(
+    sweep: &SweepRuns,
+    design: Design,
+    proposed: &RunSpec,
+    limits: &Limits,
+) -> bool {
+    let Some(runs) = sweep.of_design(design) else {
+        return false;
+    };
 
-impl Proposal {
-    /// Lists what the simulated part of `sweep` recommends within each of `limits`.
-    pub fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Proposal> {
-        let Some(simulated) = finished(sweep) else {
-            return Vec::new();
-        };
-        let conclusions = conclude(simulated, View::new(limits));
-        let mut proposals = Vec::new();
-        for of_design in [&conclusions].into_iter().chain(conclusions.with_batcher()) {
-            for (_, decision) in of_design.decisions() {
-                let Some(answer) = decision
-                    .recommendation()
-                    .filter(|answer| answer.confirmation.is_some())
-                else {
-                    continue;
-                };
-                proposals.push(Proposal {
-                    title: decision.title().to_owned(),
-                    limits: *decision.limits(),
-                    design: of_design.runs().design,
-                    run: answer.run().clone(),
-                    patches: answer.patch_names().map(str::to_owned).collect(),
-                });
-            }
-        }
-        proposals
+    let mut measured: Vec<&RunRecord> = runs.rows().iter().chain(runs.further()).collect();
+    measured.retain(|record| record.run.configuration() == proposed.configuration());
+    if Judge::new(&sweep.failures())
+        .judge(limits, &measured, NextRun::Unknown)
+        .is_ruled_out()
+    {
+        return true;
     }
 
-    /// Returns whether `sweep` goes on, and its runs have neither confirmed nor refuted this value.
-    pub fn is_open(&self, sweep: &SweepRuns) -> bool {
-        let bounds = self.limits.goal().bounds;
-        let checks = sweep
-            .of_design(self.design)
-            .into_iter()
-            .flat_map(|runs| &runs.checks);
-        let mut checks = checks.filter(|check| check.goal.bounds == bounds);
-        let is_unchecked = checks.all(|check| {
-            Some(check.timeout_ms()) == self.run.batch_timeout_ms()
-                && !check.is_complete()
-                && !has_lost(&check.runs, &self.limits)
-        });
-        is_unchecked && sweep.gaps.search.is_some()
-    }
+    let bounds = limits.goal().bounds;
+    let mut checks = runs
+        .checks
+        .iter()
+        .filter(|check| check.goal.bounds == bounds);
+    checks.any(|check| {
+        let is_open = !check.is_complete() || is_inconclusive(&check.runs, limits);
+        Some(check.timeout_ms()) != proposed.batch_timeout_ms()
+            || !is_open && !sweep.has_confirmed(design, check)
+    })
 }
 
 fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {

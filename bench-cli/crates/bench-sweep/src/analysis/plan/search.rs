@@ -5,6 +5,8 @@ use std::path::{Path, PathBuf};
 use bench_runner::causes::Habit;
 use bench_runner::options::engine::EngineKind;
 
+use super::check::awaits_repetition;
+use super::check::is_inconclusive;
 use super::check::{FRESH_RUNS, MAX_CHECKS, Room, Ruling, rule};
 use super::line::{Aim, Line, Sample, rounded};
 use super::look::CLEAR_MISS;
@@ -75,6 +77,26 @@ impl<'a> Search<'a> {
 
     fn has(&self, run: &RunSpec) -> bool {
         run.is_on_line_of(&self.run)
+    }
+
+    fn buildable_runs(&self, spec: &SweepSpec) -> anyhow::Result<Vec<RunSpec>> {
+        let mut runs = spec.runs()?;
+        runs.retain(|run| {
+            !self
+                .unbuildable_ms()
+                .any(|ms| run.batch_timeout_ms() == Some(ms))
+        });
+        Ok(runs)
+    }
+
+    fn unbuildable_ms(&self) -> impl Iterator<Item = u64> {
+        // The timeout of a batcher needs no build.
+        let timeouts: &[u64] = if self.design.batcher {
+            &[]
+        } else {
+            &self.sweep.unbuildable_ms
+        };
+        timeouts.iter().copied()
     }
 
     /// Lists the last attempts on the line that have one of `purposes`.
@@ -178,7 +200,7 @@ impl<'a> Search<'a> {
     pub(super) fn probes_at(&self, timeouts_ms: &[u64]) -> Result<Vec<Sample<'a>>, Halt> {
         let mut samples = Vec::new();
         let mut missing = Vec::new();
-        for full in at_timeouts(&self.spec, timeouts_ms, 1).runs()? {
+        for full in self.buildable_runs(&at_timeouts(&self.spec, timeouts_ms, 1))? {
             let short = ShortRun::Probe.of(&full, self.spec.seed);
             match self.short_sample(&short) {
                 Some(sample) => samples.push(sample),
@@ -247,7 +269,7 @@ impl<'a> Search<'a> {
         purpose: Purpose,
         note: &str,
     ) -> Result<Vec<Sample<'a>>, Halt> {
-        let mut missing = spec.runs()?;
+        let mut missing = self.buildable_runs(spec)?;
         let mut samples = self.samples(&[Purpose::Grid, Purpose::Search, Purpose::AsWritten]);
         samples.retain(|sample| {
             missing
@@ -330,6 +352,14 @@ impl<'a> Search<'a> {
             Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
             }
+            // The missing runs may have hidden the timeout that passes.
+            _ if best.is_none()
+                && known
+                    .iter()
+                    .any(|sample| awaits_repetition(sample.record, &self.limits)) =>
+            {
+                Err(Halt::Machine)
+            }
             _ => Ok(Found {
                 is_confirmed: best.is_some(),
                 aim,
@@ -386,6 +416,8 @@ impl<'a> Search<'a> {
                 .filter_map(RunSpec::batch_timeout_ms)
                 .map(|ms| ms as f64),
         );
+        line.failed_ms
+            .extend(self.unbuildable_ms().map(|ms| ms as f64));
         for &ms in self.broken_by_patch().iter().chain(failed_checks_ms) {
             line.failed_ms.push(ms as f64);
             // The line cannot tell where failures begin, so go halfway to the source's own timeout.
@@ -457,6 +489,12 @@ impl<'a> Search<'a> {
         {
             return Ok(false);
         }
+        if is_inconclusive(&check.runs, &self.limits)
+            && !self.sweep.has_confirmed(self.design, check)
+        {
+            return Err(Halt::Machine);
+        }
+
         match rule(&check.runs, self.room(ms, line), &self.limits, judge) {
             Ruling::NeedsMoreRuns => {
                 let longer =

@@ -21,6 +21,7 @@ pub(super) struct Planner<'a> {
     /// How the searches along the node's own timeout have ended.
     pub found: Vec<Found>,
     pub is_answered: bool,
+    pub is_blocked: bool,
     pub abridged: Option<Abridged>,
     pub searched: Vec<Design>,
     /// The node behind a batcher, once it is known that it gets that forecast.
@@ -35,13 +36,29 @@ impl<'a> Planner<'a> {
             look: None,
             found: Vec::new(),
             is_answered: false,
+            is_blocked: false,
             abridged: None,
             searched: Vec::new(),
             batched: None,
         }
     }
 
-    pub(super) fn walk(&mut self) -> Result<(), Halt> {
+    /// Takes the steps. If the machine blocks the search, only the runs that the user has asked for are left.
+    pub(super) fn walk_until_blocked(&mut self) -> Result<(), Halt> {
+        match self.walk() {
+            Err(Halt::Machine) => self.is_blocked = true,
+            other => return other,
+        }
+
+        let freedom = self.question.freedom;
+        if freedom.of_runs || freedom.skips_rest {
+            self.first_row()
+        } else {
+            self.listed()
+        }
+    }
+
+    fn walk(&mut self) -> Result<(), Halt> {
         let spec = &self.question.spec;
         self.blame()?;
         if self.begins_with_answer() {

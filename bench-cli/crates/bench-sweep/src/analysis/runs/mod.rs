@@ -165,6 +165,8 @@ pub struct SweepRuns {
     pub former_timeouts_ms: BTreeSet<u64>,
     /// The node's files that have changed since. No command can then add runs to this sweep, or repeat one.
     pub changed_files: Vec<String>,
+    /// The timeouts with which the source has not built during this command. The search avoids them.
+    pub unbuildable_ms: Vec<u64>,
 }
 
 impl SweepRuns {
@@ -224,6 +226,14 @@ impl SweepRuns {
         self.forecasts
             .iter()
             .find_map(|forecast| forecast.of_design(design))
+    }
+
+    pub(crate) fn has_confirmed(&self, design: Design, check: &Check) -> bool {
+        let mut confirmations = self
+            .of_design(design)
+            .into_iter()
+            .flat_map(|runs| &runs.confirmations);
+        confirmations.any(|confirmation| confirmation.check == check.folder)
     }
 
     /// Returns whether the listed values were skipped at the user's request.

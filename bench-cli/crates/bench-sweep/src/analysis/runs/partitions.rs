@@ -32,6 +32,17 @@ impl SweepRuns {
             .any(|attempt| Cuts::of(&attempt.record.run) == cuts)
     }
 
+    /// Returns whether the runs with partitions were all made, but only `sweep.toml` has their failures, as in a clone.
+    pub(crate) fn has_only_record_of_partitions(&self) -> bool {
+        let mut gone = self.gaps.missing_files.iter();
+        self.gaps.search.is_none()
+            && gone.any(|file| {
+                Design::FOLDERS_WITH_PARTITIONS
+                    .iter()
+                    .any(|folder| file.starts_with(folder))
+            })
+    }
+
     pub(super) fn has_long_cut(&self, record: &RunRecord) -> bool {
         Cuts::of(&record.run) == Cuts::Long
             && self

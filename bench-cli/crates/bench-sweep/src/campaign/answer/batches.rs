@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
+use crate::campaign::sweep::Event;
 use crate::campaign::sweep::parts::{self, Part};
 use crate::campaign::sweep::{
     CSV_FILE, Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
@@ -45,15 +46,32 @@ pub(super) fn execute_first(
     execute_with_grid(&wave, spec, options, options.preflight, observer)
 }
 
-/// Makes the folder that of a sweep of `spec`, without any run. One that is to be replaced gets the preflight checks first.
+/// Makes the folder that of a sweep of `spec`, without any run. With `checks`, the preflight checks come first.
 pub(super) fn open(
     spec: &SweepSpec,
     options: &Options,
+    checks: bool,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
-    let checks = options.preflight && options.existing == Existing::Replace;
-    execute_on_one_engine(&[without_runs], spec, options, checks, observer)
+    execute_on_one_engine(
+        &[without_runs],
+        spec,
+        options,
+        checks,
+        &mut OnlyWarnings(observer),
+    )
+}
+
+struct OnlyWarnings<'a>(&'a mut dyn Observer);
+
+impl Observer for OnlyWarnings<'_> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        match event {
+            Event::Warned(_) => self.0.on(event),
+            _ => Ok(()),
+        }
+    }
 }
 
 /// Executes a later wave. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.

@@ -7,8 +7,10 @@ use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
 use crate::analysis::plan::{Freedom, Revision};
+use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
 use crate::spec::Limits;
+use crate::spec::file::SPEC_FILE;
 
 pub(crate) const FOLDER: &str = "answer";
 pub(crate) const FILE: &str = "answer/answer.toml";
@@ -59,7 +61,7 @@ impl Manifest {
         let folder = sweep.join(FOLDER);
         let file = sweep.join(FILE);
         ensure!(
-            file.exists() || files_in(&folder).is_empty(),
+            is_claimed(sweep) || files_in(&folder).is_empty(),
             "{} is in the way, and no sweep wrote it; move it",
             folder.display()
         );
@@ -121,4 +123,14 @@ pub(crate) fn claim_folders(sweep: &Path, subfolder: &Path) -> anyhow::Result<()
         Manifest::update(folder.parent().unwrap_or(sweep), |_| ())?;
     }
     Ok(())
+}
+
+/// Returns whether a sweep has written the folder `answer` in `sweep`.
+pub(crate) fn is_claimed(sweep: &Path) -> bool {
+    // After an early Ctrl-C, c2a63c0a has left its simulated part without the manifest.
+    sweep.join(FILE).exists()
+        || sweep
+            .join(Design::SIMULATED_FOLDER)
+            .join(SPEC_FILE)
+            .exists()
 }

@@ -9,14 +9,17 @@ pub(crate) mod removal;
 
 pub mod simulation;
 mod stored;
+mod waves;
 
-use std::path::Path;
+use std::time::Duration;
 
+use bench_runner::options::engine::EngineKind;
 use bench_source::relative;
 
 use self::manifest::{Confirmed, Manifest};
-pub use self::patches::patch_file;
-use super::sweep::{End, Ended, Event, Existing, Observer, Options, SweepResult, ledger};
+pub use self::patches::{PatchState, patch_file};
+use self::simulation::Simulation;
+use super::sweep::{Ended, Event, Existing, Observer, Options, SweepResult, ledger};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Agenda, Freedom, Question, plan};
@@ -28,6 +31,11 @@ const PATCHES: &str = "answer/patches";
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
+    /// Announces a part of a sweep under Maelstrom.
+    fn begins(&mut self, _stage: Stage<'_>) -> anyhow::Result<()> {
+        Ok(())
+    }
+
     /// Announces the next wave. The `attempts` so far are absent until the folder is known to hold this sweep.
     fn planned(&mut self, _plan: &Agenda, _attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
         Ok(())
@@ -35,6 +43,21 @@ pub trait Narrator: Observer {
 }
 
 impl Narrator for () {}
+
+/// The parts of a sweep under Maelstrom.
+#[derive(Clone, Copy, Debug)]
+pub enum Stage<'a> {
+    /// The search in simulated time. The sweep's folder exists by now.
+    Simulation,
+    /// Maelstrom's check of the simulated result.
+    Check {
+        attempts: &'a SweepRuns,
+        runs: usize,
+        duration: Duration,
+    },
+    /// Maelstrom makes all runs. If it also has to search, `obstacle` says why the node cannot be simulated.
+    OnlyMaelstrom { obstacle: Option<&'a str> },
+}
 
 /// Returns the question of a sweep of `spec`. What an earlier command was given stays given.
 pub fn question(
@@ -54,6 +77,7 @@ pub fn question(
         freedom.of_runs &= earlier.of_runs;
         freedom.of_topology &= earlier.of_topology;
     }
+
     Ok(Question {
         spec: spec.clone(),
         is_listed: true,
@@ -78,78 +102,33 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
     attempts
 }
 
-/// Makes the runs that `question` needs. Also returns the last plan, which says what is left, or left out.
+/// Makes the runs that `question` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
+///
+/// Also returns the last plan, which says what is left, or left out.
 ///
 /// # Errors
-/// As [`super::sweep::run`]. An error in the runs beside the listed ones is only a warning.
+/// As [`super::sweep::run`]. The folder then holds an unfinished sweep.
 pub fn run(
     question: &Question,
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
-    let mut attempts = attempts_so_far(options);
-    let first = plan(question, &attempts)?;
-    narrator.planned(&first, None)?;
-    let mut ended = batches::execute_first(
-        &first.wave.clone().unwrap_or_default(),
-        &question.spec,
-        &attempts,
-        options,
-        narrator,
-    )?;
-    let options = &Options {
-        existing: Existing::Resume,
-        ..options.clone()
-    };
-    let mut count_before = None;
-    loop {
-        // A stop during the builds of a wave has opened no folder.
-        if ended.sweep.stopped && ended.sweep.records.is_empty() {
-            return Ok((ended, plan(question, &attempts_so_far(options))?));
-        }
-        attempts = read(&ended.sweep, options);
-        let next = plan(question, &attempts)?;
-        store(question, &next, &mut attempts, options)?;
-        let count = attempts.attempts().len();
-        let is_stuck = count_before.replace(count) == Some(count);
-        if !matches!(ended.end, End::Finished) || is_stuck {
-            return Ok((ended, next));
-        }
-        narrator.planned(&next, Some(&attempts))?;
-        let Some(wave) = &next.wave else {
-            return Ok((ended, next));
-        };
-        ended = match batches::execute(wave, &question.spec, options, narrator) {
-            Err(error)
-                if wave
-                    .batches
-                    .iter()
-                    .any(|batch| batch.folder != Path::new("")) =>
-            {
-                narrator.on(Event::Warned(&format!(
-                    "warning: the runs beside the listed values have ended early: {error:#}"
-                )))?;
-                return run(
-                    &Question {
-                        limits: Vec::new(),
-                        written: Vec::new(),
-                        ..question.clone()
-                    },
-                    options,
-                    narrator,
-                );
-            }
-            // The rows of the earlier waves still get their report.
-            Ok(mut stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
-                stopped.sweep = SweepResult {
-                    stopped: true,
-                    ..ended.sweep
-                };
-                stopped
-            }
-            ended => ended?,
-        };
+    if question.spec.engine != EngineKind::Maelstrom {
+        return waves::run(question, options, narrator);
     }
+
+    let mut obstacle = None;
+    if let Some(simulation) = Simulation::before(question, options)? {
+        match simulation.find_obstacle()? {
+            None => return simulation.run_before_maelstrom(question, options, narrator),
+            found => obstacle = found,
+        }
+    }
+
+    narrator.begins(Stage::OnlyMaelstrom {
+        obstacle: obstacle.as_deref(),
+    })?;
+    waves::run(question, options, narrator)
 }
 
 fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
@@ -164,18 +143,26 @@ fn store(
     options: &Options,
 ) -> anyhow::Result<()> {
     let directory = &options.directory;
+    // A timeout that does not build today may be the one that passes.
+    let has_gap = !attempts.unbuildable_ms.is_empty()
+        && attempts.confirmations.is_empty()
+        && plan.revisions.is_empty();
+    let has_ended = plan.wave.is_none() && !plan.is_blocked && !has_gap;
+
     for revision in &plan.revisions {
         attempts.revise(revision);
         Manifest::update(&directory.join(revision.design.folder()), |manifest| {
             manifest.revise(revision)
         })?;
     }
+
     store_patches(attempts, options)?;
     attempts.patch_base = Manifest::read(directory)?
         .and_then(|manifest| manifest.source)
         .map(|source| stored::patch_base(directory, &source));
+
     if !question.limits.is_empty()
-        && (plan.wave.is_some() || directory.join(manifest::FILE).exists())
+        && (!has_ended || directory.join(manifest::FILE).exists())
         && plan.has_follow_up
     {
         Manifest::update(directory, |manifest| {
@@ -183,8 +170,9 @@ fn store(
             manifest.earlier_answer_ms = question.earlier_answer_ms;
         })?;
     }
+
     // The runs that `--answer-only` has left out may yet contradict the search.
-    if plan.wave.is_none() && !question.freedom.skips_rest {
+    if has_ended && !question.freedom.skips_rest {
         for design in plan
             .searched
             .iter()
@@ -195,13 +183,15 @@ fn store(
             })?;
         }
     }
-    let is_unfinished = plan.wave.is_some() && plan.has_follow_up;
+
+    let is_unfinished = !has_ended && plan.has_follow_up;
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
-    attempts.gaps.abridged = plan.abridged.filter(|_| plan.wave.is_none());
+    attempts.gaps.abridged = if has_ended { plan.abridged } else { None };
     attempts.gaps.may_lack_answer = false;
     attempts
         .former_timeouts_ms
         .retain(|ms| !question.lists_timeout(*ms));
+
     if let Some(source) = options.kept_node.source()
         && let [timer] = &source.varied()[..]
         && question.is_one_line()
@@ -209,6 +199,7 @@ fn store(
         attempts.timer = Some(timer.to_string());
         attempts.set_batching(attempts.measure_batching().or(attempts.batches));
     }
+
     ledger::write(directory, attempts)
 }
 
@@ -242,6 +233,7 @@ pub fn adopt(
                 }));
         }
     })?;
+
     let question = Question {
         spec: searches.searched.spec.clone(),
         is_listed: false,
@@ -257,6 +249,7 @@ pub fn adopt(
         observer.on(Event::Noted(&wave.note))?;
         batches::execute_batches(&wave, options, observer)?;
     }
+
     let mut attempts = read(&searches.searched, options);
     let is_unfinished =
         options.stop.current() != Stop::No && plan(&question, &attempts)?.wave.is_some();
@@ -280,6 +273,7 @@ pub fn store_patches(attempts: &SweepRuns, options: &Options) -> anyhow::Result<
     else {
         return Ok(());
     };
+
     let base = relative(&source.patch_base()?, &directory.canonicalize()?);
     Manifest::update(directory, |manifest| manifest.source = Some(base))?;
     let sweeps = [attempts].into_iter().chain(attempts.simulated.as_deref());

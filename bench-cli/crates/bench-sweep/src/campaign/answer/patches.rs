@@ -27,6 +27,47 @@ pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
     directory.join(PATCHES).join(format!("{name}.patch"))
 }
 
+/// How a patch stands to the source as it is now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PatchState {
+    Applies,
+    Applied,
+    /// The source has neither the lines that the patch removes, nor those that it adds.
+    Stale,
+}
+
+impl PatchState {
+    pub fn read(patch: &Path, source: &Path) -> PatchState {
+        let patch = fs::read(patch).unwrap_or_default();
+        let patch = String::from_utf8_lossy(&patch);
+
+        if has_lines(source, &patch, '-') {
+            PatchState::Applies
+        } else if has_lines(source, &patch, '+') {
+            PatchState::Applied
+        } else {
+            PatchState::Stale
+        }
+    }
+}
+
+/// Returns whether the files in `source` have all lines that `patch` marks with `sign`. An unreadable file counts as having them.
+fn has_lines(source: &Path, patch: &str, sign: char) -> bool {
+    let mut file = None;
+    for line in patch.lines().filter(|line| !line.starts_with("+++ b/")) {
+        if let Some(path) = line.strip_prefix("--- a/") {
+            file = fs::read(source.join(path)).ok();
+        } else if let Some((marked, file)) = line.strip_prefix(sign).zip(file.as_ref())
+            && !String::from_utf8_lossy(file)
+                .lines()
+                .any(|line| line == marked)
+        {
+            return false;
+        }
+    }
+    true
+}
+
 /// Writes the patch of each configuration in `records`.
 pub(super) fn write_patches<'a>(
     directory: &Path,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::PATCHES;
+use super::manifest::is_claimed;
 use super::manifest::{FILE, FOLDER};
 use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{self, files_in};
@@ -21,7 +22,7 @@ const PARTS: [&str; 6] = [
 
 /// Lists the files in the answer of `sweep` that no sweep wrote.
 pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
-    if !sweep.join(FILE).exists() {
+    if !is_claimed(sweep) {
         return Vec::new();
     }
     let mut foreign = Vec::new();
@@ -78,7 +79,7 @@ fn is_stored_patch(file: &Path, sweep: &Path) -> bool {
 /// Removes the answer of `sweep`. The caller has checked that it has no [`foreign_files`].
 pub(crate) fn remove(sweep: &Path) -> anyhow::Result<()> {
     let folder = sweep.join(FOLDER);
-    if sweep.join(FILE).exists() {
+    if is_claimed(sweep) {
         fs::remove_dir_all(&folder)
             .with_context(|| format!("cannot remove {}", folder.display()))?;
     }

@@ -1,50 +1,48 @@
 //! The sweep in simulated time that precedes a search under Maelstrom. It is a whole sweep, in a subfolder.
 
+use std::path::Path;
 use std::time::Duration;
+use std::{fs, io};
 
+use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
-use super::manifest::Manifest;
-use super::{attempts_so_far, batches, store};
-use crate::analysis::SweepRuns;
+use super::manifest::{self, Manifest};
+use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
+use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Freedom, Proposal, Question, plan};
+use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
 use crate::analysis::runs::{Design, Purpose};
-use crate::campaign::sweep::{Existing, MeasuredJobs, Observer, Options, expected_duration};
+use crate::analysis::{SweepRuns, View, conclude};
+use crate::campaign::sweep::{
+    End, Ended, Existing, MeasuredJobs, Options, expected_duration, folder,
+};
 use crate::engine::Engine;
+use crate::spec::file::SPEC_FILE;
 use crate::spec::{Node, SweepSpec};
+use crate::supervise::stop::Stop;
 
-/// What to pass to [`run`](super::run) for the simulated part of a sweep.
 pub struct Simulation {
-    pub question: Question,
-    pub options: Options,
+    question: Question,
+    options: Options,
 }
 
 impl Simulation {
-    /// Returns `None` unless Maelstrom is about to search for the answer to `question`.
+    /// Returns `None` unless Maelstrom is about to search for the answer to `question`, or to go on checking it.
     pub fn before(question: &Question, options: &Options) -> anyhow::Result<Option<Simulation>> {
         let spec = SweepSpec {
             engine: EngineKind::Simulated,
             ..question.spec.clone()
         };
-        let may_search = question.may_skip_runs() && spec.node != Node::Bundled;
-        if question.spec.engine != EngineKind::Maelstrom
-            || !may_search
-            || spec.ensure_settings_exist().is_err()
-        {
+        let may_search = question.spec.engine == EngineKind::Maelstrom
+            && question.may_skip_runs()
+            && spec.node != Node::Bundled;
+        if !may_search || spec.ensure_settings_exist().is_err() || !is_of_use(question, options)? {
             return Ok(None);
         }
-        let agenda = plan(question, &attempts_so_far(options))?;
-        let mut batches = agenda.wave.iter().flat_map(|wave| &wave.batches);
-        if agenda.is_answered
-            || batches
-                .next()
-                .is_none_or(|first| first.purpose == Purpose::Partitions)
-        {
-            return Ok(None);
-        }
-        let of_simulation = Options {
+
+        let options = Options {
             directory: options.directory.join(Design::SIMULATED_FOLDER),
             measured_jobs: MeasuredJobs::default(),
             ..options.clone()
@@ -53,41 +51,101 @@ impl Simulation {
             skips_rest: true,
             ..question.freedom
         };
-        let limits = question.limits.clone();
-        let question = super::question(&spec, limits, freedom, &of_simulation)?;
+        let mut simulated = super::question(&spec, question.limits.clone(), freedom, &options)?;
+        if !options.directory.exists() {
+            simulated.earlier_answer_ms = question.earlier_answer_ms;
+        }
+
         Ok(Some(Simulation {
-            question,
-            options: after_opening(&of_simulation),
+            question: simulated,
+            options: after_opening(&options),
         }))
     }
 
-    /// Tries the node in the cluster of the sweep. The inner error says why it cannot run in simulated time.
-    pub fn probe(&self) -> anyhow::Result<Result<(), String>> {
+    /// Tries the node in the cluster of the sweep, and says why it cannot run in simulated time.
+    pub(super) fn find_obstacle(&self) -> anyhow::Result<Option<String>> {
+        #[cfg(any(test, feature = "test-support"))]
+        if crate::engine::stand_in::is_active() {
+            return Ok(None);
+        }
+
+        let obstacle = self.try_cluster();
+        // Ctrl-C also ends the build and the nodes, which says nothing about them.
+        if self.options.stop.current() == Stop::No {
+            obstacle
+        } else {
+            Ok(None)
+        }
+    }
+
+    fn try_cluster(&self) -> anyhow::Result<Option<String>> {
         let run = self.question.spec.first_run()?;
         self.options.kept_node.build(std::slice::from_ref(&run))?;
+
         let node = self.options.node_command(&run)?;
-        Ok(probe::can_simulate().and_then(|()| probe::simulates_cluster(&node, &run.settings)))
+        let simulated =
+            probe::can_simulate().and_then(|()| probe::simulates_cluster(&node, &run.settings));
+        Ok(simulated.err())
+    }
+
+    /// Makes the simulated runs, and then those that `question` needs of Maelstrom.
+    pub(super) fn run_before_maelstrom(
+        &self,
+        question: &Question,
+        options: &Options,
+        narrator: &mut dyn Narrator,
+    ) -> anyhow::Result<(Ended, Agenda)> {
+        // A sweep that cannot start must not remove the one that it replaces.
+        let checks_first = options.preflight && options.existing == Existing::Replace;
+        let mut opened = batches::open(&question.spec, options, checks_first, narrator)?;
+        if opened.sweep.stopped {
+            return Ok((opened, Agenda::default()));
+        }
+
+        let options = &after_opening(options);
+        Manifest::update(&options.directory, |_| ())?;
+        store_progress(question, options)?;
+
+        narrator.begins(Stage::Simulation)?;
+        let (simulated, agenda) = waves::run(&self.question, &self.options, narrator)?;
+        if matches!(simulated.end, End::Interrupted) {
+            opened.sweep.stopped = true;
+            opened.end = End::Interrupted;
+        } else {
+            take_over_partitions(&self.options.directory, &options.directory)?;
+        }
+        let attempts = store_progress(question, options)?;
+        if opened.sweep.stopped || agenda.abridged == Some(Abridged::Storm) {
+            return Ok((opened, agenda));
+        }
+
+        // Only a check that can begin is announced.
+        if options.preflight && !checks_first {
+            batches::open(&question.spec, options, true, narrator)
+                .context("Maelstrom could not check the simulated result")?;
+        }
+        let (runs, duration) = cost_of_check(question, &attempts, options)?;
+        narrator.begins(Stage::Check {
+            attempts: &attempts,
+            runs,
+            duration,
+        })?;
+        waves::run(question, options, narrator)
     }
 }
 
-/// Makes the folder of `options` that of `question`, so that the simulated runs belong to a sweep however they end.
-pub fn open(
-    question: &Question,
-    options: &Options,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<()> {
-    if batches::open(&question.spec, options, observer)?
-        .sweep
-        .stopped
-    {
-        return Ok(());
-    }
-    Manifest::update(&options.directory, |_| ())?;
-    store_progress(question, options).map(drop)
+fn is_of_use(question: &Question, options: &Options) -> anyhow::Result<bool> {
+    let attempts = attempts_so_far(options);
+    let agenda = plan(question, &attempts)?;
+
+    let is_resumed = attempts.simulated.is_some() && attempts.gaps.search.is_some();
+    let next = agenda.wave.as_ref().and_then(|wave| wave.batches.first());
+    let needs_maelstrom = next.is_some_and(|batch| batch.purpose != Purpose::Partitions);
+    Ok(!agenda.is_answered && (is_resumed || needs_maelstrom))
 }
 
-/// Returns the options for the runs that follow [`open`], which has replaced what was to be replaced.
-pub fn after_opening(options: &Options) -> Options {
+/// Returns the options for the runs after the folder was opened, which has replaced what was to be replaced.
+fn after_opening(options: &Options) -> Options {
     let existing = if options.existing == Existing::Replace {
         Existing::Resume
     } else {
@@ -100,34 +158,82 @@ pub fn after_opening(options: &Options) -> Options {
 }
 
 /// Stores the patches of the simulated part in the sweep's own folder, and returns all that the folder has.
-pub fn store_progress(question: &Question, options: &Options) -> anyhow::Result<SweepRuns> {
-    let mut attempts = attempts_so_far(&after_opening(options));
+fn store_progress(question: &Question, options: &Options) -> anyhow::Result<SweepRuns> {
+    let mut attempts = attempts_so_far(options);
     store(
         question,
         &plan(question, &attempts)?,
         &mut attempts,
         options,
     )?;
-    Ok(attempts)
+    Ok(attempts_so_far(options))
+}
+
+/// Copies the runs with partitions into the folder of the `sweep`, which would only repeat them with the same seeds.
+fn take_over_partitions(simulated: &Path, sweep: &Path) -> anyhow::Result<()> {
+    const FOLDERS: [(&str, &str); 2] = [
+        (Design::LONG_CUT_FOLDER, Design::LONG_CUT_FOLDER),
+        (Design::PARTITIONS_FOLDER, Design::SHORT_CUTS_FOLDER),
+    ];
+
+    for design in [Design::OWN, Design::BATCHER] {
+        for (from, to) in FOLDERS {
+            let from = simulated.join(design.folder()).join(from);
+            let to = sweep.join(design.folder()).join(to);
+            if folder::has_rows(&from) && !to.exists() {
+                manifest::claim_folders(sweep, &to)?;
+                copy_folder(&from, &to)
+                    .with_context(|| format!("cannot write {}", to.display()))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Copies `sweep.toml` first, so that an interrupted copy is a sweep that can be resumed.
+fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
+    entries.sort_by_key(|entry| entry.file_name() != SPEC_FILE);
+
+    for entry in entries {
+        let copy = to.join(entry.file_name());
+        let kind = entry.file_type()?;
+        if kind.is_symlink() {
+            std::os::unix::fs::symlink(fs::read_link(entry.path())?, copy)?;
+        } else if kind.is_dir() {
+            copy_folder(&entry.path(), &copy)?;
+        } else {
+            fs::copy(entry.path(), copy)?;
+        }
+    }
+    Ok(())
 }
 
 /// Returns how many runs Maelstrom needs to confirm the simulated answers, and how long they take.
-pub fn cost_of_check(
+fn cost_of_check(
     question: &Question,
     attempts: &SweepRuns,
     options: &Options,
 ) -> anyhow::Result<(usize, Duration)> {
-    let mut proposals = Proposal::all(attempts, &question.limits);
-    proposals.retain(|proposal| proposal.is_open(attempts));
-    let agenda = plan(question, attempts)?;
-    let first_wave = agenda
-        .wave
-        .iter()
-        .flat_map(|wave| wave.runs())
-        .filter(|(_, run)| run.engine == EngineKind::Maelstrom);
-    let count = first_wave
-        .count()
-        .max(FRESH_RUNS as usize * proposals.len() + usize::from(attempts.grid().is_empty()));
+    let conclusions = conclude(attempts, View::new(&question.limits));
+    let mut unchecked = conclusions.answers();
+    unchecked.retain(|answer| {
+        let is_open = matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_));
+        is_open
+            && answer
+                .value()
+                .is_some_and(|(_, best)| best.confirmation.is_some())
+    });
+
+    let wave = plan(question, attempts)?.wave.unwrap_or_default();
+    let in_first_wave = wave
+        .runs()
+        .filter(|(_, run)| run.engine == EngineKind::Maelstrom)
+        .count();
+    let in_checks = FRESH_RUNS as usize * unchecked.len() + usize::from(attempts.grid().is_empty());
+    let count = in_first_wave.max(in_checks);
+
     let engine = Engine::new(EngineKind::Maelstrom, &options.programs)?;
     let runs = vec![question.spec.first_run()?; count];
     let each = expected_duration(&engine, &runs);

@@ -115,7 +115,7 @@ pub(super) async fn check(
         );
         findings.extend(maelstrom::lacks(&launcher, faults));
         if findings[own..].iter().any(Finding::is_fault) {
-            others = "--engine embedded needs neither Maelstrom nor its dependencies; ";
+            others = "--engine simulated or --engine embedded needs neither Maelstrom nor its dependencies; ";
         }
         findings.push(machine::disk(&options.directory, kept));
     }

@@ -12,7 +12,6 @@ use bench_runner::options::list::Choice;
 use jiff::Timestamp;
 
 use super::VERSION;
-use super::scheduler::MAX_ATTEMPTS;
 use crate::record::RunRecord;
 use crate::record::columns::to_the_second;
 use crate::spec::run::ConfigurationId;
@@ -90,10 +89,8 @@ pub(super) fn remaining(
 ) -> Remaining {
     let there = recorded(records);
     let mut done = ended_runs(records, retry_failed);
-    // The machine may be idle by now. A node that makes its own runs late must not be repeated for ever.
-    done.retain(|_, record| {
-        !(record.is_ok() && record.is_late() && record.measured.attempts < MAX_ATTEMPTS)
-    });
+
+    done.retain(|_, record| !record.awaits_idle_machine());
     let planned = plan.len();
     let runs: Vec<RunSpec> = plan
         .into_iter()

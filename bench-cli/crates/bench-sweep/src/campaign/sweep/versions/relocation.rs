@@ -133,7 +133,7 @@ fn own_entries(directory: &Path, is_report: IsReport) -> Vec<PathBuf> {
             .as_ref()
         {
             IGNORE_FILE => fs::read_to_string(entry).is_ok_and(|text| text == folder::ignored()),
-            manifest::FOLDER => directory.join(manifest::FILE).exists(),
+            manifest::FOLDER => manifest::is_claimed(directory),
             CONFIRM_FOLDER => entry.join(SPEC_FILE).exists(),
             VERSION_FILE => Version::read(directory).is_some(),
             _ => folder::is_named_like_ours(entry) || checks.contains(entry) || is_report(entry),

@@ -1,0 +1,297 @@
+//! The result of one decision. Screens, reports, patches and gates match on it, and decide nothing themselves.
+
+use bench_runner::causes::{Explanation, Habit};
+
+use super::decision::{Choice, lacks_listed_timeouts};
+use super::{Candidate, Decision, Obstacle, Recommendation, is_tried_with_partitions};
+use crate::analysis::SweepRuns;
+use crate::analysis::lateness::Trouble;
+use crate::analysis::passing::Judgement;
+use crate::analysis::plan::Abridged;
+use crate::analysis::runs::{Cuts, Design, Failure, FailureKind, Purpose};
+use crate::compat::has_ended_before_long_cuts;
+use crate::record::RunRecord;
+use crate::spec::{Limits, RunSpec};
+
+#[derive(Clone, Debug)]
+pub enum Outcome<'a> {
+    Passed(Pass<'a>),
+    /// The node loses values, hangs or crashes.
+    Incorrect {
+        failure: &'a RunRecord,
+        /// The partitions of that run, if the sweep has added them because the challenge requires them.
+        cuts: Option<Cuts>,
+        /// The configuration that meets the limits as long as there are no partitions.
+        once_fixed: Option<Recommendation<'a>>,
+    },
+    Missed(Miss<'a>),
+    Undecided(Doubt<'a>),
+}
+
+/// A configuration that has all the runs that its limits require. Only [`Pass::prove`] can construct one.
+#[derive(Clone, Debug)]
+pub struct Pass<'a>(Recommendation<'a>);
+
+#[derive(Clone, Copy, Debug)]
+pub enum Miss<'a> {
+    /// Every configuration misses a limit. [`Decision::remedy`] says what must change.
+    Limits,
+    /// This run was stopped with more messages than a whole run may have.
+    Storm(&'a RunRecord),
+}
+
+/// Why a sweep can say neither yes nor no.
+#[derive(Clone, Debug)]
+pub enum Doubt<'a> {
+    /// The sweep was stopped before it had found a configuration.
+    Unfinished,
+    /// This configuration meets the limits, but lacks the result of a run with partitions.
+    NoPartitions(Recommendation<'a>),
+    /// The runs that would decide say nothing about the node.
+    Machine(Trouble<'a>),
+    /// The most promising configuration, and what keeps it from passing.
+    Unproven(Candidate<'a>, Obstacle),
+    /// `tune` has confirmed no configuration of this scenario.
+    Unconfirmed,
+    /// The runs meet the limits, but the batch timeout changes nothing.
+    NoEffect,
+    /// This run was stopped for its messages, before they had exceeded any limit.
+    Storm(&'a RunRecord),
+    /// All runs had a batcher, so the node itself was not measured.
+    OnlyForecast,
+    /// This habit of the node makes its runs behind a batcher meaningless.
+    NoForecast(&'a Explanation),
+}
+
+impl<'a> Pass<'a> {
+    fn prove(best: &Recommendation<'a>, limits: &Limits, sweep: &'a SweepRuns) -> Outcome<'a> {
+        if best.run().has_batcher()
+            && let Some(cause) = stalled_clients(&best.best)
+        {
+            return Outcome::Undecided(Doubt::NoForecast(cause));
+        }
+
+        for run in required_partitions(best.run(), limits, sweep) {
+            if !sweep.partitioned(&run).is_some_and(RunRecord::is_ok) {
+                return Outcome::Undecided(Doubt::NoPartitions(best.clone()));
+            }
+        }
+        Outcome::Passed(Pass(best.clone()))
+    }
+
+    pub fn recommendation(&self) -> &Recommendation<'a> {
+        &self.0
+    }
+}
+
+impl<'a> Outcome<'a> {
+    pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Outcome<'a> {
+        let limits = decision.limits();
+        if let Some(storm) = Outcome::from_storm(sweep, limits) {
+            return storm;
+        }
+
+        let best = decision.recommendation();
+        if let Some(failure) = failure_with_partitions(decision, sweep) {
+            return Outcome::Incorrect {
+                failure,
+                cuts: Some(Cuts::of(&failure.run)),
+                once_fixed: best.cloned(),
+            };
+        }
+        if let Some(best) = best {
+            return Pass::prove(best, limits, sweep);
+        }
+        if let Some(failure) = decisive_failure(decision, sweep) {
+            return Outcome::Incorrect {
+                failure,
+                cuts: None,
+                once_fixed: None,
+            };
+        }
+
+        match Doubt::new(decision, sweep) {
+            Some(doubt) => Outcome::Undecided(doubt),
+            None => Outcome::Missed(Miss::Limits),
+        }
+    }
+
+    /// Judges a sweep that has ended before its first row. Short runs can show a failure, but never a pass.
+    pub(super) fn without_rows(sweep: &'a SweepRuns, limits: &Limits) -> Outcome<'a> {
+        if let Some(storm) = Outcome::from_storm(sweep, limits) {
+            return storm;
+        }
+
+        if let Some(failed) = sweep.failed_with_partitions().next() {
+            let cuts = Some(Cuts::of(&failed.record.run));
+            return Outcome::Incorrect {
+                failure: failed.record,
+                cuts,
+                once_fixed: None,
+            };
+        }
+        if let Some(failed) = sweep.failures().into_iter().find(is_of_unmodified_node) {
+            return Outcome::Incorrect {
+                failure: failed.attempt.record,
+                cuts: None,
+                once_fixed: None,
+            };
+        }
+
+        Outcome::Undecided(Doubt::of_unfinished(sweep, limits))
+    }
+
+    /// Returns `None` unless a storm has ended the sweep.
+    fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<Outcome<'a>> {
+        let rows = sweep.grid();
+        let has_only_storms = !rows.is_empty() && rows.iter().all(|row| row.storm().is_some());
+        if sweep.gaps.abridged != Some(Abridged::Storm) && !has_only_storms {
+            return None;
+        }
+
+        let storm = sweep.storm()?;
+        if storm.is_storm_beyond(limits) {
+            Some(Outcome::Missed(Miss::Storm(storm)))
+        } else {
+            Some(Outcome::Undecided(Doubt::Storm(storm)))
+        }
+    }
+
+    /// Returns the configuration that has passed. Only that one gets a star and a patch.
+    pub fn passed(&self) -> Option<&Recommendation<'a>> {
+        match self {
+            Outcome::Passed(pass) => Some(pass.recommendation()),
+            _ => None,
+        }
+    }
+
+    /// Returns the best configuration by its figures alone, although the node may not have passed.
+    pub fn within_limits(&self) -> Option<&Recommendation<'a>> {
+        match self {
+            Outcome::Passed(pass) => Some(pass.recommendation()),
+            Outcome::Incorrect { once_fixed, .. } => once_fixed.as_ref(),
+            Outcome::Undecided(Doubt::NoPartitions(best)) => Some(best),
+            Outcome::Missed(_) | Outcome::Undecided(_) => None,
+        }
+    }
+
+    /// Returns the word that headlines and `answer.json` have.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Outcome::Passed(_) => "passed",
+            Outcome::Incorrect { .. } => "failed",
+            Outcome::Missed(_) => "missed",
+            Outcome::Undecided(_) => "undecided",
+        }
+    }
+}
+
+impl<'a> Doubt<'a> {
+    /// Examines a decision that recommends nothing. Returns `None` if its runs show that the limits are missed.
+    fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Doubt<'a>> {
+        let limits = decision.limits();
+        // A forecast begins only after the search for the node's own timeout has ended.
+        let is_searching = sweep.gaps.search.is_some() && sweep.forecasts.is_empty();
+        let has_other_values = decision.as_it_is().is_none() && !decision.is_settled();
+        let lacks_rows =
+            sweep.gaps.grid.is_some() && sweep.design == Design::OWN && sweep.forecasts.is_empty();
+
+        match decision.choice() {
+            Choice::Best(_) => Some(Doubt::Unconfirmed),
+            Choice::Indifferent => Some(Doubt::NoEffect),
+            _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
+            Choice::Undecided(candidate) => Some(match sweep.trouble(limits) {
+                Some(trouble) if candidate.judgement == Judgement::NoEvidence => {
+                    Doubt::Machine(trouble)
+                }
+                _ => Doubt::Unproven(candidate.clone(), decision.obstacle(candidate)),
+            }),
+            Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {
+                Some(Doubt::Unfinished)
+            }
+            Choice::None => None,
+        }
+    }
+
+    fn of_unfinished(sweep: &'a SweepRuns, limits: &Limits) -> Doubt<'a> {
+        sweep
+            .trouble(limits)
+            .map_or(Doubt::Unfinished, Doubt::Machine)
+    }
+}
+
+/// Lists the runs with partitions that the configuration of `run` must pass, since 3d and 3e build on 3c.
+fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec<RunSpec> {
+    let applies = !limits.challenge().is_empty()
+        && sweep.design == Design::OWN
+        && sweep.spec.as_ref().is_some_and(is_tried_with_partitions);
+    if !applies || sweep.has_only_record_of_partitions() {
+        return Vec::new();
+    }
+
+    let kinds: &[Cuts] = if has_ended_before_long_cuts(sweep) {
+        &[Cuts::Short]
+    } else {
+        &Cuts::ALL
+    };
+    kinds.iter().filter_map(|cuts| cuts.apply(run)).collect()
+}
+
+/// Finds the run with partitions that rules out the best configuration. If there is none, any configuration counts.
+fn failure_with_partitions<'a>(
+    decision: &Decision<'a>,
+    sweep: &'a SweepRuns,
+) -> Option<&'a RunRecord> {
+    let candidates = match decision.recommendation() {
+        Some(recommendation) => std::slice::from_ref(&recommendation.best),
+        None => decision.candidates(),
+    };
+    let unfit = candidates
+        .iter()
+        .find(|candidate| candidate.has_unfit_design)?;
+    sweep.failure_of_design(unfit.run())
+}
+
+/// Finds a failure of the unmodified node. If no configuration may still pass, one at a listed value counts too.
+fn decisive_failure<'a>(decision: &Decision<'a>, sweep: &SweepRuns) -> Option<&'a RunRecord> {
+    let mut failed = decision
+        .candidates()
+        .iter()
+        .filter(|candidate| candidate.judgement == Judgement::Failed);
+    if let Some(unmodified) = failed
+        .clone()
+        .find(|candidate| sweep.is_as_written(candidate.run()))
+    {
+        return unmodified.failure;
+    }
+
+    match decision.choice() {
+        Choice::None => {
+            failed
+                .find(|candidate| !candidate.listed.is_empty())?
+                .failure
+        }
+        _ => None,
+    }
+}
+
+fn is_of_unmodified_node(failure: &Failure<'_>) -> bool {
+    let attempt = failure.attempt;
+    match failure.kind {
+        FailureKind::AsWritten => true,
+        FailureKind::Explored => {
+            attempt.purpose == Purpose::Probe
+                && attempt.record.run.batch_timeout.is_none()
+                && !failure.did_not_repeat
+        }
+        FailureKind::Grid | FailureKind::Flaky | FailureKind::NoResult => false,
+    }
+}
+
+/// Finds the habit for which runs with a batcher make only a fraction of their operations.
+fn stalled_clients<'a>(candidate: &Candidate<'a>) -> Option<&'a Explanation> {
+    candidate
+        .runs
+        .iter()
+        .find_map(|record| record.causes().of(Habit::ClientWaits))
+}

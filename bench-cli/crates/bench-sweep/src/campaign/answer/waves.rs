@@ -1,0 +1,117 @@
+//! The loop of a sweep on one engine: plan a wave, execute it, and store what it has shown.
+
+use super::{Narrator, attempts_so_far, batches, read, store};
+use crate::analysis::plan::{Agenda, Question, Wave, plan};
+use crate::analysis::runs::Purpose;
+use crate::campaign::sweep::{End, Ended, Event, Existing, Options, SweepResult};
+use crate::supervise::stop::Stop;
+
+/// With more timeouts that do not build, the build itself is probably broken.
+const MAX_UNBUILDABLE: usize = 12;
+
+pub(super) fn run(
+    question: &Question,
+    options: &Options,
+    narrator: &mut dyn Narrator,
+) -> anyhow::Result<(Ended, Agenda)> {
+    let mut unbuildable_ms = Vec::new();
+    let mut ended = run_first(question, options, &mut unbuildable_ms, narrator)?;
+
+    let options = &Options {
+        existing: Existing::Resume,
+        ..options.clone()
+    };
+    let mut progress_before = None;
+    loop {
+        // A stop during the builds of a wave has opened no folder.
+        if ended.sweep.stopped && ended.sweep.records.is_empty() {
+            return Ok((ended, plan(question, &attempts_so_far(options))?));
+        }
+
+        let mut attempts = read(&ended.sweep, options);
+        attempts.unbuildable_ms.clone_from(&unbuildable_ms);
+        let next = plan(question, &attempts)?;
+        store(question, &next, &mut attempts, options)?;
+
+        let progress = attempts.attempts().len() + unbuildable_ms.len();
+        let is_stuck = progress_before.replace(progress) == Some(progress);
+        if !matches!(ended.end, End::Finished) || is_stuck {
+            return Ok((ended, next));
+        }
+
+        narrator.planned(&next, Some(&attempts))?;
+        let Some(wave) = &next.wave else {
+            return Ok((ended, next));
+        };
+
+        match batches::execute(wave, &question.spec, options, narrator) {
+            // The rows of the earlier waves still get their report.
+            Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
+                ended = Ended {
+                    sweep: SweepResult {
+                        stopped: true,
+                        ..ended.sweep
+                    },
+                    end: stopped.end,
+                };
+            }
+            Ok(finished) => ended = finished,
+            Err(error) => skip_unbuildable(error, wave, options, &mut unbuildable_ms, narrator)?,
+        }
+    }
+}
+
+/// Executes the first wave, which also opens the folder and repeats the runs that have no result.
+fn run_first(
+    question: &Question,
+    options: &Options,
+    unbuildable_ms: &mut Vec<u64>,
+    narrator: &mut dyn Narrator,
+) -> anyhow::Result<Ended> {
+    let mut attempts = attempts_so_far(options);
+    loop {
+        attempts.unbuildable_ms.clone_from(unbuildable_ms);
+        let agenda = plan(question, &attempts)?;
+        narrator.planned(&agenda, None)?;
+
+        let wave = agenda.wave.unwrap_or_default();
+        match batches::execute_first(&wave, &question.spec, &attempts, options, narrator) {
+            Ok(ended) => return Ok(ended),
+            Err(error) => skip_unbuildable(error, &wave, options, unbuildable_ms, narrator)?,
+        }
+    }
+}
+
+/// Adds the timeouts that the search has chosen for `wave`, and that do not build. Returns `error` if it has another cause.
+fn skip_unbuildable(
+    error: anyhow::Error,
+    wave: &Wave,
+    options: &Options,
+    unbuildable_ms: &mut Vec<u64>,
+    narrator: &mut dyn Narrator,
+) -> anyhow::Result<()> {
+    let node = &options.kept_node;
+    let known = unbuildable_ms.len();
+    if known >= MAX_UNBUILDABLE || options.stop.current() != Stop::No {
+        return Err(error);
+    }
+
+    for (batch, run) in wave.runs() {
+        let is_listed = batch.purpose == Purpose::Grid && !batch.design.tree4;
+        let is_chosen = !is_listed && !batch.design.batcher && !run.has_values(&node.own_values());
+        if is_chosen
+            && let Some(ms) = run.batch_timeout_ms()
+            && !unbuildable_ms.contains(&ms)
+            && let Err(failure) = node.build(std::slice::from_ref(run))
+        {
+            unbuildable_ms.push(ms);
+            narrator.on(Event::Warned(&format!("warning: the search skips {ms} ms, because the node does not build with it: {failure:#}")))?;
+        }
+    }
+
+    if unbuildable_ms.len() > known {
+        Ok(())
+    } else {
+        Err(error)
+    }
+}
