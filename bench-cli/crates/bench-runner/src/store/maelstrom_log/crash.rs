@@ -38,6 +38,49 @@ pub fn crash_in(log: &str, directory: &Path) -> Option<String> {
     Some(on_one_line(&reason))
 }
 
+/// Like [`crash_in`], but only if the process of a node has ended.
+#[doc(hidden)]
+pub fn node_crash_in(log: &str, directory: &Path) -> Option<String> {
+    crash_status(log)?;
+    crash_in(log, directory)
+}
+
+/// Returns whether a log reports that a node crashed, could not be set up, or could not be executed.
+#[doc(hidden)]
+pub fn blames_node(log: &str) -> bool {
+    let Some((_, report)) = log.rsplit_once(CRASHED) else {
+        return false;
+    };
+
+    let report = without_class(report);
+    split_crash(report).is_some()
+        || set_up_error(report).is_some()
+        || report.starts_with("Cannot run program")
+}
+
+/// Returns the last Java exception in a log, without its stack trace. Of a chain of exceptions, that is the root cause.
+#[doc(hidden)]
+pub fn exception_in(log: &str) -> Option<String> {
+    let (before_last_frame, _) = log.rsplit_once("\n\tat ")?;
+    before_last_frame
+        .lines()
+        .rev()
+        .find_map(exception_on_line)
+        .map(on_one_line)
+}
+
+/// Returns `line` from the name of an exception's class on, if the line begins a stack trace.
+fn exception_on_line(line: &str) -> Option<&str> {
+    let exception = match line.strip_prefix("Exception in thread \"") {
+        Some(rest) => rest.split_once("\" ")?.1,
+        None => line.trim_start_matches("Caused by: "),
+    };
+
+    let class = exception.split(':').next()?;
+    let is_class = class.contains('.') && !class.contains(char::is_whitespace);
+    (is_class && (class.contains("Exception") || class.ends_with("Error"))).then_some(exception)
+}
+
 /// Returns whether a log reports that a node did not answer `init` or `topology` in time.
 pub fn is_slow_start(log: &str) -> bool {
     let error = log

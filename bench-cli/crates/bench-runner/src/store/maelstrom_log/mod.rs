@@ -8,7 +8,9 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 
 pub(super) use crash::crash_status;
-pub use crash::{crash_in, is_slow_start, reported_crash};
+pub use crash::{
+    blames_node, crash_in, exception_in, is_slow_start, node_crash_in, reported_crash,
+};
 pub(crate) use refusals::refusals;
 
 /// The log's name in a run's folder.

@@ -19,7 +19,7 @@ use bench_runner::judge::Findings;
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
-use bench_runner::store::maelstrom_log::crash_in;
+use bench_runner::store::maelstrom_log::{crash_in, exception_in};
 use bench_runner::store::{METRICS_FILE, maelstrom_log, termination};
 
 use super::messages::{MessageFigures, Recording};
@@ -27,6 +27,9 @@ use crate::engine::locate::java_complaint;
 use crate::record::{
     Distribution, Metrics, Outcome, StableLatencies, Status, Validity, results, results_edn,
 };
+
+/// The exit status of an engine whose test has crashed.
+const CRASHED_STATUS: i32 = 255;
 
 /// The messages that a JVM prints when it runs out of memory or cannot allocate any.
 const OUT_OF_MEMORY_MESSAGES: [&str; 3] = [
@@ -85,6 +88,18 @@ impl RunFiles {
     fn reason(&self, log: &str) -> String {
         self.abort_reason()
             .map_or_else(|| failure_reason(log, &self.store), |abort| abort.reason)
+    }
+
+    /// Returns whether the engine got as far as launching a node. It creates the folder of node logs just before that.
+    fn has_reached_nodes(&self, log: &str) -> bool {
+        self.store.join("node-logs").exists()
+            || self
+                .store
+                .with_file_name("current")
+                .join("node-logs")
+                .exists()
+            || self.abort_reason().is_some()
+            || maelstrom_log::blames_node(log)
     }
 
     /// Returns whether a node timed out on a setup request (`init` or `topology`).
@@ -180,8 +195,7 @@ pub(super) fn classify(
             return Outcome::failed(Status::RunnerFailed, files.reason(log));
         }
         (None, Some(code)) => {
-            let reason = format!("exit status {code}: {}", files.reason(log));
-            let crash = Outcome::failed(Status::Crashed, reason);
+            let crash = classify_abort(code, files, log);
             // Maelstrom's wrapper script exits with 128 + N if signal N killed the JVM.
             let signalled = (128 + 1..=128 + 31).contains(&code);
             return if signalled || lacks_memory {
@@ -201,7 +215,7 @@ pub(super) fn classify(
     // not a verdict on the node.
     if expected != Validity::Valid && !files.store.exists() {
         let crash = Outcome::failed(
-            Status::Crashed,
+            Status::RunnerFailed,
             format!("Maelstrom did not start: {}", java_complaint(log)),
         );
         return if lacks_memory {
@@ -230,6 +244,22 @@ pub(super) fn classify(
             )
         }
         Ok(metrics) => from_metrics(metrics, files, settings),
+    }
+}
+
+/// Tells the crash of a node from an engine that exited with `code` before it had launched one.
+fn classify_abort(code: i32, files: &RunFiles, log: &str) -> Outcome {
+    let reason = format!("exit status {code}: {}", files.reason(log));
+
+    // Maelstrom has the same exit status for a node's crash as for an exception of its own.
+    let may_be_engine = code != CRASHED_STATUS || exception_in(log).is_some();
+    if may_be_engine && !files.has_reached_nodes(log) {
+        Outcome::failed(
+            Status::RunnerFailed,
+            format!("no node was launched: {reason}"),
+        )
+    } else {
+        Outcome::failed(Status::Crashed, reason)
     }
 }
 
@@ -304,7 +334,7 @@ pub(super) fn prepend_reason(log: &Path, outcome: &Outcome) -> io::Result<()> {
     std::fs::rename(temporary, log)
 }
 
-/// Extracts the reason for a failure from a log: the last crash report, or else the last non-empty line.
+/// Extracts the reason for a failure from a log: the last crash report, the last exception, or else the last non-empty line.
 fn failure_reason(log: &str, store: &Path) -> String {
     let last = || {
         log.lines()
@@ -312,7 +342,9 @@ fn failure_reason(log: &str, store: &Path) -> String {
             .find(|line| !line.trim().is_empty())
             .unwrap_or("it printed nothing")
     };
-    crash_in(log, store).unwrap_or_else(|| on_one_line(last()))
+    crash_in(log, store)
+        .or_else(|| exception_in(log))
+        .unwrap_or_else(|| on_one_line(last()))
 }
 
 #[cfg(test)]
@@ -393,7 +425,7 @@ mod tests {
         );
         assert_eq!(
             (no_java.status(), no_java.is_transient()),
-            (Status::Crashed, false)
+            (Status::RunnerFailed, false)
         );
         assert!(ended(1 << 8, "Could not allocate compressed class space: 1 bytes").is_transient());
         let store = directory.path().join("store/latest");
@@ -442,5 +474,51 @@ mod tests {
             RunFiles::new(store).timer_p99(),
             Some(Duration::from_micros(120))
         );
+    }
+
+    #[test]
+    fn a_run_counts_against_the_node_only_if_a_node_was_launched() {
+        const DIVISION: &str =
+            "ERROR jepsen.cli\njava.lang.ArithmeticException: Divide by zero\n\tat a.b\n\tat c.d\n";
+        let directory = tempfile::tempdir().unwrap();
+        let files = RunFiles::new(directory.path().join("latest"));
+        let exit = |code: i32, log: &str| {
+            classify(
+                ExitStatus::from_raw(code << 8),
+                &files,
+                log,
+                &Settings::default(),
+            )
+        };
+
+        for (code, log, reason) in [
+            (
+                1,
+                "Error: Invalid or corrupt jarfile m.jar",
+                "jarfile m.jar",
+            ),
+            (127, "maelstrom: exec: java: not found", "java: not found"),
+            (255, DIVISION, "Divide by zero"),
+            (
+                255,
+                "a.Exception: x\n\tat a\nCaused by: b.Error: root\n\tat b\n\t... 3 more",
+                "root",
+            ),
+            (
+                255,
+                "Test crashed!\njava.io.IOException: no journal\n\tat a",
+                "no journal",
+            ),
+        ] {
+            let outcome = exit(code, log);
+            assert_eq!(outcome.status(), Status::RunnerFailed, "{log}");
+            assert!(outcome.reason().ends_with(reason), "{outcome:?}");
+        }
+
+        let crash = "Test crashed!\na.ExceptionInfo: Node n1 crashed with exit status 3.\n\tat a";
+        assert_eq!(exit(255, crash).status(), Status::Crashed);
+
+        std::fs::create_dir_all(directory.path().join("current/node-logs")).unwrap();
+        assert_eq!(exit(255, DIVISION).status(), Status::Crashed);
     }
 }
