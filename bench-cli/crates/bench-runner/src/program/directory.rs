@@ -9,6 +9,7 @@ use bench_harness::settings::NodeCommand;
 
 use super::folder::{TemporaryFolder, WORKING_PREFIX};
 use super::{executable, head, working_directory};
+use crate::error::RunError;
 
 /// A new, empty folder in the temporary directory, which is removed when this value is dropped. Under Maelstrom,
 /// nodes run in the temporary directory itself, and meet the files of earlier runs there.
@@ -60,6 +61,27 @@ impl WorkingDirectory {
 
     pub(crate) fn is_new(&self) -> bool {
         self.folder.is_some()
+    }
+
+    /// Turns a node's failure into an error of the runner if the folder is gone, since no node can be expected to run then.
+    pub(crate) fn blame_if_missing(&self, error: RunError) -> RunError {
+        if self.path().exists() {
+            return error;
+        }
+
+        let effect = match error {
+            RunError::Launch { .. } => "A node could not be started without it".to_owned(),
+            RunError::Node { .. } | RunError::SetUp { .. } => {
+                format!("That may explain this failure: {}", error.headline())
+            }
+            _ => return error,
+        };
+        let message = format!(
+            "the nodes' working directory {} is missing; try again, or set TMPDIR to a folder that no other program \
+             cleans. {effect}",
+            self.path().display()
+        );
+        RunError::Io(io::Error::new(io::ErrorKind::NotFound, message))
     }
 
     /// Moves what the nodes have left to the new folder `target`. Returns whether there was anything.
@@ -258,5 +280,29 @@ mod tests {
         ] {
             assert_eq!(missing_file_hint(line, folder.path()), None, "{line}");
         }
+    }
+
+    #[test]
+    fn a_node_is_not_blamed_for_a_missing_directory() {
+        let node = NodeCommand {
+            bin: "/bin/sh".into(),
+            args: Vec::new(),
+            env: Vec::new(),
+        };
+        let directory = WorkingDirectory::new(&node, 1);
+        let failed_launch = || RunError::Launch {
+            bin: node.bin.clone(),
+            error: io::ErrorKind::NotFound.into(),
+        };
+        assert!(!directory.blame_if_missing(failed_launch()).is_runners());
+
+        fs::remove_dir(directory.path()).unwrap();
+        let error = directory.blame_if_missing(failed_launch());
+        assert!(error.is_runners());
+        assert!(
+            error
+                .to_string()
+                .contains(directory.path().to_str().unwrap())
+        );
     }
 }

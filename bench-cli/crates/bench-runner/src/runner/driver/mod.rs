@@ -104,7 +104,9 @@ pub(super) fn drive(
             .then_some(simtime::Shortcut::GoStdin),
     );
     let cpu = cpu_time();
-    let outcome = driver.run_until(|_| false);
+    let outcome = driver
+        .run_until(|_| false)
+        .map_err(|error| testbed.directory.blame_if_missing(error));
     let cpu = cpu_time().saturating_sub(cpu);
     if crate::signals::has_arrived() {
         let messages = driver.run.message_counts().servers.sent;
@@ -182,7 +184,9 @@ pub(super) fn initialise_first(
     let mut driver = Driver::new(spec, store, log, testbed, None)?;
     driver.launches = vec![(Duration::ZERO, NodeId(0))];
     let start = driver.now();
-    let outcome = driver.run_until(|phase| *phase != RunPhase::Init(spec.names.len()));
+    let outcome = driver
+        .run_until(|phase| *phase != RunPhase::Init(spec.names.len()))
+        .map_err(|error| testbed.directory.blame_if_missing(error));
     let took = driver.now().saturating_since(start);
     driver.kill_all();
     // The other nodes were never launched, so messages to them are sent but not received.
@@ -205,7 +209,9 @@ pub(super) fn drive_main_phase(
     testbed: &Testbed,
 ) -> Result<(History, Vec<(NodeId, Breach)>), RunError> {
     let mut driver = Driver::new(spec, store, log, testbed, None)?;
-    let outcome = driver.run_until(|phase| matches!(phase, RunPhase::Recovery(_)));
+    let outcome = driver
+        .run_until(|phase| matches!(phase, RunPhase::Recovery(_)))
+        .map_err(|error| testbed.directory.blame_if_missing(error));
     driver.kill_all();
     let breaches = driver.breaches();
     outcome.map(|_| (driver.run.into_history(), breaches))
