@@ -63,7 +63,8 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     ];
     let legend = Legend::row(entries.into_iter().flatten(), total_width);
     let row_height = CHART_TITLE + height + axes::BELOW;
-    Ok(layout.draw(
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
         (
             total_width,
             legend.height() + row_height * panels.len() as i32,

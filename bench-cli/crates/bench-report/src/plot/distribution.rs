@@ -89,28 +89,32 @@ pub fn draw(
         "{} series are too many for one plot",
         panels.len()
     );
-    Ok(layout.draw((width, rows * panel_height), |canvas, top| {
-        for (index, (panel, panel_legend)) in panels.iter().zip(&legends).enumerate() {
-            let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
-            let left = MARGIN + column * (axes::LEFT + chart.0 + MARGIN);
-            let top = top + row * panel_height + CHART_TITLE;
-            layout::chart_title(
-                canvas,
-                (left, top),
-                &shortened(&panel.name, bold(16), (axes::LEFT + chart.0).into()),
-            );
-            panel_legend.draw(canvas, (left, top));
-            let axes = Axes {
-                left: left + axes::LEFT,
-                top: top + legend,
-                width: chart.0,
-                height: chart.1,
-                x: Axis::linear(panel.longest()).titled(axes::STABLE_LATENCY),
-                y: Axis::linear(100.0).titled("values (%)"),
-            };
-            panel.draw(&mut Chart::new(canvas, axes));
-        }
-    }))
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
+        (width, rows * panel_height),
+        |canvas, top| {
+            for (index, (panel, panel_legend)) in panels.iter().zip(&legends).enumerate() {
+                let (column, row) = ((index % per_row) as i32, (index / per_row) as i32);
+                let left = MARGIN + column * (axes::LEFT + chart.0 + MARGIN);
+                let top = top + row * panel_height + CHART_TITLE;
+                layout::chart_title(
+                    canvas,
+                    (left, top),
+                    &shortened(&panel.name, bold(16), (axes::LEFT + chart.0).into()),
+                );
+                panel_legend.draw(canvas, (left, top));
+                let axes = Axes {
+                    left: left + axes::LEFT,
+                    top: top + legend,
+                    width: chart.0,
+                    height: chart.1,
+                    x: Axis::linear(panel.longest()).titled(axes::STABLE_LATENCY),
+                    y: Axis::linear(100.0).titled("values (%)"),
+                };
+                panel.draw(&mut Chart::new(canvas, axes));
+            }
+        },
+    ))
 }
 
 /// The curves of one series.

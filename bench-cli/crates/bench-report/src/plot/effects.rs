@@ -73,25 +73,27 @@ pub fn draw(Content { series, page, .. }: Content<'_>) -> anyhow::Result<String>
     );
     let height = HEADER_HEIGHT + chart.1 + axes::BELOW;
     let size = (all, rows.len() as i32 * height);
-    Ok(layout.draw(size, |canvas, top| {
-        for (row, effects) in (0..).zip(&rows) {
-            let y = y_axis(effects);
-            for (column, &index) in (0..).zip(&shown) {
-                let corner = (MARGIN + column * (width + MARGIN), top + row * height);
-                let y = if column == 0 {
-                    y.clone().titled(title(effects.figure))
-                } else {
-                    y.clone()
-                };
-                let panel = EffectPanel {
-                    main: &effects.parameters[index],
-                    term: &effects.terms[index],
-                    chart,
-                };
-                panel.draw(canvas, corner, y);
+    Ok(
+        layout.draw_runs(&layout::runs_of(series), size, |canvas, top| {
+            for (row, effects) in (0..).zip(&rows) {
+                let y = y_axis(effects);
+                for (column, &index) in (0..).zip(&shown) {
+                    let corner = (MARGIN + column * (width + MARGIN), top + row * height);
+                    let y = if column == 0 {
+                        y.clone().titled(title(effects.figure))
+                    } else {
+                        y.clone()
+                    };
+                    let panel = EffectPanel {
+                        main: &effects.parameters[index],
+                        term: &effects.terms[index],
+                        chart,
+                    };
+                    panel.draw(canvas, corner, y);
+                }
             }
-        }
-    }))
+        }),
+    )
 }
 
 /// Returns whether some combination of the parameters' values has no correct run, as after a search.

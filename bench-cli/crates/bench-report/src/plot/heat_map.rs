@@ -113,7 +113,8 @@ pub(crate) fn render(
         footer: layout::settings(series),
     };
     let panel = CHART_TITLE + map.height() + BELOW;
-    Ok(layout.draw(
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
         (width, legend.height() + metrics.len() as i32 * panel),
         |canvas, top| {
             legend.draw(canvas, (MARGIN, top));

@@ -143,7 +143,9 @@ pub(crate) fn render(
         panels.len()
     );
 
-    Ok(layout.draw(size, |canvas, top| {
+    let mut shown = layout::runs_of(series);
+    shown.extend(curves.iter().flat_map(Curve::further));
+    Ok(layout.draw_runs(&shown, size, |canvas, top| {
         for (index, panel) in panels.iter().enumerate() {
             let column = (index % per_row) as i32;
             let row = (index / per_row) as i32;
@@ -788,5 +790,19 @@ mod tests {
         .unwrap_err()
         .to_string();
         assert_eq!(error, "there is nothing to draw: none of the 1 runs passed");
+    }
+
+    #[test]
+    fn the_subtitle_counts_late_runs() {
+        let records = [
+            example(50, 1),
+            example(100, 1),
+            bench_sweep::examples::late(200, 1),
+        ];
+        let svg = draw(Content::of(&Series::group(&records))).unwrap();
+        assert!(svg.contains("1 of 3 runs was late"));
+
+        let svg = draw(Content::of(&Series::group(&records[..2]))).unwrap();
+        assert!(!svg.contains(" late "));
     }
 }

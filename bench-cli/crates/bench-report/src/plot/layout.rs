@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use bench_harness::plural::{count, were};
 use bench_runner::output::wrap;
 use bench_sweep::analysis::{Series, names};
 use bench_sweep::record::RunRecord;
@@ -40,6 +41,24 @@ pub struct Layout<'a> {
 }
 
 impl Layout<'_> {
+    /// Like [`Layout::draw`], for a figure that shows `runs`. If any were late, the subtitle says how many.
+    pub(super) fn draw_runs(
+        &self,
+        runs: &[&RunRecord],
+        size: (i32, i32),
+        contents: impl FnOnce(&mut Canvas, i32),
+    ) -> String {
+        let notice = lateness_notice(runs);
+        let mut subtitle = self.subtitle.to_vec();
+        subtitle.extend(notice.as_deref());
+
+        let layout = Layout {
+            subtitle: &subtitle,
+            ..self.clone()
+        };
+        layout.draw(size, contents)
+    }
+
     /// Draws the title, subtitle and footer around an area of `width` × `height` pixels, and returns the SVG.
     /// `contents` fills that area. Its left edge is at [`MARGIN`], and its top edge is passed as an argument,
     /// because it depends on how the subtitle wraps.
@@ -84,6 +103,29 @@ impl Layout<'_> {
             },
         )
     }
+}
+
+fn lateness_notice(runs: &[&RunRecord]) -> Option<String> {
+    let late = runs
+        .iter()
+        .filter(|run| run.is_late() && run.is_result())
+        .count();
+    if late == 0 {
+        return None;
+    }
+
+    Some(format!(
+        "{late} of {} {} late on a busy machine, which distorts the results.",
+        count(runs.len(), "run"),
+        were(late)
+    ))
+}
+
+pub(super) fn runs_of<'a>(series: &[Series<'a>]) -> Vec<&'a RunRecord> {
+    series
+        .iter()
+        .flat_map(|series| series.records.iter().copied())
+        .collect()
 }
 
 /// Returns the largest font in which `title` fits into `width` pixels, or else the smallest.

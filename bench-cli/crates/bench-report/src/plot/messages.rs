@@ -144,32 +144,36 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
         "{} series are too many for one plot",
         series.len()
     );
-    Ok(layout.draw((total_width, total_height), |canvas, mut top| {
-        for (panel, legend) in panels.iter().zip(&legends) {
-            legend.draw(canvas, (MARGIN, top));
-            top += legend.height();
-            let axes = Axes {
-                left,
-                top,
-                width,
-                height,
-                x: x.clone(),
-                y: y.clone(),
-            };
-            let mut chart = Chart::new(canvas, axes);
-            limits.iter().for_each(|limit| limit.draw(&mut chart));
-            panel
-                .iter()
-                .for_each(|curve| curve.draw(&mut chart, max_points));
-            let runs: Vec<_> = panel
-                .iter()
-                .map(|curve| (curve.series, &*curve.runs))
-                .collect();
-            recommended::mark(&mut chart, recommended, &runs);
-            LimitLine::label_all(&limits, &mut chart);
-            top += height + axes::BELOW;
-        }
-    }))
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
+        (total_width, total_height),
+        |canvas, mut top| {
+            for (panel, legend) in panels.iter().zip(&legends) {
+                legend.draw(canvas, (MARGIN, top));
+                top += legend.height();
+                let axes = Axes {
+                    left,
+                    top,
+                    width,
+                    height,
+                    x: x.clone(),
+                    y: y.clone(),
+                };
+                let mut chart = Chart::new(canvas, axes);
+                limits.iter().for_each(|limit| limit.draw(&mut chart));
+                panel
+                    .iter()
+                    .for_each(|curve| curve.draw(&mut chart, max_points));
+                let runs: Vec<_> = panel
+                    .iter()
+                    .map(|curve| (curve.series, &*curve.runs))
+                    .collect();
+                recommended::mark(&mut chart, recommended, &runs);
+                LimitLine::label_all(&limits, &mut chart);
+                top += height + axes::BELOW;
+            }
+        },
+    ))
 }
 
 fn curves<'a>(series: &'a [Series<'_>], metric: &'static MetricDef) -> Vec<MessageCurve<'a>> {

@@ -27,7 +27,7 @@
 //! | [`page`] | the output size: a screen, or a column of a paper |
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
-//! To add a plot, call [`layout::Layout::draw`], create a [`chart::Chart`] for each panel, and list the plot in
+//! To add a plot, call `Layout::draw_runs`, create a [`chart::Chart`] for each panel, and list the plot in
 //! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`overlay`] is a short example.
 //!
 //! The font is bundled, so the same runs give the same bytes on every machine.

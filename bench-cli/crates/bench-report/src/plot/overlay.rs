@@ -132,7 +132,8 @@ pub(super) fn render(
         HEIGHT
     };
     let row_height = CHART_TITLE + height + axes::BELOW;
-    Ok(layout.draw(
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
         (
             total_width,
             legend.height() + metrics.len() as i32 * row_height,

@@ -205,55 +205,60 @@ pub(super) fn draw(
             .sum(),
     );
     let names: Vec<&str> = series.iter().map(|one| one.name.as_str()).collect();
-    Ok(layout.draw((total_width, total_height), |canvas, top| {
-        legend.draw(canvas, (MARGIN, top));
-        for (row, (columns, (title, runs))) in (0..).zip(charts) {
-            let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
-            let top = top + legend.height() + above + row * row_height;
-            layout::chart_title(canvas, (left, top), title);
-            let mut chart = Chart::new(
-                canvas,
-                Axes {
-                    left,
-                    top,
-                    width,
-                    height,
-                    x,
-                    y: y.clone(),
-                },
-            );
-            limits.iter().for_each(|limit| limit.draw(&mut chart));
-            let mut stars = Vec::new();
-            for (index, one, first) in
-                (0..columns.words.len()).filter_map(|index| runs.iter().find(|run| run.0 == index))
-            {
-                let mut last = None;
-                for (place, &metric) in (0..).zip(metrics) {
-                    let x = *index as f64
-                        + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
-                    let point = |record| {
-                        Some(RunPoint {
-                            at: (x, metric.of(record)?),
-                            record,
-                        })
-                    };
-                    let points: Vec<_> = runs
-                        .iter()
-                        .filter(|run| run.0 == *index)
-                        .filter_map(|run| point(run.2))
-                        .collect();
-                    let style = (look(metric), RADIUS, max_points);
-                    for at in runs::draw(&mut chart, style, &points, |record| note(one, record)) {
-                        chart.avoid(at, RADIUS);
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
+        (total_width, total_height),
+        |canvas, top| {
+            legend.draw(canvas, (MARGIN, top));
+            for (row, (columns, (title, runs))) in (0..).zip(charts) {
+                let x = Axis::words(columns.words.iter().cloned()).titled(columns.title.as_str());
+                let top = top + legend.height() + above + row * row_height;
+                layout::chart_title(canvas, (left, top), title);
+                let mut chart = Chart::new(
+                    canvas,
+                    Axes {
+                        left,
+                        top,
+                        width,
+                        height,
+                        x,
+                        y: y.clone(),
+                    },
+                );
+                limits.iter().for_each(|limit| limit.draw(&mut chart));
+                let mut stars = Vec::new();
+                for (index, one, first) in (0..columns.words.len())
+                    .filter_map(|index| runs.iter().find(|run| run.0 == index))
+                {
+                    let mut last = None;
+                    for (place, &metric) in (0..).zip(metrics) {
+                        let x = *index as f64
+                            + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
+                        let point = |record| {
+                            Some(RunPoint {
+                                at: (x, metric.of(record)?),
+                                record,
+                            })
+                        };
+                        let points: Vec<_> = runs
+                            .iter()
+                            .filter(|run| run.0 == *index)
+                            .filter_map(|run| point(run.2))
+                            .collect();
+                        let style = (look(metric), RADIUS, max_points);
+                        for at in runs::draw(&mut chart, style, &points, |record| note(one, record))
+                        {
+                            chart.avoid(at, RADIUS);
+                        }
+                        last = runs::medians(&points).pop();
                     }
-                    last = runs::medians(&points).pop();
+                    stars.extend(Recommended::at(recommended, one, one.x(first)).zip(last));
                 }
-                stars.extend(Recommended::at(recommended, one, one.x(first)).zip(last));
+                recommended::draw_stars(&mut chart, &stars, &names);
+                LimitLine::label_all(&limits, &mut chart);
             }
-            recommended::draw_stars(&mut chart, &stars, &names);
-            LimitLine::label_all(&limits, &mut chart);
-        }
-    }))
+        },
+    ))
 }
 
 #[cfg(test)]

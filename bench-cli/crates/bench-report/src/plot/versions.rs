@@ -61,7 +61,12 @@ pub fn draw(
         footer: layout::settings_of_runs(Vec::from_iter(reference)),
     };
     let height = HEADER_HEIGHT + ROW_HEIGHT * answers.len() as i32;
-    layout.draw((width, height), |canvas, top| {
+    let shown: Vec<&RunRecord> = answers
+        .iter()
+        .flat_map(VersionAnswer::runs)
+        .copied()
+        .collect();
+    layout.draw_runs(&shown, (width, height), |canvas, top| {
         panels
             .iter()
             .for_each(|panel| panel.draw_header(canvas, top, &answers));

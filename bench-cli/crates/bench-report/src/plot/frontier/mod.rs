@@ -79,27 +79,35 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
         "{} series are too many for one plot",
         series.len()
     );
-    Ok(layout.draw((width, height), |canvas, mut top| {
-        for (series, legend) in scene.rows.iter().zip(&legends) {
-            legend.draw(canvas, (MARGIN, top));
-            top += legend.height();
-            for (row, which) in (0..).zip(FrontLatency::ALL) {
-                let left = MARGIN + axes::LEFT;
-                let top = top + CHART_TITLE + row * panel_height;
-                layout::chart_title(canvas, (left, top), &format!("{} {latency}", which.title()));
-                let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
-                scene.draw_panel(
-                    &mut FrontierPanel {
-                        chart,
-                        which,
-                        max_points,
-                    },
-                    series.clone(),
-                );
+    Ok(layout.draw_runs(
+        &layout::runs_of(series),
+        (width, height),
+        |canvas, mut top| {
+            for (series, legend) in scene.rows.iter().zip(&legends) {
+                legend.draw(canvas, (MARGIN, top));
+                top += legend.height();
+                for (row, which) in (0..).zip(FrontLatency::ALL) {
+                    let left = MARGIN + axes::LEFT;
+                    let top = top + CHART_TITLE + row * panel_height;
+                    layout::chart_title(
+                        canvas,
+                        (left, top),
+                        &format!("{} {latency}", which.title()),
+                    );
+                    let chart = Chart::new(canvas, scene.axes(which, (left, top), chart));
+                    scene.draw_panel(
+                        &mut FrontierPanel {
+                            chart,
+                            which,
+                            max_points,
+                        },
+                        series.clone(),
+                    );
+                }
+                top += rows * panel_height;
             }
-            top += rows * panel_height;
-        }
-    }))
+        },
+    ))
 }
 
 trait PanelLatency {
