@@ -248,6 +248,22 @@ fn brief_reason(record: &RunRecord) -> &str {
         .map_or(reason, |(first, _)| first)
 }
 
+/// Returns the series with all runs that their table shows: the listed ones, and others such as the answer's fresh runs.
+pub(crate) fn shown_series<'a>(conclusions: &Conclusions<'a>) -> Vec<Series<'a>> {
+    let mut shown = Vec::new();
+    for curve in conclusions.curves() {
+        let series = curve.series();
+        let mut further = curve.further().to_vec();
+        further.retain(|run| {
+            curve
+                .table_rows()
+                .any(|row| Some(row.point.x) == series.x(run))
+        });
+        shown.push(series.with_runs(&further));
+    }
+    shown
+}
+
 /// Says how many runs are ok: of all, and then of each configuration with a failed or retried run.
 pub(crate) fn ok_rates(series: &[Series<'_>]) -> Vec<String> {
     let all: Vec<&RunRecord> = series
@@ -346,6 +362,18 @@ mod tests {
         assert_eq!(
             ok_rates(&Series::group(&records[..2])),
             ["2 of 2 runs correct"]
+        );
+    }
+
+    #[test]
+    fn runs_that_follow_the_listed_ones_are_counted() {
+        let mut runs = SweepRuns::from_rows(&[example(100, 1)]);
+        runs.add(Purpose::Search, [example(100, 2), example(100, 3)]);
+
+        let conclusions = conclude(&runs, View::new(&[]));
+        assert_eq!(
+            ok_rates(&shown_series(&conclusions)),
+            ["3 of 3 runs correct"]
         );
     }
 }

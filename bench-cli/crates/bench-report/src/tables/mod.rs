@@ -103,7 +103,7 @@ fn of_one_sweep(conclusions: &Conclusions<'_>) -> Vec<Part> {
             .warnings()
             .iter()
             .map(sentences::warning)
-            .chain(failures::ok_rates(series))
+            .chain(failures::ok_rates(&failures::shown_series(conclusions)))
             .collect(),
     });
     parts.retain(|part| !part.sheet.rows.is_empty() || !part.remarks.is_empty());

@@ -17,6 +17,7 @@ use maud::{Markup, PreEscaped, html};
 use super::location::Location;
 use super::{figure, runs, top};
 use crate::plot::{LATENCY_FIT, versions};
+use crate::sentences::failures::shown_series;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::sentences::next_steps::Described;
@@ -152,9 +153,13 @@ pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
 
 /// Summarizes the workload, the x axis and the number of ok runs, for the line below the heading.
 fn lead(Sweep { records, axis, .. }: Sweep<'_>, conclusions: &Conclusions<'_>) -> String {
-    let ok = records.iter().filter(|record| record.is_ok()).count();
-    let runs = count(records.len(), "run");
-    let mut outcome = if ok == records.len() {
+    let shown: Vec<&RunRecord> = shown_series(conclusions)
+        .into_iter()
+        .flat_map(|series| series.records)
+        .collect();
+    let ok = shown.iter().filter(|record| record.is_ok()).count();
+    let runs = count(shown.len(), "run");
+    let mut outcome = if ok == shown.len() {
         "all correct".to_owned()
     } else {
         format!("{ok} correct")
@@ -162,7 +167,7 @@ fn lead(Sweep { records, axis, .. }: Sweep<'_>, conclusions: &Conclusions<'_>) -
     let others = conclusions
         .failures()
         .iter()
-        .filter(|failure| !failure.attempt.is_row())
+        .filter(|failure| !failure.attempt.is_row() && !shown.contains(&failure.attempt.record))
         .count();
     if others > 0 {
         outcome += &format!("; {} did not pass", count(others, "other attempt"));
