@@ -160,7 +160,10 @@ impl<'a> Series<'a> {
                 .records
                 .push(record);
         }
-        let mut series: Vec<Series<'a>> = series.into_values().collect();
+        let mut series: Vec<Series<'a>> = series
+            .into_values()
+            .flat_map(Series::split_off_unbatched)
+            .collect();
         for Series { axis, records, .. } in &mut series {
             records.sort_by_cached_key(|record| axis_value(axis, record));
         }
@@ -173,6 +176,33 @@ impl<'a> Series<'a> {
         };
         series.sort_by_cached_key(key);
         series
+    }
+
+    /// Gives the runs without a timeout a series of their own, since they are no point on the line of the others.
+    fn split_off_unbatched(self) -> Vec<Series<'a>> {
+        let (unbatched, batched): (Vec<_>, Vec<_>) = self
+            .records
+            .iter()
+            .copied()
+            .partition(|record| lacks_timeout(&self.axis, record));
+        if unbatched.is_empty() || batched.is_empty() {
+            return vec![self];
+        }
+
+        let subject = format!("unbatched {}", self.subject);
+        let unbatched = Series {
+            name: self.name.replacen(&self.subject, &subject, 1),
+            subject,
+            records: unbatched,
+            ..self.clone()
+        };
+        vec![
+            unbatched,
+            Series {
+                records: batched,
+                ..self
+            },
+        ]
     }
 
     /// Partitions series by their settings. Each partition gets its own advice, since a user can choose a
@@ -244,7 +274,7 @@ impl<'a> Series<'a> {
 
     /// Returns a run's value on the horizontal axis.
     pub fn x(&self, record: &RunRecord) -> Option<f64> {
-        self.axis.number(&record.run)
+        position(&self.axis, record)
     }
 
     /// Returns the runs whose value on the horizontal axis is `x`.
@@ -362,7 +392,12 @@ impl<'a> Series<'a> {
     pub fn by_x(&self) -> Vec<Point> {
         let point = |records: &[&RunRecord]| {
             let x = self.x(records[0])?;
-            Some(Point::new(x, self.axis.label(&records[0].run), records))
+            let label = if lacks_timeout(&self.axis, records[0]) {
+                NO_BATCHING.to_owned()
+            } else {
+                self.axis.label(&records[0].run)
+            };
+            Some(Point::new(x, label, records))
         };
         self.records
             .chunk_by(|a, b| self.x(a) == self.x(b))
@@ -373,7 +408,24 @@ impl<'a> Series<'a> {
 
 /// Returns a run's value on `axis` as a totally ordered number.
 fn axis_value(axis: &Parameter, record: &RunRecord) -> Option<Number> {
-    axis.number(&record.run).and_then(Number::new)
+    position(axis, record).and_then(Number::new)
+}
+
+/// Returns a run's value on `axis`. A node without a timeout holds no value back, so it stands at 0 ms.
+fn position(axis: &Parameter, record: &RunRecord) -> Option<f64> {
+    if lacks_timeout(axis, record) {
+        Some(0.0)
+    } else {
+        axis.number(&record.run)
+    }
+}
+
+/// Returns whether `axis` is the batch timeout, and the node of `record` has neither that nor another parameter.
+fn lacks_timeout(axis: &Parameter, record: &RunRecord) -> bool {
+    *axis == Parameter::BatchTimeout
+        && record.run.batch_timeout.is_none()
+        && record.run.values().is_empty()
+        && record.has_verdict()
 }
 
 /// Returns the sort key of a series: engine, settings, strategy, and then user parameters. Strategies sort as
@@ -572,5 +624,16 @@ mod tests {
         assert_eq!(of(&with_nodes(5, 100, 1)), (true, true));
         assert_eq!(of(&of_strategy(StrategyKind::Tree, 100)), (false, true));
         assert_eq!(of(&of_program("a.py", 100)), (false, false));
+    }
+
+    #[test]
+    fn a_run_without_a_timeout_has_a_point_beside_the_line() {
+        let unbatched = of_program("node", 100).with(|record| record.run.batch_timeout = None);
+        let records = [unbatched, of_program("node", 100)];
+
+        let series = Series::group(&records);
+        assert_eq!(series.len(), 2);
+        assert_eq!(series[0].by_x()[0].label, "100 ms");
+        assert_eq!(series[1].by_x()[0].label, NO_BATCHING);
     }
 }
