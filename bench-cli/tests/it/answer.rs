@@ -18,6 +18,12 @@ const NODE: &str = "--source . --vary FLUSH_MS --engine simulated --seed 1 --rat
 /// The edit after which `flood.go` loses what a partition drops.
 const NO_RESENDING: (&str, &str) = ("resends = true", "resends = false");
 
+/// The edit after which `flood.go` sends a batch only if it has values.
+const NO_EMPTY_BATCHES: (&str, &str) = (
+    "range peers {",
+    "range peers { if sent == len(all) { break }",
+);
+
 /// Returns a place with the source of `flood.go`.
 fn flood_in_go() -> Place {
     let place = Place::new();
@@ -287,4 +293,26 @@ fn slow_answer_only_skips_the_listed_values_and_a_later_command_makes_them() {
     );
     says(&place, &sweep, 0, "git apply out/best.patch");
     assert_eq!(records(&place.path("out")).len(), 21);
+}
+
+#[test]
+fn slow_a_fatal_bug_ends_the_sweep_with_its_line() {
+    if !has(Tool::Go) {
+        return;
+    }
+
+    for (bug, habit) in [("lock.Lock()", ",hangs"), ("panic(\"a | b\")", ",crashes")] {
+        let broken = format!("if me == \"n1\" && len(all) > 10 {{ {bug} }}; if !resends {{");
+        let place = flood(&[("if !resends {", &broken), NO_RESENDING, NO_EMPTY_BATCHES]);
+        let sweep = format!("sweep {NODE} --node-count 4 --limit 3e --topology line");
+        let said = says(&place, &sweep, 1, "");
+
+        let causes = fs::read_to_string(place.path("out/causes.csv")).unwrap();
+        assert!(
+            causes.contains(habit) && causes.contains(".go:50"),
+            "{causes}"
+        );
+        assert!(said.contains(".go:50"), "{said}");
+        assert_eq!(place.records().len(), 1);
+    }
 }

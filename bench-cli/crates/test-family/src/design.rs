@@ -147,6 +147,7 @@ impl Design {
         let sends_new = self.content == Content::New;
         let is_prompt = self.sends == Sends::AtOnce;
         match habit {
+            Habit::Hangs | Habit::Crashes => false,
             Habit::ClientWaits => {
                 self.replies != Replies::None && self.content != Content::InReplies
             }

@@ -1,9 +1,10 @@
 //! Why a run of `broadcast` loses values or misses a limit, counted from its messages.
 //!
 //! `test`, `check` and `sweep` all take their cause from here. `table` has a row for each habit of a node, and `exchange`
-//! pairs the requests with their replies and their earlier copies.
+//! pairs the requests with their replies and their earlier copies. `fatal` adds a deadlock or a crash from the findings of the run.
 
 mod exchange;
+mod fatal;
 mod gap;
 mod table;
 #[cfg(test)]
@@ -40,6 +41,10 @@ pub enum Habit {
     RepeatsBehindBatcher,
     SendsOneByOne,
     SendsToItself,
+    /// A node stops answering, although its process goes on.
+    Hangs,
+    /// A node's process ends, or its handler dies of an error.
+    Crashes,
 }
 
 /// A habit that the messages of a run prove.
@@ -83,7 +88,11 @@ impl Habit {
         self.is_in_timeline()
             || matches!(
                 self,
-                Habit::ClientWaits | Habit::SendsOneWay | Habit::WaitsForReplies
+                Habit::Hangs
+                    | Habit::Crashes
+                    | Habit::ClientWaits
+                    | Habit::SendsOneWay
+                    | Habit::WaitsForReplies
             )
     }
 }

@@ -280,14 +280,35 @@ fn distinct_stacks<'a>(threads: impl Iterator<Item = Thread<'a>>) -> Vec<(String
             .entry(format!("[{state}] at {}", own.join(", called from ")))
             .or_default() += 1;
     }
-    let is_locked = |stack: &str| {
-        ["[sync.", "[semacquire", "[BLOCKED", "[futex"]
-            .iter()
-            .any(|it| stack.starts_with(it))
-    };
     let mut stacks: Vec<(String, usize)> = counts.into_iter().collect();
     stacks.sort_by_key(|(stack, threads)| Reverse((is_locked(stack), *threads)));
     stacks
+}
+
+fn is_locked(stack: &str) -> bool {
+    ["[sync.", "[semacquire", "[BLOCKED", "[futex"]
+        .iter()
+        .any(|state| stack.starts_with(state))
+}
+
+/// Says where the threads of the node `name` wait, if its `log` has a thread dump of Go or the JVM.
+pub(crate) fn waiting_places(name: &str, log: &str) -> Option<String> {
+    const MAX_PLACES: usize = 3;
+    let lines: Vec<String> = log.lines().map(str::to_owned).collect();
+    let mut stacks = distinct_stacks(dumped_threads(&lines));
+    if is_locked(&stacks.first()?.0) {
+        stacks.retain(|(stack, _)| is_locked(stack));
+    }
+
+    let places: Vec<String> = stacks
+        .iter()
+        .take(MAX_PLACES)
+        .map(|(stack, _)| format!("in {stack}"))
+        .collect();
+    Some(format!(
+        "The threads of {name} wait {}.",
+        places.join(", and ")
+    ))
 }
 
 /// Extracts a thread's state from a line such as `goroutine 7 [select, 2 minutes]:` or

@@ -39,7 +39,8 @@ impl SideRow for Causes {
         vec![
             habits,
             joined(|cause| cause.percent.to_string()),
-            Cell::from(joined(|cause| cause.text.clone()).as_str()).field(),
+            // The error of a crashed node may contain the separator.
+            Cell::from(joined(|cause| cause.text.replace(SEPARATOR, " / ")).as_str()).field(),
         ]
     }
 

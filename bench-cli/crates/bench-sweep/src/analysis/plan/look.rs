@@ -12,6 +12,7 @@ use super::{Abridged, Batch, Halt, Question};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
+use crate::record::RunRecord;
 
 /// A run that exceeds a limit by this factor needs no repetition.
 pub(super) const CLEAR_MISS: f64 = 1.25;
@@ -37,6 +38,19 @@ impl<'a> Planner<'a> {
         let bug = self.look.and_then(|look| look.record.causes().bug());
         bug.is_some_and(|bug| bug.habit != Habit::RepeatsEarly || !self.has_timeouts())
             && self.look_exceeds(FAR_OFF)
+    }
+
+    /// Returns whether the node as it is written fails in a way that no timeout cures: it hangs or crashes, or it fails
+    /// under Maelstrom after simulated time has found no cure.
+    pub(super) fn is_incurable(&self) -> bool {
+        let simulated = self.sweep.simulated.as_deref();
+        let fails_in_simulation =
+            simulated.is_some_and(|runs| runs.gaps.abridged == Some(Abridged::Fails));
+
+        let look = self.look.map(|look| look.record);
+        look.into_iter()
+            .chain(self.row_as_written())
+            .any(|record| hangs_or_crashes(record) || fails_in_simulation && record.has_failed())
     }
 
     /// Returns whether the first run has so many messages that one with partitions would take minutes.
@@ -147,4 +161,12 @@ impl<'a> Planner<'a> {
             batch,
         )
     }
+}
+
+fn hangs_or_crashes(record: &RunRecord) -> bool {
+    // On a busy machine, a correct node can seem to hang.
+    record
+        .causes()
+        .fatal()
+        .is_some_and(|cause| cause.habit == Habit::Crashes || !record.is_late())
 }

@@ -176,6 +176,7 @@ impl<'a> Planner<'a> {
         let start = self.start_of_search()?;
         match start {
             Some(start) if start.is_storm() => self.abridge(Abridged::Storm),
+            _ if self.is_incurable() => self.examine_failure()?,
             // A shorter timeout may bring in the values that were missing.
             Some(start) if start.record.has_lost_values() && self.has_timeouts() => {}
             Some(start) if start.record.has_failed() => self.examine_failure()?,

@@ -173,7 +173,8 @@ impl Engine {
         progress.cpu_at_end.get_or_init(children_cpu);
         orphans::end_run(&request.directory);
 
-        let files = RunFiles::new(request.directory.join(STORE_FOLDER).join("latest"));
+        let store = request.directory.join(STORE_FOLDER).join("latest");
+        let files = RunFiles::new(store.clone());
         let fallback = files.fallback();
         let status = match ended? {
             Exit::Ended(status) => status,
@@ -218,7 +219,8 @@ impl Engine {
             return Ok(Err(Interrupted));
         }
 
-        let outcome = outcome.judged(files.findings(&request.run.settings));
+        let findings = files.findings(&request.run.settings);
+        let outcome = outcome.judged(findings.clone());
         let outcome = self.blame_maelstrom(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
@@ -234,6 +236,10 @@ impl Engine {
                 files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
             }
             _ => files.stored_figures(),
+        };
+        let causes = match outcome.status() {
+            Status::RunnerFailed => causes,
+            _ => causes.with_fatal(&findings, &store, &output),
         };
 
         let result = EngineResult {

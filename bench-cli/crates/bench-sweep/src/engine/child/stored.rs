@@ -60,8 +60,8 @@ pub(crate) fn measure(
         }
         .with_traffic(traffic));
     }
-    let outcome =
-        exit_outcome::from_metrics(metrics, &files, settings).judged(files.findings(settings));
+    let findings = files.findings(settings);
+    let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(findings.clone());
     let MessageFigures {
         routes,
         causes,
@@ -79,5 +79,5 @@ pub(crate) fn measure(
         ..outcome.into()
     }
     .with_traffic(traffic)
-    .with_causes(causes))
+    .with_causes(causes.with_fatal(&findings, folder, "")))
 }

@@ -232,6 +232,44 @@ fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
 }
 
 #[test]
+fn a_loss_is_searched_unless_its_cause_is_fatal() {
+    for habit in [Habit::Hangs, Habit::Crashes, Habit::SendsNothing] {
+        let sweep = Sweep::with_timer(60_000, 1).finished(&|run| {
+            let mut record = quiet(go_node)(run);
+            if record.batch_timeout_ms() != Some(60_000) {
+                return record;
+            }
+
+            let causes = Causes(vec![Explanation {
+                habit,
+                percent: 0,
+                text: String::new(),
+            }]);
+            Distribution::set_causes(&mut record.measured.distribution, causes);
+            with_lost_values(record)
+        });
+
+        if habit == Habit::SendsNothing {
+            assert!(sweep.answer_ms().is_some(), "{:?}", sweep.waves);
+        } else {
+            assert_eq!(sweep.abridged, Some(Abridged::Fails));
+            assert!(sweep.run_count() <= 2, "{:?}", sweep.waves);
+        }
+    }
+}
+
+#[test]
+fn a_failure_under_both_engines_is_fatal() {
+    let mut sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom);
+    let simulated = sweep.attempts.simulated.get_or_insert_default();
+    simulated.gaps.abridged = Some(Abridged::Fails);
+
+    let sweep = sweep.finished(&|run| with_lost_values(quiet(go_node)(run)));
+    assert_eq!(sweep.abridged, Some(Abridged::Fails));
+    assert_eq!(sweep.run_count(), 1);
+}
+
+#[test]
 fn a_value_that_only_a_short_run_loses_is_a_failure() {
     let sweep = Sweep::with_timer(120, 1).finished(&|run| {
         assert_eq!(run.settings.recovery.as_secs(), 10);

@@ -1,0 +1,149 @@
+//! Deadlocks and crashes, which no batch timeout cures.
+
+use std::path::Path;
+
+use super::{Causes, Explanation, Habit};
+use crate::explain::silence;
+use crate::judge::{Cause, Circumstance, Finding, Findings};
+use crate::store::abort::on_one_line;
+use crate::store::{maelstrom_log, node_logs};
+
+impl Causes {
+    /// Puts a deadlock or a crash first, if the run in `directory` had one. `log` is the end of the engine's output.
+    #[must_use]
+    pub fn with_fatal(mut self, findings: &Findings, directory: &Path, log: &str) -> Causes {
+        let Some(fatal) = crash(findings, directory, log).or_else(|| hang(findings, directory))
+        else {
+            return self;
+        };
+
+        // The messages that a dead node did not send say nothing about its design.
+        self.0.retain(|cause| {
+            !matches!(
+                cause.habit,
+                Habit::SendsNothing | Habit::SendsOneWay | Habit::OmitsValue
+            )
+        });
+        self.0.insert(0, fatal);
+        self
+    }
+
+    /// Returns the deadlock or the crash of the run.
+    pub fn fatal(&self) -> Option<&Explanation> {
+        self.of(Habit::Crashes).or_else(|| self.of(Habit::Hangs))
+    }
+}
+
+fn crash(findings: &Findings, directory: &Path, log: &str) -> Option<Explanation> {
+    let text = match credible(findings, &Cause::Crash) {
+        Some(crash) => as_sentence(&crash.sentence),
+        None => match maelstrom_log::node_crash_in(log, directory) {
+            Some(crash) => as_sentence(&crash),
+            None => dead_handler(findings)?,
+        },
+    };
+    Some(Explanation {
+        habit: Habit::Crashes,
+        percent: 0,
+        text,
+    })
+}
+
+/// Describes an error after which a node is silent. An error alone proves nothing, since a correct node may log one.
+fn dead_handler(findings: &Findings) -> Option<String> {
+    let error = credible(findings, &Cause::ReportedError)?;
+    let silence = credible(findings, &Cause::NeverAnswered)?;
+    Some(format!(
+        "{} {}",
+        as_sentence(&error.sentence),
+        as_sentence(&silence.sentence)
+    ))
+}
+
+fn hang(findings: &Findings, directory: &Path) -> Option<Explanation> {
+    let stuck = credible(findings, &Cause::Stuck)?;
+    let places = node_logs::read(directory)
+        .find_map(|(name, log)| silence::waiting_places(&name, &String::from_utf8_lossy(&log)));
+
+    let mut sentences = vec![as_sentence(&stuck.sentence)];
+    sentences.extend(places);
+    sentences.push(
+        "Look for a lock that is never released, or a handler that holds a lock while it waits."
+            .to_owned(),
+    );
+    Some(Explanation {
+        habit: Habit::Hangs,
+        percent: 0,
+        text: sentences.join(" "),
+    })
+}
+
+/// Returns the finding with this cause, unless a fault may explain it. A run in real time has no liveness check, so the
+/// lack of one is no objection.
+fn credible<'a>(findings: &'a Findings, cause: &Cause) -> Option<&'a Finding> {
+    findings.iter().find(|finding| {
+        finding.cause == *cause
+            && matches!(finding.doubt, None | Some(Circumstance::NoLivenessCheck))
+    })
+}
+
+fn as_sentence(text: &str) -> String {
+    format!("{}.", on_one_line(text).trim_end_matches('.'))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_fatal_finding_replaces_the_cause_of_a_loss() {
+        let of_maelstrom = "Test crashed!\na.B: Node n1 crashed with exit status 3.";
+        for (found, log, expected) in [
+            (vec![Cause::Stuck], "", Habit::Hangs),
+            (vec![Cause::Crash], "", Habit::Crashes),
+            (vec![], of_maelstrom, Habit::Crashes),
+            (
+                vec![Cause::ReportedError, Cause::NeverAnswered],
+                "",
+                Habit::Crashes,
+            ),
+            (
+                vec![Cause::ReportedError, Cause::MissingValues],
+                "",
+                Habit::OmitsValue,
+            ),
+            (
+                vec![],
+                "Test crashed!\na.B: Divide by zero",
+                Habit::OmitsValue,
+            ),
+        ] {
+            let mut findings = Findings::default();
+            findings.extend(found.into_iter().map(|cause| Finding::new(cause, "n1")));
+            let loss = Explanation {
+                habit: Habit::OmitsValue,
+                percent: 0,
+                text: String::new(),
+            };
+
+            let causes = Causes(vec![loss]).with_fatal(&findings, Path::new("/none"), log);
+            let habits: Vec<Habit> = causes.0.iter().map(|cause| cause.habit).collect();
+            assert_eq!(habits, [expected]);
+        }
+    }
+
+    #[test]
+    fn a_node_can_hang_in_real_time_but_not_by_lost_messages() {
+        for (doubt, is_fatal) in [
+            (Circumstance::NoLivenessCheck, true),
+            (Circumstance::MessageLoss, false),
+        ] {
+            let mut findings = Findings::default();
+            findings.extend([Finding {
+                doubt: Some(doubt),
+                ..Finding::new(Cause::Stuck, "n1")
+            }]);
+            assert_eq!(hang(&findings, Path::new("/none")).is_some(), is_fatal);
+        }
+    }
+}
