@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use bench_sweep::campaign::sweep::folder::has_rows;
 use serde_json::Value;
 
 use super::unpack;
@@ -49,7 +50,7 @@ const KINDS: [Kind; 6] = [
         node: "storm",
         flags: &["--node-count 9"],
         result: "missed",
-        statuses: [1, 1],
+        statuses: [1, 3],
     },
     Kind {
         node: "passes",
@@ -109,7 +110,13 @@ fn check(kind: &Kind, engine: &str) {
     }
 
     let (gated, gate) = run(&place, "plot new --fail-if unmet -o plot.svg");
-    assert_eq!([status, gated], kind.statuses);
+    // `plot` cannot use a sweep without rows.
+    let of_gate = if has_rows(&place.path("new")) {
+        kind.statuses[1]
+    } else {
+        1
+    };
+    assert_eq!([status, gated], [kind.statuses[0], of_gate]);
     assert_eq!(
         gate.contains("with partitions ("),
         kind.node == "loses",

@@ -31,12 +31,12 @@ const FORMATS: [&str; 13] = [
     "day-b1f6f35f/mine",
 ];
 
-fn outputs(place: &Place) -> String {
-    let output = place.bench(&["plot", "out"]).output().unwrap();
+fn outputs(place: &Place, folder: &str) -> String {
+    let output = place.bench(&["plot", folder]).output().unwrap();
     let mut text = format!("{}{}{}\n", stdout(&output), stderr(&output), output.status);
 
     for name in ["summary.md", "best.patch"] {
-        if let Ok(contents) = fs::read_to_string(place.path("out").join(name)) {
+        if let Ok(contents) = fs::read_to_string(place.path(folder).join(name)) {
             text += &format!("\n==> {name}\n{contents}");
         }
     }
@@ -49,12 +49,12 @@ fn slow_each_kind_of_result() {
     for kind in KINDS {
         for engine in ["simulated", "maelstrom"] {
             let name = format!("{kind}-{engine}");
-            insta::assert_snapshot!(name.as_str(), outputs(&unpack(&name)));
+            insta::assert_snapshot!(name.as_str(), outputs(&unpack(&name), "out"));
         }
     }
     insta::assert_snapshot!(
         "stopped-before-maelstrom",
-        outputs(&unpack("stopped-before-maelstrom"))
+        outputs(&unpack("stopped-before-maelstrom"), "out")
     );
 }
 
@@ -62,7 +62,13 @@ fn slow_each_kind_of_result() {
 fn slow_each_format() {
     for name in FORMATS {
         let place = Place::new();
-        copy_folder(&fixtures().join("sweeps").join(name), &place.path("out"));
-        insta::assert_snapshot!(name, outputs(&place));
+        // The patches of a sweep apply relative to its folder.
+        let folder = if name.ends_with("mine") {
+            "results/mine"
+        } else {
+            "out"
+        };
+        copy_folder(&fixtures().join("sweeps").join(name), &place.path(folder));
+        insta::assert_snapshot!(name, outputs(&place, folder));
     }
 }

@@ -43,7 +43,7 @@ pub(crate) fn medians(
         for row in curve.table_rows() {
             let is_unbatched =
                 conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
-            let x = if is_unbatched {
+            let x = if is_unbatched || row.point.label == NO_BATCHING {
                 NO_BATCHING.to_owned()
             } else {
                 row.point.x.to_string()

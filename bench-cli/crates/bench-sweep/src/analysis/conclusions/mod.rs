@@ -172,6 +172,11 @@ impl<'a> Conclusions<'a> {
             .iter()
             .map(|curve| (curve.series(), curve.fits()))
             .collect();
+        let measured: Vec<Series<'a>> = curves
+            .iter()
+            .map(|curve| curve.series().with_runs(curve.further()))
+            .collect();
+
         Conclusions {
             runs,
             limits: view
@@ -179,7 +184,7 @@ impl<'a> Conclusions<'a> {
                 .iter()
                 .map(|limits| limits.at(settings.clone()))
                 .collect(),
-            warnings: Warning::all(&series, &fits, !runs.is_only_answer()),
+            warnings: Warning::all(&series, &fits, !runs.is_only_answer(), &measured),
             by_default_axis: series.clone(),
             series,
             on_words: None,

@@ -4,6 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::analysis::advice::Verdict;
+use crate::analysis::runs::{Confirmation, Purpose};
 use crate::analysis::{Metric, MetricDef};
 use crate::examples::{example, with_max};
 use crate::record::parameter_columns::ParameterColumns;
@@ -193,4 +194,30 @@ proptest! {
         prop_assert_eq!(&verdicts(&node_counts, None), &alone);
         prop_assert_eq!(&verdicts(&node_counts, Some(&Parameter::named("node_count").unwrap())), &alone);
     }
+}
+
+#[test]
+fn a_single_run_of_the_source_does_not_displace_a_confirmed_value() {
+    let own = with_max(200, 1, 300).with(|record| record.metrics_mut().msgs_per_op = Some(4.7));
+    let mut runs = SweepRuns::from_rows(std::slice::from_ref(&own));
+    runs.written = own.run.values();
+
+    let fresh = [1, 2, 3, 4].map(|repetition| {
+        with_max(210, repetition, 310).with(|record| record.metrics_mut().msgs_per_op = Some(4.8))
+    });
+    runs.add(Purpose::Check, fresh.clone());
+    runs.confirmations.push(Confirmation {
+        check: "check-1".into(),
+        goal: LIMITS[0].goal(),
+        scenario: String::new(),
+        runs: fresh.into(),
+    });
+
+    let conclusions = conclude(&runs, View::new(&LIMITS));
+    let answer = conclusions.answers().remove(0);
+    assert_eq!(
+        answer.outcome.passed().unwrap().run().batch_timeout_ms(),
+        Some(210)
+    );
+    assert!(!answer.passes_with(&own.run));
 }

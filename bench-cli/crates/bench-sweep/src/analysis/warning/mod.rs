@@ -47,11 +47,12 @@ impl Warning {
         series: &[Series<'_>],
         curves: &[(&Series<'_>, &Fits)],
         wants_lines: bool,
+        measured: &[Series<'_>],
     ) -> Vec<Warning> {
         let mut warnings: Vec<Warning> = series.iter().filter_map(Warning::long_timeout).collect();
         warnings.extend(series.iter().filter_map(Warning::unit));
         warnings.extend(Warning::of_nodes(series));
-        warnings.extend(Warning::timing(series));
+        warnings.extend(Warning::timing(measured));
         warnings.extend(Warning::mixed_engines(
             series
                 .iter()

@@ -2,6 +2,7 @@
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
+use bench_harness::settings::LatencyDistribution;
 use bench_runner::config::ensure_valid_settings;
 use bench_runner::options::durations::{DefaultUnit, parse_duration};
 use bench_runner::options::engine::ClockKind;
@@ -114,6 +115,13 @@ pub(super) async fn check(
                 .flat_map(|run| run.settings.nemesis.faults.kinds()),
         );
         findings.extend(maelstrom::lacks(&launcher, faults));
+        if !runs.is_empty() && runs.iter().all(has_undefined_latency) {
+            findings.push(Finding::fault(
+                "--latency 0",
+                "Maelstrom divides by the mean of an exponential latency",
+                "give a latency above 0, or --latency-dist constant",
+            ));
+        }
         if findings[own..].iter().any(Finding::is_fault) {
             others = "--engine simulated or --engine embedded needs neither Maelstrom nor its dependencies; ";
         }
@@ -132,4 +140,9 @@ pub(super) async fn check(
     ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
     Ok(notes)
+}
+
+fn has_undefined_latency(run: &RunSpec) -> bool {
+    let latency = run.settings.latency;
+    latency.mean.is_zero() && latency.distribution == LatencyDistribution::Exponential
 }
