@@ -50,7 +50,7 @@ printf '%s' "$folders" | while IFS= read -r folder; do
     } | stamp >"$log"
     all=$(tail -n 1 "$log" | cut -f 1)
     status=$(tail -n 1 "$log" | cut -d ' ' -f 3)
-    answer=$(first 'Ctrl-C keeps this answer|The simulated answer:' "$log")
+    answer=$(first 'Ctrl-C keeps (this|the simulated) result' "$log")
     [ -n "$answer" ] || [ "$status" = 124 ] || answer=$all
     runs=$(find "$out/$name" -name sweep.csv -exec tail -q -n +2 {} + 2>/dev/null | wc -l)
     printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$(first '[0-9] msgs/op|msgs/op [0-9]' "$log")" "${answer:--}" "$all" "$runs" "$status"

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
+use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::formats::{self, data, markdown};
 use bench_report::plot;
 use bench_report::plot::Figures;
@@ -46,8 +47,9 @@ use super::{latest, output};
 
 If the sweeps have limits, compare begins with each sweep's best passing configuration and the verdicts that changed.
 
-Only metrics that the first sweep limits decide, averaged over the timeouts. Without limits, these are msgs/op, median \
-and max. Simulated sweeps with the same --seed are compared run by run, which shows much smaller changes.
+The verdict depends only on the metrics that have a limit in the first sweep, averaged over the timeouts. Without \
+limits, these are msgs/op, median and max. Simulated sweeps with the same --seed are compared run by run, which shows \
+much smaller changes.
 
 Exit status: 1 if the sweeps cannot be read or compared; 2 if the flags are wrong; else 0. With --fail-on-regression: 3 \
 if such a metric is worse, or a configuration newly fails, has doubled or no longer meets its limits; 4 if \
@@ -126,7 +128,9 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     }
     let sweeps = Sweeps::read(&paths, Vec::new())?;
     let Some(file) = &args.output else {
-        return Ok(report(args, &sweeps, None)?.finish());
+        let outcome = report(args, &sweeps, None)?;
+        print_latest_result(args, &sweeps);
+        return Ok(outcome.finish());
     };
     let combined = sweeps.combine(View::new(&sweeps.limits()));
     let outcome = report(args, &sweeps, Some(&combined))?;
@@ -135,7 +139,30 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
         file,
     )?;
     args.format.note(&format!("drew {}\n", file.display()));
+    print_latest_result(args, &sweeps);
     Ok(outcome.finish())
+}
+
+/// Prints the result of the last sweep, if that was made for a challenge or other limits.
+fn print_latest_result(args: &CompareArgs, sweeps: &Sweeps) {
+    let last = sweeps.runs.len() - 1;
+    let runs = &sweeps.runs[last];
+    let Some(spec) = &runs.spec else { return };
+    if args.format != DifferencesFormat::Text || spec.limits.is_empty() {
+        return;
+    }
+
+    let conclusions = conclude(runs, View::new(&spec.limits));
+    let ending = Ending {
+        closing: Vec::new(),
+        ..Ending::new(&conclusions, MAX_BLOCKS)
+    };
+    outln!("\nThe result of {}:", sweeps.labels[last]);
+    output::answer::print(
+        ending,
+        &conclusions,
+        &sweeps.stored[last].csv.with_file_name(""),
+    );
 }
 
 impl CompareArgs {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use bench_report::block::Ending;
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
@@ -191,6 +192,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         &directory,
         args.runs.extent(),
     );
+    let updated = conclude(&runs, View::new(&limits));
+    answer::print(Ending::from_answers(&updated.answers()), &updated, &folder);
+    outln!();
+
     if !confirmations.iter().all(Confirmation::is_confirmed) {
         outln!("{}", confirmation::verdict(&confirmations));
         return Ok(ExitCode::FAILURE);
@@ -203,7 +208,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         outln!("undecided: a run failed, but not when repeated");
         return Ok(ExitCode::from(UNDECIDED));
     }
-    answer::print(&sentences::answer::all(&conclusions), &conclusions, &folder);
+
     outln!(
         "{}",
         reservation.unwrap_or(confirmation::verdict(&confirmations))

@@ -103,17 +103,17 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     };
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
-    output::print(&conclusions, None, &args.out, Extent::Brief);
+    output::print_tables(&conclusions, &args.out, Extent::Brief);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
     output::answer_files::update(&conclusions, &outputs)?;
-    write_all(
+    let written = write_all(
         sweep,
         &conclusions,
         &outputs,
         &FormatArgs::default(),
         Plots::Drawn,
-    )?
-    .print(Extent::Brief);
+    )?;
+    output::print_result(&conclusions, &args.out, Extent::Brief, Some(&written));
     if let Some(offer) = offer_challenge(args, &records) {
         errln!("note: {offer}");
     }
@@ -415,7 +415,7 @@ fn warn_of_order(runs: &[StoredRun], timeouts: &[Option<Duration>]) {
 }
 
 fn command(runs: &[PathBuf], out: &Path) -> String {
-    let runs: Vec<String> = runs.iter().map(|run| run.display().to_string()).collect();
+    let runs: Vec<String> = runs.iter().map(shell::path_argument).collect();
     format!(
         "bench-cli import {} --out {}",
         shell::join(&runs),

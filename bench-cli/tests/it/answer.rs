@@ -65,7 +65,10 @@ fn slow_a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
         let place = flood(&[("if !resends {", &format!("if me == {forgetful:?} {{"))]);
         let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 120 --runs 3");
         let said = unwrapped(&says(&place, &sweep, 0, ""));
-        assert!(said.contains("with partitions it loses values"), "{said}");
+        assert!(
+            said.contains("loses values under network partitions"),
+            "{said}"
+        );
         records(&place.path("out/answer/long-cut"))[0]
             .measured
             .status
@@ -86,22 +89,25 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
     let (status, said) = interrupt_at(&place, &sweep, "The other runs are for the plots");
     assert_eq!(status, Some(130), "{said}");
-    assert!(read("summary.md").contains("runs of the listed values"));
+    assert!(read("summary.md").contains("runs for the table and the plots"));
     let first_patch = read("best.patch");
 
-    let said = unwrapped(&says(&place, &sweep, 0, "\n    git apply out/best.patch\n"));
-    let answer = &said[said.find(": use ").expect(&said)..said.find(" git apply").unwrap()];
-    assert!(
-        answer.contains("at your 120 ms; median ") && answer.contains(" ms (limit 1000), max "),
-        "{said}"
-    );
-    assert!(
-        answer.ends_with(
-            " ms (limit 2000). It passed 4 fresh runs, one with partitions, and one with a cut of 4 s."
-        ),
-        "{said}"
-    );
-    let ms: u64 = answer.split(' ').nth(2).unwrap().parse().unwrap();
+    let said = unwrapped(&says(
+        &place,
+        &sweep,
+        0,
+        "\n  Apply:   git apply out/best.patch\n",
+    ));
+    let block = &said[said.find(": passed with ").expect(&said)..said.find(" Apply:").unwrap()];
+    let (answer, figures) = block.split_once(" (simulated)").unwrap();
+    for part in [
+        " ms your 120 ms limit ",
+        " ms 1000 ms max latency ",
+        " ms 2000 ms Confirmed in 4 simulated runs. No value was lost under network partitions.",
+    ] {
+        assert!(figures.contains(part), "{said}");
+    }
+    let ms: u64 = answer.rsplit(' ').nth(1).unwrap().parse().unwrap();
     assert!(
         (1200..2000).contains(&ms) && ms.is_multiple_of(50),
         "{said}"
@@ -120,7 +126,12 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     );
 
     let fresh = records(&place.path("out/answer/search/check-1"));
-    for command in [&sweep, "plot out -o fit.svg", "confirm out --runs 2"] {
+    // The runs of `confirm` count towards the figures.
+    for (command, answer) in [
+        (sweep.as_str(), block),
+        ("plot out -o fit.svg", block),
+        ("confirm out --runs 2", answer),
+    ] {
         assert!(
             unwrapped(&says(&place, command, 0, "best.patch")).contains(answer),
             "{command}"
@@ -165,9 +176,10 @@ fn slow_no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
     }
     let place = flood(&[NO_RESENDING]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 50");
-    let said = says(&place, &sweep, 0, "with partitions it loses values");
+    let said = says(&place, &sweep, 0, "loses values under network partitions");
     assert!(
-        unwrapped(&said).contains("keep your 120 ms") && !place.path("out/best.patch").exists(),
+        unwrapped(&said).contains("figures: your 120 ms limit")
+            && !place.path("out/best.patch").exists(),
         "{said}"
     );
     let flags = said
@@ -187,10 +199,10 @@ fn slow_too_many_hops_lead_to_another_topology_that_passes() {
     let sweep = format!(
         "sweep {NODE} --node-count 7 --topology line --batch-timeout 120 --max-latency 400ms"
     );
-    let said = says(&place, &sweep, 0, "no timeout can pass");
+    let said = says(&place, &sweep, 0, "No batch timeout can pass");
     assert!(
         said.contains("missed: max")
-            && unwrapped(&said).contains("over 6 hops. It needs fewer hops"),
+            && unwrapped(&said).contains("over 6 hops, which takes too long"),
         "{said}"
     );
     let flags = said
@@ -198,21 +210,16 @@ fn slow_too_many_hops_lead_to_another_topology_that_passes() {
         .find_map(|line| line.split_once("bench-cli sweep "))
         .unwrap()
         .1;
-    says(
-        &place,
-        &format!("sweep {flags}"),
-        0,
-        "passes with the fewest messages",
-    );
+    says(&place, &format!("sweep {flags}"), 0, "passed with your ");
     // The slowest route has 600 ms on the network, but reads see less.
     let said = says(
         &place,
         "plot out --max-latency 595ms -o fit.svg",
         0,
-        "no measured configuration passes",
+        "missed, because",
     );
     assert!(
-        unwrapped(&said).contains("over 6 hops") && !said.contains("It needs"),
+        unwrapped(&said).contains("over 6 hops") && !said.contains("fewer hops"),
         "{said}"
     );
 }
@@ -247,7 +254,7 @@ fn slow_ctrl_c_in_any_phase_ends_with_the_command_that_resumes_even_without_vary
         .replace("--vary FLUSH_MS ", "");
     let in_go = flood_in_go();
     let later_phases =
-        ["[1/", "search: try", "check: 1", "The other runs"].map(|sign| (&place, sign));
+        ["[1/", "Trying ", "Confirming 1", "The other runs"].map(|sign| (&place, sign));
     for (place, sign) in [(&in_go, "building: go build")]
         .into_iter()
         .chain(later_phases)

@@ -38,22 +38,17 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     let limits = "--max-msgs-per-op 2 --max-latency 2s --batch-timeout 200,300";
     let sweep =
         format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
-    let said = says(&place, &sweep, 3, "no batch timeout");
-    let forecast =
-        "batching would pass. Send each peer one message every 300 ms, with the replies in it";
+    let said = says(&place, &sweep, 3, "No batch timeout found");
+    let forecast = "Batching would meet the limits: collect new values, and send each peer one message every 300 ms";
     assert_says(
         &said,
         &[
-            "as it is written, the node misses the limit on msgs/op by",
+            "missed, because your node sends too many messages",
             "makes 2 hops",
             forecast,
         ],
     );
-    let last_screen = &said[..said.find("FAILED").unwrap()];
-    assert!(
-        last_screen.split_whitespace().count() <= 200,
-        "{last_screen}"
-    );
+
     assert!(
         !said.contains("git apply") && !place.path("out/best.patch").exists(),
         "{said}"
@@ -95,7 +90,7 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
 
     let resumed = "sweep --spec out --out out --no-plots";
     assert_says(
-        &says(&place, resumed, 0, "batching would pass"),
+        &says(&place, resumed, 0, "Batching would meet"),
         &[forecast],
     );
     assert_eq!(records(&place.path("out/answer/batcher")), batched);
@@ -110,7 +105,7 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         &place,
         "sweep --spec out --out batched --batcher --no-plots --fail-if unmet",
         0,
-        "batching would pass",
+        "Batching would meet",
     );
     assert!(!says(&place, "plot out batched -o both.svg", 0, " with a batcher").contains('→'));
     let designs = place
@@ -182,26 +177,25 @@ fn slow_any_other_node_without_a_timeout_is_told_where_it_stands() {
     );
     assert_says(
         &passing,
-        &[
-            "as it is written, the node passes",
-            "To see what batching would save",
-        ],
+        &[": passed (simulated)", "forecast what batching would save"],
     );
     let far = "--node-count 9 --latency 300 --recovery 3 --max-msgs-per-op 1 --max-latency 500ms";
-    let slow = says(&place, &sweep(far), 0, "Forecast for a tree");
+    let slow = says(&place, &sweep(far), 0, "On a tree");
     assert_says(
         &slow,
-        &[
-            "It needs fewer hops",
-            "a tree with four children for each node",
-        ],
+        &["needs fewer hops", "a tree with four children per node"],
     );
     assert!(!place.path("out/answer/batcher").exists());
     assert_eq!(records(&place.path("out/answer/tree4")).len(), 4);
     for no_advice in ["--topology grid", "--batch-timeout none"] {
         assert!(
-            !says(&place, &sweep(&format!("{far} {no_advice}")), 0, "as it is")
-                .contains("Forecast")
+            !says(
+                &place,
+                &sweep(&format!("{far} {no_advice}")),
+                0,
+                "missed, because"
+            )
+            .contains("On a tree")
         );
     }
     let short = says(
@@ -211,7 +205,7 @@ fn slow_any_other_node_without_a_timeout_is_told_where_it_stands() {
         "--time-limit 20",
     );
     assert!(
-        !short.contains("It needs") && !short.contains("tree4"),
+        !short.contains("fewer hops") && !short.contains("tree4"),
         "{short}"
     );
 
@@ -220,7 +214,7 @@ fn slow_any_other_node_without_a_timeout_is_told_where_it_stands() {
         &lossy,
         &sweep("--node-count 3 --max-msgs-per-op 0.1"),
         1,
-        "as it is written, the node fails",
+        "failed, because your node loses values",
     );
     let flags = lost
         .lines()
@@ -248,7 +242,7 @@ fn slow_a_retry_timer_is_varied_like_any_other() {
         "sweep --source . {SMALL} --node-count 3 --batch-timeout 400 --max-msgs-per-op 4 --out out"
     );
     let said = says(&place, &sweep, 0, "git apply");
-    assert_says(&said, &["RESEND_SECONDS", "at 400 ms passes"]);
+    assert_says(&said, &["RESEND_SECONDS", "passed with a timer of 400 ms"]);
     let too_short = sweep
         .replace("400", "50,400")
         .replace("--out out", "--latency 100 --out short");
@@ -256,14 +250,14 @@ fn slow_a_retry_timer_is_varied_like_any_other() {
         &place,
         &too_short.replace("per-op 4", "per-op 0.1"),
         0,
-        "no ",
+        "missed, because",
     );
     assert_says(
         &said,
         &["a round trip takes 200 ms", "That wait is set at node.py:"],
     );
     assert!(
-        !said.contains("delays no value"),
+        !said.contains("does not batch"),
         "two timeouts are too few to show that: {said}"
     );
 

@@ -348,7 +348,7 @@ fn a_sweep_that_its_next_command_extended_is_finished() {
     let said = stdout(&small_sweep(&place, "v1", &["--max-latency", "160ms"]));
     let (_, next) = said
         .lines()
-        .find(|line| line.starts_with("next: "))
+        .find(|line| line.starts_with("  Next: "))
         .unwrap()
         .split_once(" sweep ")
         .unwrap();

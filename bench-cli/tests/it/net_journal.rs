@@ -142,7 +142,7 @@ fn check_explains_a_lost_value_with_the_messages() {
     .unwrap();
     let said = on_one_line(&stderr(&bench(place.0.path(), "check run")));
     assert!(
-        said.contains("n2 got 0 from n1, and did not keep it."),
+        said.contains("n2 got the value 0 from n1, and did not keep it."),
         "{said}"
     );
 }

@@ -57,7 +57,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         "batch timeout: tuning.py:2  WINDOW = 0.2\n",
     );
     assert!(
-        said.contains("    git apply out/best.patch") && !said.contains("also matters"),
+        said.contains("Apply:   git apply out/best.patch") && !said.contains("also matters"),
         "{said}"
     );
     let messages: Vec<f64> = records(&place.path("out"))
@@ -87,7 +87,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         fs::read_to_string(place.path("tuning.py")).unwrap(),
         "RESEND_AFTER = 2.0\r\nWINDOW = 0.4\r\n"
     );
-    says(&place, &sweep, 0, "the source needs no change");
+    says(&place, &sweep, 0, "Your code needs no change");
     says(&place, "confirm out --runs 2", 0, "400");
 
     fs::write(
@@ -193,7 +193,7 @@ fn slow_a_constant_that_cannot_be_varied_is_refused_before_any_run() {
         &place,
         &format!("sweep --source node.py {SMALL} --out out"),
         0,
-        "doubling none of the node's durations",
+        "no duration in your code affects",
     );
 }
 
@@ -275,7 +275,7 @@ fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_end
             format!("RESEND_AFTER = 2.0\nWINDOW = {seconds}\nFILE = 'config.json'\n"),
         )
         .unwrap();
-        says(&place, &sweep(out), 0, "the source as it is written");
+        says(&place, &sweep(out), 0, "your unmodified code");
     }
     says(
         &place,
@@ -366,7 +366,7 @@ fn a_crash_names_the_users_files_and_a_dry_run_executes_nothing() {
         &place,
         &format!("sweep --source . {SMALL}"),
         1,
-        "failed as it is written",
+        "your unmodified code failed",
     );
     assert!(
         fs::exists(said.split_whitespace().last().unwrap()).unwrap() && !said.contains(".tree"),

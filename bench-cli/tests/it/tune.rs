@@ -287,7 +287,7 @@ fn a_dry_run_prints_its_plan_and_does_nothing() {
         "{said}"
     );
     assert!(
-        said.contains("up to 30m with search and check") && said.contains("check: 19 fresh runs"),
+        said.contains("up to 30m with search and check") && said.contains("check: 19 further runs"),
         "{said}"
     );
     assert!(!place.path().join("out").exists());
@@ -435,22 +435,25 @@ fn the_reports_lead_with_the_metrics_of_the_terminal() {
             "4",
         ],
     ));
-    let (_, answer) = said.trim_end().split_once("\nmax < 500 ms: ").unwrap();
-    let answer = answer.replace("\n    ", " ");
+    let (_, block) = said.split_once("(max < 500 ms): passed").unwrap();
+    let answer = block.lines().next().unwrap();
+    let messages = block
+        .split_once("msgs/op")
+        .unwrap()
+        .1
+        .split_whitespace()
+        .next()
+        .unwrap();
     let read = |name: &str| std::fs::read_to_string(place.path().join("out").join(name)).unwrap();
     let summary = read("summary.md");
-    let first = summary
-        .split("## Recommendation")
-        .nth(1)
-        .unwrap()
-        .lines()
-        .nth(4)
-        .unwrap();
+    let first = summary.lines().nth(2).unwrap();
     assert!(
-        answer.starts_with("use hub at ") && first.ends_with(&answer),
+        answer.starts_with(" with hub at ")
+            && first.ends_with(answer)
+            && summary.contains(&format!("| msgs/op | {messages} |")),
         "{answer}\n{summary}"
     );
-    assert!(read("report.html").replace('\u{a0}', " ").contains(&answer));
+    assert!(read("report.html").replace('\u{a0}', " ").contains(answer));
     assert!(bench(place.path(), "plot out").status.success());
     assert_eq!(read("summary.md"), summary);
 }
@@ -477,7 +480,10 @@ fn slow_a_node_that_ignores_the_timeout_gets_no_recommendation() {
     assert!(!stdout(&output).contains("recommended"));
     assert_eq!(place.records().len(), 2);
     // No time is estimated before a run has measured the node's speed.
-    assert!(said.contains("3 runs, 1 at a time; into out"), "{said}");
+    assert!(
+        said.contains("3 runs, 1 at a time; saving to out"),
+        "{said}"
+    );
 }
 
 #[test]

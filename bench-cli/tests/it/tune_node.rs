@@ -156,7 +156,12 @@ fn slow_a_batch_timeout_of_any_node_is_tuned() {
         )),
         "{said}"
     );
-    assert!(said.matches(": use 25 ms: ").count() == 1, "{said}");
+    assert!(
+        said.matches(": passed with a batch timeout of 25 ms")
+            .count()
+            == 1,
+        "{said}"
+    );
     let again = format!(
         "to repeat it: {} sweep --engine simulated --bin ",
         common::called()

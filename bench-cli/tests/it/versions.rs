@@ -108,7 +108,7 @@ fn slow_the_figure_names_versions_by_their_commits_and_opens_the_report_of_an_an
     let report = fs::read_to_string(place.path("results/mine/report.html")).unwrap();
     let (summary, _) = report.split_once("<nav").unwrap();
     assert!(
-        summary.contains("class=\"answer\"") && summary.contains(">Crash<"),
+        summary.contains("class=\"result\"") && summary.contains(">Crash<"),
         "{summary}"
     );
     assert_eq!(
@@ -263,7 +263,7 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
     says(&place, "plot out --versions", 1, "drew out/comparison.svg");
     let figure = fs::read_to_string(place.path("out/comparison.svg")).unwrap();
     assert_eq!(
-        figure.matches("no answer: stopped at").count(),
+        figure.matches("no result: stopped at").count(),
         2,
         "{figure}"
     );

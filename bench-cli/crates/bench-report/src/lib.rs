@@ -7,13 +7,15 @@
 //! assess limits or fit lines. Only [`plot`] reads or writes files.
 //!
 //! ```text
-//! Conclusions ─► sentences, tables ─► formats: terminal, html, markdown, data
+//! Conclusions ─► block, sentences, tables ─► formats: terminal, html, markdown, data
 //!            └─► plot
 //! ```
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
+#[doc(hidden)]
+pub mod block;
 mod compat;
 pub mod plot;
 #[cfg(test)]

@@ -14,6 +14,7 @@
 mod builds;
 mod cache;
 mod commit;
+mod compat;
 mod constant;
 mod copy;
 mod experiment;
@@ -131,8 +132,6 @@ pub struct Source {
     /// Made on first use, since only sweeps need it.
     survey: OnceLock<Survey>,
     warning_of_newer_files: Once,
-    /// Ensures that the figures from a short run of the unedited source are printed only once.
-    first_figures: Once,
     is_quiet: bool,
 }
 
@@ -230,7 +229,6 @@ impl Source {
             description: None,
             survey: OnceLock::new(),
             warning_of_newer_files: Once::new(),
-            first_figures: Once::new(),
             project,
             profile,
             files,

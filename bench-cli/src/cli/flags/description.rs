@@ -41,8 +41,8 @@ pub struct DescriptionArgs {
     spec: Option<PathBuf>,
     /// Settings and limits of a challenge, such as 3e
     ///
-    /// Settings are its nodes, workload and faults. They override --spec, and other flags override
-    /// them. `sweep` takes 3d,3e, and gives both answers.
+    /// A challenge sets the number of nodes, the workload and the faults. These settings override --spec, and other
+    /// flags override them. `sweep` also accepts 3d,3e, and then reports a result for each challenge.
     #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::last(name), file)))]
     challenge: Option<(String, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s

@@ -18,7 +18,7 @@ pub struct FormatArgs {
     format: Vec<ResultFormat>,
     /// Fit lines only to these batch timeouts, such as 300..800 [default: all]
     ///
-    /// With --x, these are values of that parameter. Both ends count, and one may be left out.
+    /// With --x, these are values of that parameter. The range includes both ends, and you may omit one of them.
     #[arg(
         long,
         value_name = "FROM..TO",
@@ -105,7 +105,8 @@ enum ResultFormat {
 pub struct AxisArgs {
     /// Parameter on the horizontal axis of plots and fits
     ///
-    /// Words are drawn side by side, without a fit. The other parameters define the series. [default: that of
+    /// Values that are not numbers are drawn side by side, without a fitted line. The other parameters define the
+    /// series. [default: that of
     /// sweep.toml, else the batch timeout, else the first numeric parameter that varies]
     #[arg(long, value_name = "NAME", hide_short_help = true)]
     pub(crate) x: Option<String>,

@@ -132,7 +132,7 @@ pub(crate) fn why_no_verdict(records: &[RunRecord]) -> Option<String> {
         false => "unknown settings".to_owned(),
     };
     Some(format!(
-        "the limits of {} were not checked, since this sweep has {flags}; to check them anyway: --limit {}",
+        "The limits of {} were not checked, since this sweep has {flags}. To check them anyway, add --limit {}.",
         names.join(" and "),
         names.join(",")
     ))
@@ -222,7 +222,7 @@ mod tests {
             example(50, 1).with(|record| record.run.settings.time_limit = Duration::from_secs(3));
         let why = why_no_verdict(&[short]).unwrap();
         assert!(
-            why.contains("limits of 3d and 3e were not") && why.contains("has --time-limit 3s;"),
+            why.contains("limits of 3d and 3e were not") && why.contains("has --time-limit 3s."),
             "{why}"
         );
         assert_eq!(why_no_verdict(&[example(50, 1)]), None);

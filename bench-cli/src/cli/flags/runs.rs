@@ -32,8 +32,9 @@ use crate::cli::usage::one_of;
 pub struct RunArgs {
     /// Number of parallel runs
     ///
-    /// [default: with Maelstrom 1, and the next starts while it recovers, which --jobs 1 prevents; 1 per core in simulated time, 4 per core in real time; fewer if the first
-    /// run of --bin needs much CPU]
+    /// [default: 1 per core in simulated time and 4 per core in real time, or fewer if the first run of --bin needs a
+    /// lot of CPU. Under Maelstrom, a run starts while the previous one waits for its final reads, unless you give
+    /// --jobs 1]
     #[arg(long, alias = "parallel", value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Kill a run after this much wall-clock time
@@ -44,10 +45,10 @@ pub struct RunArgs {
     run_timeout: Option<Duration>,
     /// The runs whose files to keep; a run of Maelstrom takes about 15 MB
     ///
-    /// [default: all; but the runs of an answer or a forecast keep the logs of their nodes only if they fail]
+    /// [default: all, except that the runs of the search and of a forecast keep their nodes' logs only if they fail]
     #[arg(long, value_parser = one_of(&KEEP),  ignore_case = true, hide_short_help = true)]
     keep: Option<Keep>,
-    /// Skip the checks before the first run: that the node answers, and that Maelstrom has what it needs
+    /// Skip the checks before the first run: that the node responds, and that Maelstrom has what it needs
     #[arg(long, hide_short_help = true)]
     skip_preflight: bool,
     #[command(flatten)]
@@ -59,7 +60,8 @@ pub struct RunArgs {
 pub struct OutputDirArgs {
     /// Save the results in results/NAME
     ///
-    /// The same command resumes there. [default: a new folder, named by the command and the time (UTC)]
+    /// If you repeat the command, it resumes from the results in that folder. [default: a new folder, named by the
+    /// command and the time (UTC)]
     #[arg(long, value_name = "NAME", conflicts_with = "out")]
     name: Option<String>,
     /// Save the results in this folder instead of one in results

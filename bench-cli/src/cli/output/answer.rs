@@ -3,47 +3,83 @@
 use std::fs;
 use std::path::Path;
 
-use bench_report::sentences::answer::{Line, resume_command, values};
-use bench_report::sentences::forecast::repeat_command;
-use bench_report::sentences::unfinished::confirm_command;
+use bench_report::block::{Ending, Part, Step};
+use bench_report::formats::terminal::block::{self, Style};
+use bench_report::sentences::answer::values;
 use bench_runner::options::shell;
-use bench_runner::out;
-use bench_runner::output::wrap;
+use bench_runner::output::terminal;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer::{PatchState, patch_file};
+use bench_sweep::spec::RunSpec;
+use console::Color;
 
-use super::{answer_files, invocation, width};
+use super::{answer_files, invocation, prose_width};
 
-pub(crate) fn print(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) {
-    out!("{}", text(lines, conclusions, folder));
+/// Prints the `ending` of the sweep in `folder` on stdout.
+pub(crate) fn print(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
+    terminal::styled_to_stdout(&text(
+        ending,
+        conclusions,
+        folder,
+        console::colors_enabled(),
+    ));
 }
 
-pub(crate) fn text(lines: &[Line], conclusions: &Conclusions<'_>, folder: &Path) -> String {
-    let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
-    let mut text = undo_of_rejected_patch(conclusions, folder).unwrap_or_default();
-    for line in lines {
-        let command = match &line.for_current_node(conclusions) {
-            Line::Prose(prose) => {
-                text += &wrap::wrapped(prose, width());
-                continue;
-            }
-            Line::Command(command) => invocation::as_typed(command, None),
-            Line::Patch(name) => apply_command(name, conclusions, folder),
-            Line::Confirm => {
-                invocation::as_typed(&confirm_command(Path::new(&argument)), start.as_deref())
-            }
-            Line::Repeat(flags) => invocation::as_typed(
-                &repeat_command(Path::new(&argument), flags),
-                start.as_deref(),
-            ),
-            Line::Resume(flags) => invocation::as_typed(
-                &resume_command(conclusions, Path::new(&argument), flags),
-                start.as_deref(),
-            ),
-        };
-        text += &format!("    {command}\n");
+/// Like [`print`], among the progress lines on stderr.
+pub(crate) fn announce(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
+    terminal::styled_to_stderr(
+        &(text(
+            ending,
+            conclusions,
+            folder,
+            console::colors_enabled_stderr(),
+        ) + "\n"),
+    );
+}
+
+fn text(
+    mut ending: Ending,
+    conclusions: &Conclusions<'_>,
+    folder: &Path,
+    has_colours: bool,
+) -> String {
+    add_undo(&mut ending, conclusions, folder);
+    let style = Style {
+        width: prose_width(),
+        command: &|step| command(step, conclusions, folder),
+        highlight: &|verdict| highlight(verdict, has_colours),
+    };
+    block::render(&ending, &style)
+}
+
+fn highlight(verdict: &str, has_colours: bool) -> String {
+    let colour = match verdict {
+        "passed" => Color::Green,
+        "undecided" => Color::Yellow,
+        _ => Color::Red,
+    };
+    console::style(verdict)
+        .fg(colour)
+        .bold()
+        .force_styling(has_colours)
+        .to_string()
+}
+
+fn command(step: &Step, conclusions: &Conclusions<'_>, folder: &Path) -> String {
+    if let Some(obstacle) = step.obstacle(conclusions) {
+        return obstacle;
     }
-    text
+
+    let (argument, start) = super::as_argument(folder, conclusions.runs().spec.as_ref());
+    match step {
+        Step::Apply(name) => apply_command(name, conclusions, folder),
+        Step::Literal(_, text) => text.clone(),
+        Step::Replay(test) => invocation::as_typed(test, None),
+        Step::Resume(_) | Step::ResumeConfirm | Step::Repeat(_) => invocation::as_typed(
+            &step.command(conclusions, Path::new(&argument)),
+            start.as_deref(),
+        ),
+    }
 }
 
 fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> String {
@@ -60,25 +96,53 @@ fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> St
     };
     match PatchState::read(&file, &base.source) {
         PatchState::Applied => format!("{name} is applied already"),
-        PatchState::Stale if undo_of_rejected_patch(conclusions, folder).is_none() => {
+        PatchState::Stale if rejected_patch(conclusions, folder).is_none() => {
             format!("{name} no longer applies, since that constant has another value by now")
         }
         PatchState::Applies | PatchState::Stale => git("apply", &file, &base.source),
     }
 }
 
-/// Says how to undo a patch that the user has applied during the sweep, and that later runs have rejected.
-fn undo_of_rejected_patch(conclusions: &Conclusions<'_>, folder: &Path) -> Option<String> {
+/// Finds a patch that the user has applied during the sweep, and that later runs have rejected. Also returns its source.
+fn rejected_patch<'a>(
+    conclusions: &Conclusions<'a>,
+    folder: &Path,
+) -> Option<(&'a RunSpec, &'a Path)> {
     let source = &conclusions.runs().patch_base.as_ref()?.source;
-    let applied = conclusions
-        .withdrawn()
-        .into_iter()
+    let mut withdrawn = conclusions.withdrawn().into_iter();
+    let applied = withdrawn
         .find(|run| PatchState::read(&patch_file(folder, run), source) == PatchState::Applied)?;
-    let undo = git("apply -R", &patch_file(folder, applied), source);
-    Some(format!(
-        "Your code has {}, which is no longer recommended. To undo that patch:\n    {undo}\n",
-        values(applied)
-    ))
+    Some((applied, source))
+}
+
+/// Says how to undo a [`rejected_patch`], before the step that applies another.
+fn add_undo(ending: &mut Ending, conclusions: &Conclusions<'_>, folder: &Path) {
+    let Some((applied, source)) = rejected_patch(conclusions, folder) else {
+        return;
+    };
+    let Some(block) = ending.blocks.first_mut() else {
+        return;
+    };
+    if !conclusions.runs().changed_files.is_empty() {
+        return;
+    }
+
+    let undo = [
+        Part::Text(format!(
+            "Your code now has {}, which is no longer recommended.",
+            values(applied)
+        )),
+        Part::Step(Step::Literal(
+            "Undo",
+            git("apply -R", &patch_file(folder, applied), source),
+        )),
+    ];
+    let apply = block
+        .parts
+        .iter()
+        .position(|part| matches!(part, Part::Step(Step::Apply(_))));
+    let index = apply.unwrap_or(block.parts.len());
+    block.parts.splice(index..index, undo);
 }
 
 fn git(command: &str, patch: &Path, source: &Path) -> String {

@@ -24,7 +24,7 @@ use super::artifacts::{
     SUMMARY_CSV,
 };
 use super::{absolute, artifacts, width};
-use crate::cli::flags::display::{Extent, FormatArgs};
+use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
 
 /// The location of the files derived from a CSV.
@@ -221,11 +221,11 @@ pub struct Written {
 }
 
 impl Written {
-    /// Lists the files. A brief summary names only the report, which has all the rest.
-    pub fn print(&self, extent: Extent) {
-        if extent == Extent::Brief {
-            return outln!("report: {}", self.folder.join(&self.files[0]).display());
-        }
+    pub fn report(&self) -> PathBuf {
+        self.folder.join(&self.files[0])
+    }
+
+    pub fn print_all(&self) {
         let files = format!("in {}: {}", self.folder.display(), self.files.join(", "));
         out!("\n{}", wrap::wrapped(&files, width()));
         if !self.pictures.is_empty() {

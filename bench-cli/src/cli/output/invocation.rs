@@ -173,7 +173,7 @@ fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
     if words[..end_of_flags(&words)].iter().any(names_output_dir) {
         return words;
     }
-    with_flags(words, ["--out".to_owned(), directory.display().to_string()])
+    with_flags(words, ["--out".to_owned(), shell::path_argument(directory)])
 }
 
 #[cfg(test)]

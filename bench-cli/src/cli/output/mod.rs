@@ -16,6 +16,7 @@ use std::path::{Component, Path, PathBuf};
 
 use bench_harness::results::Plots;
 use bench_report::Sweep;
+use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
 use bench_report::formats::terminal::{WIDEST, failures, full, short};
 use bench_report::sentences::findings::{self, Answer};
 use bench_report::sentences::next_steps::{self, Described};
@@ -70,7 +71,7 @@ impl Reports<'_> {
         signals::mark_runs_finished();
         self.conclude(ended, |conclusions, write| {
             print_tables(conclusions, self.directory, self.extent);
-            let written = write().map(|written| written.print(self.extent));
+            let written = write();
             options
                 .iter()
                 .for_each(|options| print_size(&ended.records, options));
@@ -79,18 +80,21 @@ impl Reports<'_> {
             {
                 earlier.print_change(conclusions, self.directory);
             }
-            // The answer comes last, and even if a file could not be written.
-            if ended.stopped && options.is_some() && self.extent == Extent::Brief {
-                // The sweep itself says what is left, and how to resume.
-                answer::print(
-                    &bench_report::sentences::answer::so_far(conclusions),
-                    conclusions,
-                    self.directory,
-                );
+
+            // The result comes last, and even if a file could not be written.
+            let ending = if ended.stopped && options.is_some() {
+                without_resume(conclusions)
             } else {
-                print_advice(conclusions, Some(&ended.spec), self.directory, self.extent);
-            }
-            written
+                Ending::new(conclusions, MAX_BLOCKS)
+            };
+            print_ending(
+                ending,
+                conclusions,
+                self.directory,
+                self.extent,
+                written.as_ref().ok(),
+            );
+            written.map(drop)
         })
     }
 
@@ -131,16 +135,18 @@ pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Re
     let conclusions = conclude(&runs, View::new(&limits.for_spec(spec)?));
 
     answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
-    let lines = conclusions
-        .answers()
-        .iter()
-        .flat_map(bench_report::sentences::answer::lines)
-        .collect::<Vec<_>>();
-    if conclusions.runs().storm().is_none() {
-        print_failures(&conclusions, directory, Extent::Brief);
-    }
-    answer::print(&lines, &conclusions, directory);
+    print_failures(&conclusions, directory, Extent::Brief);
+    answer::print(without_resume(&conclusions), &conclusions, directory);
     Ok(())
+}
+
+/// Returns the ending of a sweep that was stopped. The command goes on to print how to resume, with all the user's flags.
+fn without_resume(conclusions: &Conclusions<'_>) -> Ending {
+    let mut ending = Ending::new(conclusions, MAX_BLOCKS);
+    ending
+        .closing
+        .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));
+    ending
 }
 
 /// Prints how much disk space a large sweep takes.
@@ -150,15 +156,20 @@ pub(super) fn print_size(records: &[RunRecord], options: &Options) {
         .for_each(|note| outln!("{note}"));
 }
 
-/// Prints the tables of a sweep, and which configurations meet the limits.
-pub fn print(
+/// Prints the result of a sweep, what to do next, and the files that were `written`.
+pub(crate) fn print_result(
     conclusions: &Conclusions<'_>,
-    spec: Option<&SweepSpec>,
     folder: &Path,
     extent: Extent,
+    written: Option<&Written>,
 ) {
-    print_tables(conclusions, folder, extent);
-    print_advice(conclusions, spec, folder, extent);
+    print_ending(
+        Ending::new(conclusions, MAX_BLOCKS),
+        conclusions,
+        folder,
+        extent,
+        written,
+    );
 }
 
 pub(crate) fn print_tables(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
@@ -182,64 +193,87 @@ pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, exten
     out!("{}", failures::render(conclusions, folder, width(), detail));
 }
 
-/// Prints the answer, and what to do next.
-pub(crate) fn print_advice(
+fn print_ending(
+    mut ending: Ending,
     conclusions: &Conclusions<'_>,
-    spec: Option<&SweepSpec>,
-    folder: &Path,
+    directory: &Path,
     extent: Extent,
+    written: Option<&Written>,
 ) {
-    let why_no_verdict =
-        limits::why_no_verdict(conclusions.records()).filter(|_| conclusions.limits().is_empty());
-    if extent == Extent::Files {
-        return;
-    }
-    let directory = folder;
-    let (folder, start) = as_argument(folder, spec);
+    let spec = conclusions.runs().spec.as_ref();
+    let (folder, start) = as_argument(directory, spec);
     let described = spec.map(|spec| Described {
         spec,
         folder: Some(&folder),
     });
-    let has_answer = conclusions.scenarios().len() == 1
+
+    if extent == Extent::Full {
+        for section in findings::all(conclusions, described) {
+            if !section.findings.is_empty() || !section.next.is_empty() {
+                outln!("\n{}", format_advice(section, start.as_deref()));
+            }
+        }
+    }
+    if extent != Extent::Brief {
+        written.iter().for_each(|written| written.print_all());
+    }
+    if extent == Extent::Files {
+        return;
+    }
+
+    let closing = &mut ending.closing;
+    if conclusions.limits().is_empty() {
+        closing.extend(limits::why_no_verdict(conclusions.records()).map(Part::Text));
+    }
+    if extent == Extent::Brief
+        && let Some((purpose, command)) = next_steps::most_useful(conclusions, described)
+    {
+        closing.push(Part::Text(format!("{purpose}:")));
+        closing.push(Part::Step(Step::Literal(
+            "Next",
+            invocation::as_typed(&command, start.as_deref()),
+        )));
+    }
+    if let Some(command) = confirm_command(conclusions, &folder) {
+        closing.push(Part::Step(Step::Literal(
+            "Confirm",
+            invocation::as_typed(&command, start.as_deref()),
+        )));
+    }
+    closing.extend(written.map(|written| {
+        Part::Step(Step::Literal(
+            "Report",
+            written.report().display().to_string(),
+        ))
+    }));
+
+    answer::print(ending, conclusions, directory);
+}
+
+/// Returns the command that checks a pass under Maelstrom, if that is installed and has not made the runs.
+fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<String> {
+    let runs = conclusions.runs();
+    let has_pass = conclusions.scenarios().len() == 1
         && conclusions
             .answers()
             .iter()
             .any(|answer| answer.outcome.passed().is_some());
-    if has_answer
-        && conclusions.runs().changed_files.is_empty()
-        && spec.is_some_and(can_confirm_under_maelstrom)
+    if !has_pass
+        || !runs.changed_files.is_empty()
+        || !can_confirm_under_maelstrom(runs.spec.as_ref()?)
     {
-        let limits: String = Limits::flags(conclusions.limits())
-            .iter()
-            .map(|(name, value)| format!(" --{name} {value}"))
-            .collect();
-        let command = format!(
-            "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
-            shell::quote(&folder)
-        );
-        outln!(
-            "to confirm the answer under Maelstrom: {}",
-            invocation::as_typed(&command, start.as_deref())
-        );
+        return None;
     }
-    if extent == Extent::Brief {
-        answer::print(
-            &bench_report::sentences::answer::all(conclusions),
-            conclusions,
-            directory,
-        );
-        if let Some(command) = next_steps::most_useful(conclusions, described) {
-            outln!("next: {}", invocation::as_typed(&command, start.as_deref()));
-        }
-        return why_no_verdict
-            .iter()
-            .for_each(|why| out!("{}", wrap::wrapped(why, width())));
-    }
-    for answer in findings::all(conclusions, described) {
-        outln!("\n{}", format_advice(answer, start.as_deref()));
-    }
-    why_no_verdict.iter().for_each(|why| outln!("\n{why}"));
-    outln!();
+
+    let flags = Limits::flags(conclusions.limits());
+    let limits: String = flags
+        .iter()
+        .map(|(name, value)| format!(" --{name} {value}"))
+        .collect();
+    Some(format!(
+        "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
+        shell::path(Path::new(folder))
+    ))
 }
 
 /// Returns `folder` as a suggested command names it, and the directory in which to run that, unless it is this one.
@@ -255,7 +289,7 @@ fn as_argument(folder: &Path, spec: Option<&SweepSpec>) -> (String, Option<PathB
     let folder = if start.is_some() || !is_named {
         absolute(folder)
     } else {
-        folder.display().to_string()
+        shell::path_argument(folder)
     };
     (folder, start)
 }

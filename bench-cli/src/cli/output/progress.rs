@@ -214,21 +214,21 @@ impl Screen {
                 format!("all {done} runs are")
             };
             self.note(&format!(
-                "nothing has changed: {all} done already, in {directory}"
+                "nothing to measure: {all} done already, in {directory}"
             ));
             return;
         }
         let after = self.runs_after();
         if after > 0 && self.whole.as_ref().is_some_and(Estimate::wave_has_cuts) {
             return self.note(&format!(
-                "first {} with partitions; into {directory}",
+                "starting with {} under network partitions; saving to {directory}",
                 count(runs, "run")
             ));
         }
         if after > 0 {
             let jobs = describe_parallelism(jobs, runs + after);
             return self.note(&format!(
-                "about {}, {jobs}; into {directory}",
+                "about {}, {jobs}; saving to {directory}",
                 count(runs + after, "run")
             ));
         }
@@ -244,7 +244,7 @@ impl Screen {
         let all = self.estimate(plan).filter(|_| is_worth_saying);
         let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
         self.note(&format!(
-            "{}, {}{about}; into {directory}",
+            "{}, {}{about}; saving to {directory}",
             count(runs, "run"),
             describe_parallelism(jobs, runs)
         ));
@@ -320,6 +320,13 @@ impl Screen {
         );
         let line = match record.storm() {
             Some(tally) => format!("{start}: stopped after {} messages", tally.messages),
+            None if !record.is_ok() && self.detail != Detail::Phases => {
+                format!("{start}: {}", brief_failure(record))
+            }
+            // The figures of a short run are far from those of a full one.
+            None if record.is_ok() && name.contains(Wave::SHORT_RUN_REMARK) => {
+                format!("{start}: done{timing}")
+            }
             None => result_line(
                 &start,
                 record,
@@ -426,6 +433,24 @@ fn result_line(start: &str, record: &RunRecord, timing: &str, width: usize) -> S
         .unwrap_or(shortest)
 }
 
+/// Says why a run did not pass, without the details that follow the first clause of its reason.
+fn brief_failure(record: &RunRecord) -> String {
+    let status = &record.measured.status;
+    match first_clause(&record.measured.reason) {
+        "" => status.to_string(),
+        clause if record.has_lost_values() => clause.to_owned(),
+        clause => format!("{status}: {clause}"),
+    }
+}
+
+fn first_clause(text: &str) -> &str {
+    let end = ["; ", ". ", "\n"]
+        .into_iter()
+        .filter_map(|separator| text.find(separator))
+        .min();
+    &text[..end.unwrap_or(text.len())]
+}
+
 /// Summarizes a run's result in one line.
 fn describe(record: &RunRecord, metrics: &[Metric]) -> String {
     if !record.is_ok() {
@@ -478,6 +503,18 @@ mod tests {
             line(80)
         );
         assert!(line(usize::MAX).contains("p95"));
+    }
+
+    #[test]
+    fn a_brief_failure_leaves_out_the_details() {
+        assert_eq!(
+            first_clause("318 of 984 values lost; n4 lacks 20. See its log"),
+            "318 of 984 values lost"
+        );
+        assert_eq!(
+            first_clause("n1 crashed at 0.4 s. It said: a; b"),
+            "n1 crashed at 0.4 s"
+        );
     }
 
     #[test]

@@ -44,12 +44,6 @@ impl Results {
         Results { groups }
     }
 
-    /// Leaves out the short run of the source as it is written.
-    pub fn skip_first_look(&mut self) {
-        self.groups
-            .retain(|group| !(group.is_as_written && group.purpose == Purpose::Probe));
-    }
-
     /// Counts a run. Returns the line of its configuration if that was its last.
     pub fn add(&mut self, record: &RunRecord, goals: &[Goal]) -> Option<String> {
         let index = self
@@ -86,16 +80,9 @@ impl Group {
         let name = self.name(&first.run);
         match self.purpose {
             _ if correct.is_empty() => None,
-            Purpose::Partitions => Some(format!(
-                "{name}, with {}: correct",
-                Cuts::describe(&first.run)
-            )),
-            Purpose::Probe => Some(format!("{name}, a short run: {}", figures(&correct, goals))),
-            Purpose::Check => Some(format!(
-                "{name}, {}: {}",
-                count(correct.len(), "fresh run"),
-                figures(&correct, goals)
-            )),
+            Purpose::Partitions => Some(format!("{name}, with {}: ok", Cuts::describe(&first.run))),
+            // The figures of a short run are far from those of a full one.
+            Purpose::Probe => Some(format!("Tried {name} in a short run")),
             _ => Some(format!(
                 "{name}, {}: {}",
                 count(correct.len(), "run"),
@@ -107,29 +94,39 @@ impl Group {
     fn name(&self, run: &RunSpec) -> String {
         let timeout = run.batch_timeout_ms().map(|ms| format!("{ms} ms"));
         match timeout {
-            Some(timeout) if self.is_as_written => format!("as written ({timeout})"),
+            Some(timeout) if self.is_as_written => format!("your code ({timeout})"),
             Some(timeout) => format!("{timeout}{}", self.design.suffix()),
-            None => format!("as written{}", self.design.suffix()),
+            None => format!("your code{}", self.design.suffix()),
         }
     }
 }
 
-/// Formats the medians, each with the highest limit that it misses.
+const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
+
+/// Returns the limit of `goal` on `metric`, if the median of `runs` misses it.
+fn missed_limit(runs: &[&RunRecord], goal: &Goal, metric: &'static MetricDef) -> Option<f64> {
+    let median = metric.spread(runs.iter().copied())?.median;
+    goal.bound(metric).filter(|limit| median >= *limit)
+}
+
+/// Formats the medians with the limits that they miss. All of these limits belong to one goal, the last that is missed.
 fn figures(runs: &[&RunRecord], goals: &[Goal]) -> String {
+    let missed_goal = goals.iter().rfind(|goal| {
+        METRICS
+            .into_iter()
+            .any(|metric| missed_limit(runs, goal, metric).is_some())
+    });
+
     let mut figures = Vec::new();
-    for metric in [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX] {
+    for metric in METRICS {
         let Some(spread) = metric.spread(runs.iter().copied()) else {
             continue;
         };
-        let limits = goals
-            .iter()
-            .filter_map(|goal| Some((goal.challenge, goal.bound(metric)?)));
-        let missed = limits
-            .filter(|(_, limit)| spread.median >= *limit)
-            .max_by(|a, b| a.1.total_cmp(&b.1));
+        let missed =
+            missed_goal.and_then(|goal| Some((goal.challenge, missed_limit(runs, goal, metric)?)));
         let limit = match missed {
             Some((Some(challenge), limit)) if goals.len() > 1 => {
-                format!(" (limit {limit} of {challenge})")
+                format!(" ({challenge} limit {limit})")
             }
             Some((_, limit)) => format!(" (limit {limit})"),
             None => String::new(),
@@ -151,6 +148,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_line_has_the_limits_of_only_one_challenge() {
+        let goals = Limits::CHALLENGES.map(|limits| limits.goal());
+        let run = with_max(350, 1, 700).with(|run| run.metrics_mut().msgs_per_op = Some(25.0));
+
+        let line = figures(&[&run], &goals);
+        assert!(
+            line.contains("(3e limit 20)") && !line.contains("3d"),
+            "{line}"
+        );
+    }
+
+    #[test]
     fn a_figure_names_the_challenge_whose_limit_it_misses() {
         let goals = Limits::CHALLENGES.map(|limits| limits.goal());
         let max = |ms, goals: &[Goal]| {
@@ -161,8 +170,8 @@ mod tests {
                 .to_owned()
         };
         assert_eq!(max(500, &goals), "500 ms");
-        assert_eq!(max(700, &goals), "700 ms (limit 600 of 3d)");
-        assert_eq!(max(2500, &goals), "2500 ms (limit 2000 of 3e)");
+        assert_eq!(max(700, &goals), "700 ms (3d limit 600)");
+        assert_eq!(max(2500, &goals), "2500 ms (3e limit 2000)");
         assert_eq!(max(2500, &goals[1..]), "2500 ms (limit 2000)");
     }
 }

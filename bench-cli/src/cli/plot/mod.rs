@@ -40,7 +40,7 @@ use super::{compare, latest, output};
 #[command(after_help = "Examples:
   bench-cli plot results/hub
   bench-cli plot results/hub -o hub.png
-  bench-cli plot results/mine --versions --format markdown -o designs.png
+  bench-cli plot results/mine --versions --format markdown -o versions.png
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
@@ -48,7 +48,7 @@ use super::{compare, latest, output};
   bench-cli plot results/hub --fail-if 'msgs_per_op>2'
   bench-cli plot results/gossip --x period
   bench-cli plot results/before results/after results/best
-  bench-cli plot results/gossip results/tree --plot frontier -o designs.pdf
+  bench-cli plot results/gossip results/tree --plot frontier -o nodes.pdf
   bench-cli plot results/hub --fit-range 300..800
   bench-cli plot results/hub --format markdown
   bench-cli plot results/hub --format json
@@ -61,7 +61,7 @@ pub struct PlotArgs {
     /// [default: the latest in results or this folder]
     #[arg(value_name = "SWEEP")]
     csvs: Vec<PathBuf>,
-    /// Show what each edit gave: all versions of the sweep, each at its answer
+    /// Compare all versions of your node, each at its best timeout
     #[arg(long)]
     versions: bool,
     /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
@@ -285,7 +285,7 @@ fn redraw(
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
-    if args.output.is_none() && !args.paper.given() {
+    if args.output.is_none() && !args.paper.given() && !records.is_empty() {
         output::answer_files::update(&conclusions, &outputs)?;
     }
     if runs.patch_base.is_none()
@@ -299,16 +299,33 @@ fn redraw(
     if is_table {
         out!("{}", markdown::summary::medians(&conclusions));
     } else {
-        output::print(&conclusions, spec.as_ref(), &outputs.folder, extent);
+        output::print_tables(&conclusions, &outputs.folder, extent);
     }
+
+    let has_figures = records
+        .iter()
+        .chain(conclusions.with_lines().records())
+        .any(RunRecord::is_ok);
+    let mut written = Ok(None);
+    if has_figures && args.output.is_none() && !args.paper.given() {
+        written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn).map(Some);
+    }
+    // The table is all that is printed, so that it can be redirected into a file.
+    if !is_table {
+        output::print_result(
+            &conclusions,
+            &outputs.folder,
+            extent,
+            written.as_ref().ok().and_then(Option::as_ref),
+        );
+    }
+    written?;
     ensure!(
-        records
-            .iter()
-            .chain(conclusions.with_lines().records())
-            .any(RunRecord::is_ok),
+        has_figures,
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );
+
     match &args.output {
         Some(_) if output_file == OutputFile::HasVersions => {}
         Some(file) => {
@@ -321,13 +338,7 @@ fn redraw(
             }
         }
         None if args.paper.given() => draw_figures(&figures, &outputs)?,
-        None => {
-            let written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn)?;
-            // The table is all that is printed, so that it can be redirected into a file.
-            if !is_table {
-                written.print(extent);
-            }
-        }
+        None => {}
     }
     Ok(())
 }

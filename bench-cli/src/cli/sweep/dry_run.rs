@@ -38,7 +38,7 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
     let plan = plan(&question, &answer::attempts_so_far(options))?;
     if Simulation::before(&question, options)?.is_some() && probe::can_simulate().is_ok() {
         errln!(
-            "the answer comes first in simulated time, if the node can run in it; that saves the short runs"
+            "if the node can run in simulated time, the search happens there first, and Maelstrom skips the short runs"
         );
     }
     let skips_listed = plan.abridged.is_some() || args.answer_only && question.may_skip_runs();
@@ -125,7 +125,7 @@ fn print_plan(
     );
     if all > listed {
         errln!(
-            "{} of them find and check the answer; their values depend on the results",
+            "{} of them find and confirm the best timeout; their values depend on the results",
             all - listed
         );
     }

@@ -48,7 +48,7 @@ use super::output::progress::Screen;
 use super::output::{Reports, artifacts, invocation};
 use super::signals::INTERRUPTED;
 
-/// Run a node with many parameter values, and compare the results
+/// Find a node's best batch timeout, or vary other parameters
 #[derive(Clone, Debug, Args)]
 #[command(
     mut_args(settings_args::with_lists),
@@ -73,23 +73,25 @@ use super::signals::INTERRUPTED;
   bench-cli sweep --strategy tree,hub --name mine --shard 3/16
   bench-cli sweep --name mine --on slurm --shards 16 --sbatch '--time=2:00:00'
 
-With --source, the sweep varies a constant in your code. It first finds the best value and writes a patch, and then measures the listed ones. \
-Any other node finds its batch timeout in the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names \
-a directory for the node's log. If all configurations fail alike, or runs show that the node ignores a parameter, the sweep stops and \
-recommends nothing; --skip-preflight measures anyway.
+With --source, the sweep varies a constant in your code. It first finds the best batch timeout and writes a patch, and \
+then measures the values of --batch-timeout for the plots. Without --source, the node receives its batch timeout in \
+the environment variable BATCH_TIMEOUT_MS. With --nemesis kill, DATA_DIR names a directory for the node's log. If all \
+configurations fail in the same way, or runs show that the node ignores a parameter, the sweep stops and recommends \
+nothing; --skip-preflight measures anyway.
 
-The output folder has the description of the sweep, sweep.toml, which repeats its runs. summary.md and -v list the \
-Pareto front: the configurations that no other beats in messages and latency beyond noise. If two parameters vary, \
-effects.png shows the effect of each one, and a table says how much of the variance it explains.
+The output folder contains sweep.toml, which describes the sweep. Pass it to --spec to repeat the runs. summary.md and \
+-v list the Pareto front: the configurations that no other beats in messages and latency beyond noise. If two \
+parameters vary, effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
-A run that fails is recorded with its reason, and the sweep continues. The same command resumes a stopped sweep. More \
-runs or other values extend it. If the node or the engine has changed, the earlier sweep moves to NAME.v1, NAME.v2 and so on, \
-and the new one says what has changed. Code that was swept before gets its sweep back. With --bin, changes to files that \
-the program starts go unnoticed.
+A run that fails is recorded with its reason, and the sweep continues. To resume a stopped sweep, repeat the command. \
+To extend a sweep, repeat the command with more runs or other values. If the node or the engine has changed, the \
+earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
+was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
 
-Exit status: 0 if every run in sweep.csv passed; 1 if such a run or the source as written failed, or nothing could be \
-measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is undecided, a failed run \
-passed when tried alone, or a run was stopped before it could be checked; 130 if it was interrupted."
+Exit status: 0 if every run in sweep.csv passed; 1 if such a run or a run of your unmodified code failed, or nothing \
+could be measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is \
+undecided, a failed run passed when tried alone, or a run was stopped before it could be checked; 130 if it was \
+interrupted."
 )]
 pub struct SweepArgs {
     #[command(flatten)]
@@ -108,21 +110,22 @@ pub struct SweepArgs {
     shard: Option<ShardChoice>,
     /// Replace an earlier sweep in the same folder
     ///
-    /// Without it, the sweep is resumed.
+    /// Without this flag, the earlier sweep is resumed.
     #[arg(long, hide_short_help = true)]
     force: bool,
     /// Repeat the failed runs of an earlier sweep in the same folder
     #[arg(long, conflicts_with = "force", hide_short_help = true)]
     retry_failed: bool,
-    /// End with the answer, and skip the other runs
+    /// Find the best timeout, and skip the runs for plots
     ///
-    /// It needs --source or --batcher, and the default timeouts. The same command without it adds those runs.
+    /// This flag needs --source or --batcher, and the default timeouts. To add the runs for the plots later, repeat
+    /// the command without it.
     #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing
     ///
-    /// It prints the commands of the listed runs that are not done yet, counts those of a search, and says how long all
-    /// would take if that is known.
+    /// A dry run prints the command of each remaining run whose values are known in advance. It also estimates how
+    /// many runs the search needs and, if possible, how long the sweep would take.
     #[arg(long)]
     pub(super) dry_run: bool,
     #[command(flatten)]
@@ -167,12 +170,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| {
         sweep.execute(args, screen)
     })?;
+
+    if plan.abridged == Some(Abridged::Fails) {
+        screen.note("The sweep has stopped, because your unmodified node fails. To make all runs anyway, add --skip-preflight.");
+    }
     sweep.report(args, &ended, &screen)?;
 
-    let anyway = invocation::resume_with("--skip-preflight", directory);
-    if plan.abridged == Some(Abridged::Fails) {
-        screen.note(&format!("stopped, since the node fails as it is written; to measure all runs anyway:\n  {anyway}"));
-    }
     match ended.end {
         End::Finished => finish(args, ended.sweep, directory, None),
         End::Interrupted => {
@@ -185,6 +188,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
         // Stopping early is not a failure, but it leaves a gate undecided.
         End::Futile(why) => {
+            let anyway = invocation::resume_with("--skip-preflight", directory);
             let runs = count(ended.sweep.records.len(), "run");
             errln!("warning: {why}");
             errln!(
@@ -256,7 +260,7 @@ fn finish(
         && let Some(condition) = unmet(&conclusions)
     {
         Screen::new(args.runs.detail()).note(&format!(
-            "to exit with status 3 if the limits are not met, add --fail-if {condition}"
+            "\nIn a script, add --fail-if {condition} to get exit status 3 for a missed limit."
         ));
     }
     Ok(status)

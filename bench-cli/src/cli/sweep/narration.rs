@@ -1,8 +1,8 @@
 //! What a sweep says while it runs: its progress, each answer as soon as it is known, and any change of an answer.
 
 use bench_harness::plural::count;
+use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
-use bench_source::Source;
 use bench_sweep::analysis::conclusions::{Answer, Basis, Outcome};
 use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::analysis::runs::Length;
@@ -110,10 +110,14 @@ impl<'a> Narration<'a> {
         )
     }
 
-    fn show(&self, answer: &Answer<'_, '_>, conclusions: &Conclusions<'_>) {
-        let lines = sentences::answer::lines(answer);
-        self.screen
-            .note(answer::text(&lines, conclusions, &self.sweep.options.directory).trim_end());
+    fn show(&self, answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) {
+        if !self.args.runs.verbosity.quiet {
+            answer::announce(
+                Ending::from_answers(answers),
+                conclusions,
+                &self.sweep.options.directory,
+            );
+        }
     }
 
     /// Says at once that the unmodified node fails with partitions. The rest of the sweep cannot change that.
@@ -127,7 +131,10 @@ impl<'a> Narration<'a> {
                 && self.question.is_as_written(&failure.run)
                 && !std::mem::replace(&mut self.has_told_failure, true)
             {
-                self.show(&answer, conclusions);
+                self.screen.note(&format!(
+                    "{}. The sweep goes on to measure its messages and latency.",
+                    Block::new(&answer).headline()
+                ));
             }
         }
     }
@@ -168,7 +175,7 @@ impl<'a> Narration<'a> {
                     };
                     self.screen.note(&format!(
                         "{title}: {by}{}",
-                        sentences::rejections::withdrawal(&before.run, &answer)
+                        block::withdrawal(&before.run, &answer)
                     ));
                     now.is_some()
                 }
@@ -176,10 +183,10 @@ impl<'a> Narration<'a> {
             };
 
             if is_news && plan.wave.is_some() {
-                self.show(&answer, conclusions);
+                self.show(&[answer], conclusions);
                 if !plan.is_answered {
                     self.screen
-                        .note("The search goes on. Ctrl-C keeps this answer.");
+                        .note("The search goes on. Ctrl-C keeps this result.");
                 }
             }
             self.announced.extend(now);
@@ -192,7 +199,7 @@ impl<'a> Narration<'a> {
             && !self.question.freedom.skips_rest
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
         {
-            self.screen.note("The other runs are for the plots. Ctrl-C keeps this answer, and --answer-only skips them.");
+            self.screen.note("The other runs are for the plots. Ctrl-C keeps this result, and --answer-only skips them.");
         }
     }
 
@@ -205,8 +212,9 @@ impl<'a> Narration<'a> {
         {
             self.screen.note(change.trim_end());
         }
-        for answer in conclusions.answers() {
-            self.show(&answer, &conclusions);
+        let answers = conclusions.answers();
+        self.show(&answers, &conclusions);
+        for answer in answers {
             self.has_told_failure |= matches!(answer.outcome, Outcome::Incorrect { .. });
             self.announced.extend(Announced::new(&answer));
         }
@@ -275,7 +283,7 @@ impl Narrator for Narration<'_> {
                 self.note_beginning()?;
                 self.screen.await_measurement();
                 self.screen
-                    .note("first in simulated time, which takes seconds");
+                    .note("Searching in simulated time first, which takes seconds");
             }
             Stage::Check {
                 attempts,
@@ -284,7 +292,7 @@ impl Narrator for Narration<'_> {
             } => {
                 self.screen.restart();
                 self.tell_simulated_answer(attempts)?;
-                self.screen.note(&format!("Maelstrom now checks this, in about {} and {}. Ctrl-C keeps the simulated answer.", count(runs, "run"), rounded(duration)));
+                self.screen.note(&format!("Maelstrom now checks this in about {}, which take {}. Ctrl-C keeps the simulated result.", count(runs, "run"), rounded(duration)));
             }
             Stage::OnlyMaelstrom { obstacle } => {
                 if let Some(reason) = obstacle {
@@ -327,15 +335,6 @@ impl Narrator for Narration<'_> {
             && self.question.is_one_line()
         {
             self.results = Results::new(wave, |run| self.question.is_as_written(run));
-            if self
-                .sweep
-                .options
-                .kept_node
-                .source()
-                .is_some_and(Source::has_shown_figures)
-            {
-                self.results.skip_first_look();
-            }
         }
         Ok(())
     }

@@ -71,7 +71,7 @@ pub(super) fn make_way(
     }
     if let Some(member) = succession.back {
         errln!(
-            "the node is again that of {}, whose runs are back in {}",
+            "This code was measured before; reusing its results ({} is now {}).",
             member.folder.display(),
             options.directory.display()
         );
@@ -109,7 +109,7 @@ fn describe(reason: &Reason) -> String {
     match reason {
         Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
         Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
-        Reason::Engine => "the node gets another engine".to_owned(),
-        Reason::Challenge => "the node gets another challenge".to_owned(),
+        Reason::Engine => "the node now runs on another engine".to_owned(),
+        Reason::Challenge => "the node is now measured for another challenge".to_owned(),
     }
 }

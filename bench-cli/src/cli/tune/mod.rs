@@ -60,20 +60,20 @@ use super::usage::one_of;
   bench-cli tune --for 10m --bin ./gossip --param k=1..=5 \\
       --param period=50ms,500ms --node-args '{k} {period_ms}'
 
-A configuration has one value for each parameter. tune chooses among the listed values. Of numbers and durations, it \
-also tries values between them. Settings other than the topology are not chosen: each combination of them gets its own \
-search and answer.
+A configuration has one value for each parameter. tune chooses among the values that you give. For numbers and \
+durations, it also tries values in between. Settings other than the topology are not chosen: each combination of them \
+gets its own search and result.
 
 First, it runs a few values once. It drops configurations that miss a limit or are significantly worse than the best, \
-repeats the others, and tries values around the best. The search ends with one configuration that meets the limits with \
-room to spare. Then fresh runs on the engine of --engine check it. Their folders are check-1, check-2 \
-and so on.
+repeats the others, and tries values around the best. The search ends with one configuration that meets the limits \
+with room to spare. Additional runs on the engine of --engine then confirm that configuration. Their folders are \
+check-1, check-2 and so on.
 
 The search itself runs the bundled node in simulated time, unless it has --node-args or --node-env. It runs your own \
 node on the engine of --engine, too. Such runs are slow, so it then repeats only the best configuration, and needs about \
 15 runs for one parameter. With --source, the values in your code are measured too, and stay unless others are better.
 
-Exit status: 0 if fresh runs confirm a configuration for all settings; 1 if not, or if a run cannot be executed; 2 if the flags \
+Exit status: 0 if a configuration is confirmed for all settings; 1 if not, or if a run cannot be executed; 2 if the flags \
 are wrong; 4 if none is confirmed and a run was killed undecided; 130 if it was interrupted.")]
 pub struct TuneArgs {
     /// Minimize msgs, median or max
@@ -84,11 +84,11 @@ pub struct TuneArgs {
     minimize: Metric,
     /// How long to search, such as 30m
     ///
-    /// It includes the runs that check the answer. [default: no limit]
+    /// This time includes the runs that confirm the result. [default: no limit]
     #[arg(long = "for", value_name = "TIME", conflicts_with = "budget")]
     #[arg(value_parser = |text: &str| settings_args::positive(text, DefaultUnit::Seconds))]
     time: Option<Duration>,
-    /// Most runs of the search and its checks together [default: no limit]
+    /// Maximum number of runs, including those that confirm the result [default: no limit]
     // This also takes a time, as it did before there was `--for`.
     #[arg(long, value_name = "N", hide_short_help = true)]
     budget: Option<Budget>,
@@ -138,7 +138,7 @@ const STRATEGIES: &str = "hub,direct";
 fn repetitions_help() -> String {
     let [simulated, real] = [EngineKind::Simulated, EngineKind::Embedded].map(tune::check_runs);
     format!(
-        "Least number of fresh runs that check the answer [default: that of --spec, else {simulated} of the bundled node in \
+        "Minimum number of runs that confirm the result [default: that of --spec, else {simulated} of the bundled node in \
          simulated time, else {real}]"
     )
 }
@@ -236,7 +236,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         plots: args.plots.plots(),
     };
     reports.conclude(searched, |conclusions, write| {
-        write()?.print(Extent::Files);
+        write()?.print_all();
         output::print_size(&searched.records, &options);
         output::print_failures(conclusions, &directory, args.runs.extent());
         for (scenario, found) in found {

@@ -4,6 +4,7 @@ use std::io::IsTerminal as _;
 use std::path::Path;
 
 use bench_harness::plural::count;
+use bench_report::block;
 use bench_report::sentences::next_steps::Described;
 use bench_report::sentences::{answer, findings};
 use bench_runner::options::engine::EngineKind;
@@ -52,7 +53,7 @@ pub(super) fn print_outlook(spec: &TuneSpec, options: &Options) -> anyhow::Resul
         None => "until further runs are unlikely to confirm a better one".to_owned(),
     };
     outln!("search: repeat those that may be best, {end}");
-    let fresh = count(spec.sweep.grid.repetitions as usize, "fresh run");
+    let fresh = count(spec.sweep.grid.repetitions as usize, "further run");
     outln!(
         "check: {fresh} of the best one {}",
         with_engine(spec.sweep.engine)
@@ -166,7 +167,11 @@ pub(super) fn print_answer(
         let id = run.as_ref().map(RunSpec::configuration);
         for result in conclusions.answers() {
             if result.value().map(|(_, best)| best.run().configuration()) == id {
-                output::answer::print(&answer::lines(&result), conclusions, directory);
+                output::answer::print(
+                    block::Ending::from_answers(&[result]),
+                    conclusions,
+                    directory,
+                );
             }
         }
         let disclaimer = spec.limits.disclaimer(run.iter().map(|run| &run.settings));
@@ -197,7 +202,11 @@ pub(super) fn print_answer(
             })
         });
         for result in rejected {
-            output::answer::print(&answer::lines(&result), conclusions, directory);
+            output::answer::print(
+                block::Ending::from_answers(&[result]),
+                conclusions,
+                directory,
+            );
         }
         return;
     }
@@ -229,6 +238,20 @@ pub(super) fn print_answer(
         &(sentences(&Warning::lateness(&series)) + &answers),
         MAX_ADVICE_ROWS,
         extent,
+    );
+
+    let mut results = conclusions.answers();
+    results.retain(|result| {
+        found
+            .searched
+            .records
+            .first()
+            .is_some_and(|record| *record.settings() == result.scenario.settings)
+    });
+    output::answer::print(
+        block::Ending::from_answers(&results),
+        conclusions,
+        directory,
     );
 }
 

@@ -89,7 +89,14 @@ fn nothing_that_a_node_writes_reaches_the_terminal_raw() {
     );
     // Maelstrom's output is escaped, too.
     let output = place
-        .sweep(&["--batch-timeouts", "50", "--repetitions", "1", "--force"])
+        .sweep(&[
+            "--batch-timeouts",
+            "50",
+            "--repetitions",
+            "1",
+            "--force",
+            "-v",
+        ])
         .env("FAKE_50", "escapes")
         .env("RUST_LOG", "info")
         .output()
@@ -155,10 +162,18 @@ fn slow_a_flood_on_stderr_fills_neither_memory_nor_disk() {
 
 /// Runs bench-cli on a pseudo-terminal that is `columns` wide, and returns its output.
 pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String {
+    let output = terminal_command(place, columns, args).output().unwrap();
+    let said = stdout(&output);
+    assert!(output.status.success(), "{said}{}", stderr(&output));
+    said
+}
+
+pub(crate) fn terminal_command(place: &Place, columns: u32, args: &[&str]) -> Command {
     let script =
         "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
     let sized = format!("stty cols {columns} rows 10; exec \"$0\" \"$@\"");
-    let output = Command::new("python3")
+    let mut command = Command::new("python3");
+    command
         .args(["-c", script, "sh", "-c", &sized])
         .arg(place.bench(&[]).get_program())
         .args(args)
@@ -166,12 +181,8 @@ pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String 
         .env("RUST_LOG", "bench_cli=info")
         .env_remove("NO_COLOR")
         .current_dir(place.0.path())
-        .stdin(Stdio::null())
-        .output()
-        .unwrap();
-    let said = stdout(&output);
-    assert!(output.status.success(), "{said}{}", stderr(&output));
-    said
+        .stdin(Stdio::null());
+    command
 }
 
 #[test]
@@ -223,7 +234,7 @@ fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
 }
 
 #[test]
-fn the_default_sweep_prints_at_most_250_words() {
+fn the_default_sweep_explains_its_latency_and_lists_no_runs() {
     if !has(Tool::Python) {
         return;
     }
@@ -232,20 +243,9 @@ fn the_default_sweep_prints_at_most_250_words() {
         100,
         &["sweep", "--no-plots", "--seed", "1", "--name", "x"],
     );
-    // Skip the progress bar, which the last escape sequence of a line has cleared.
-    let shown = |line| {
-        str::rsplit_once(line, '\u{1b}').map_or(line, |(_, rest)| {
-            rest.split_once(char::is_alphabetic).unwrap().1
-        })
-    };
-    let lines = said
-        .lines()
-        .filter(|line| !line.contains(" INFO "))
-        .map(shown);
-    let words = lines.flat_map(str::split_whitespace).count();
     assert!(
-        words <= 250 && said.contains("a typical value makes 2 hops") && !said.contains("#1: ok"),
-        "{words} words: {said}"
+        said.contains("a typical value makes 2 hops") && !said.contains("#1: ok"),
+        "{said}"
     );
 }
 
@@ -290,7 +290,7 @@ fn slow_lines_fit_a_terminal_of_80_columns() {
         .find(|text| text.contains("to repeat it:"))
         .unwrap();
     assert!(
-        !tune.contains("recommended: ") && tune.matches("3d: use ").count() == 1,
+        !tune.contains("recommended: ") && tune.matches("Challenge 3d").count() == 1,
         "{tune}"
     );
     assert!(

@@ -18,7 +18,7 @@ pub struct Advice {
 impl Screen {
     pub fn advice(&self) -> Vec<Advice> {
         let mut advice = Vec::new();
-        let mut before = "";
+
         for line in self.text.lines() {
             let start = line
                 .find(&format!("{} ", called()))
@@ -27,10 +27,9 @@ impl Screen {
                 let start = line[..start].rfind(": ").map_or(0, |colon| colon + 2);
                 advice.push(Advice {
                     command: line[start..].trim().to_owned(),
-                    shows_failure: before.ends_with("it:") && line.contains(" test "),
+                    shows_failure: line.trim_start().starts_with("Replay:"),
                 });
             }
-            before = line;
         }
         advice
     }

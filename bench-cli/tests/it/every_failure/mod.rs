@@ -195,8 +195,14 @@ impl Case {
             situation,
             &format!("{reader} passes what failed"),
         );
+        // A last screen leaves the path of the log to `-v`.
+        let has_logs = ["-v", "summary.md", "report.html"].contains(reader);
         self.expect(
-            names_failure(text),
+            if has_logs {
+                names_failure(text)
+            } else {
+                text.contains(LOSS)
+            },
             situation,
             &format!("{reader} lacks the failure or its log"),
         );

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_report::formats::terminal::block;
 use bench_report::formats::terminal::{comparison, full, short};
 use bench_report::formats::{html, markdown};
 use bench_report::sentences::{failures, findings, unfinished};
@@ -85,6 +86,7 @@ impl Folder {
                 .iter()
                 .map(ToString::to_string),
         );
+        verbose += &block::for_report(&conclusions, WIDTH);
         let StoredSweep { records, spec, .. } = &self.stored;
         let sweep = Sweep {
             records,
@@ -188,22 +190,14 @@ impl Reading {
     /// Lists the configurations that its sentences recommend.
     pub fn recommended(&self) -> BTreeSet<Configuration> {
         let mut recommended = BTreeSet::new();
-        for verb in [": use ", ": keep your "] {
+        for words in [" with a batch timeout of ", " with your batch timeout of "] {
             recommended.extend(
-                self.timeouts_after(verb)
+                self.timeouts_after(words)
                     .map(|(timeout_ms, _)| Configuration {
                         timeout_ms,
                         ..AS_IT_IS
                     }),
             );
-        }
-        for (timeout_ms, rest) in self.timeouts_after(" at ") {
-            if rest.starts_with(" ms passes with the fewest") {
-                recommended.insert(Configuration {
-                    timeout_ms,
-                    ..AS_IT_IS
-                });
-            }
         }
         for (timeout_ms, _) in self.timeouts_after("one message every ") {
             recommended.insert(Configuration {
@@ -212,15 +206,12 @@ impl Reading {
                 ..AS_IT_IS
             });
         }
-        let has_batcher = ["with a batcher", "if your node batched"]
+
+        let has_batcher = ["with a batcher", "if your node batched", "batched every"]
             .iter()
-            .any(|it| self.text.contains(it));
-        for (timeout_ms, rest) in self.timeouts_after("a tree, every ") {
-            if rest
-                .lines()
-                .next()
-                .is_some_and(|sentence| sentence.contains("within 3e"))
-            {
+            .any(|words| self.text.contains(words));
+        for (timeout_ms, rest) in self.timeouts_after("per node, batching every ") {
+            if rest.starts_with(" ms, the node would meet") {
                 recommended.insert(Configuration {
                     timeout_ms,
                     has_batcher,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use bench_report::formats::terminal::short;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::Basis;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
@@ -33,6 +34,14 @@ impl Found {
         let runs = SweepRuns::read_so_far(folder).unwrap();
         let conclusions = conclude(&runs, View::new(&LIMITS));
         let answer = conclusions.answers().remove(0);
+        if let Basis::Unchecked(_) = answer.basis {
+            assert!(
+                conclusions
+                    .decisions()
+                    .all(|(_, decision)| decision.rejections().is_empty())
+            );
+        }
+
         Found {
             result: answer.outcome.name(),
             timeout_ms: answer
@@ -162,5 +171,30 @@ fn runs_with_partitions_are_not_repeated() {
         let (_, mut runs) = sweep(&project, folder_in_memory().path(), mishap);
         runs.retain(|run| !run.settings.nemesis.faults.is_empty());
         assert_eq!(runs.len(), 2, "{mishap:?}");
+    }
+}
+
+#[test]
+fn the_last_screen_says_why_maelstrom_could_not_check_the_result() {
+    let project = Project::new(true).under_maelstrom();
+    let (_, runs) = sweep(&project, folder_in_memory().path(), Mishap::None);
+    let first = runs
+        .iter()
+        .position(|run| run.engine == EngineKind::Maelstrom)
+        .unwrap();
+
+    for (name, mishap) in [
+        ("late", Mishap::Late(first)),
+        ("no-java", Mishap::NoStart(first)),
+    ] {
+        let folder = folder_in_memory();
+        sweep(&project, folder.path(), mishap);
+
+        let mut runs = SweepRuns::read_so_far(folder.path()).unwrap();
+        runs.patch_base.as_mut().unwrap().sweep = "out".into();
+        insta::assert_snapshot!(
+            name,
+            short::render(&conclude(&runs, View::new(&LIMITS)), Path::new("out"), 80)
+        );
     }
 }

@@ -34,8 +34,7 @@ fn one_line_is_drawn_printed_and_exported() {
             .unwrap(),
     );
     assert!(
-        whole.matches("not linear between 10 ms and 500 ms").count() == 1
-            && !whole.contains("fitted on"),
+        whole.matches("a line fits poorly").count() == 1 && !whole.contains("fitted on"),
         "{whole}"
     );
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
@@ -43,10 +42,7 @@ fn one_line_is_drawn_printed_and_exported() {
         fs::read_to_string(place.path("whole.svg")).unwrap(),
         compared.split_whitespace().collect::<Vec<_>>().join(" "),
     ] {
-        assert!(
-            text.contains("not linear between 10 ms and 500 ms"),
-            "{text}"
-        );
+        assert!(text.contains("a line fits poorly"), "{text}");
     }
     let verbose = stdout(
         &place

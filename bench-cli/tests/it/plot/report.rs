@@ -103,6 +103,7 @@ fn a_plot_from_within_the_folder_writes_the_report_there() {
 const READER: &str = r##"<script>
 const seen = {};
 const over = (element) => element.dispatchEvent(new PointerEvent("pointerover", { bubbles: true }));
+for (const link of document.querySelectorAll("nav a")) link.click();
 const spot = document.querySelector("circle[data-run]");
 over(spot);
 seen.hover = hover.hidden ? "" : hover.textContent;
@@ -199,6 +200,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     let columns = r##"<script>
+        document.getElementById("figures").click();
         const table = document.querySelector("[aria-labelledby=figures] .wide");
         const isSeen = (cell) => cell.getBoundingClientRect().right <= table.getBoundingClientRect().right + 1;
         const seen = [...table.querySelectorAll("thead th")].filter(isSeen);
@@ -233,7 +235,7 @@ fn slow_a_report_suits_a_narrow_window_a_dark_screen_and_paper() {
     let pages = String::from_utf8_lossy(&paper)
         .matches("/Type /Page\n")
         .count();
-    assert_eq!(pages, 7);
+    assert_eq!(pages, 8, "folded sections are printed, too");
 }
 
 #[test]
@@ -245,6 +247,7 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
     let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
     // Chromium has no window as narrow as a phone.
     let columns = r##"<script>
+        document.getElementById("figures").click();
         document.body.style.cssText = "width: 390px; margin: 0";
         const cells = [...document.querySelector("[aria-labelledby=figures] thead").querySelectorAll("th")];
         cells[0].scrollIntoView();
@@ -266,4 +269,87 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
         seen.starts_with("series timeout") && seen.ends_with(" 3d 3e"),
         "{seen}"
     );
+}
+
+/// Returns the report of a stored sweep that has three versions.
+fn report_with_versions(folder: &Path) -> String {
+    let fixture = common::fixtures().join("sweeps/day-b1f6f35f");
+    common::copy_folder(&fixture, &folder.join("results"));
+
+    bench(&["plot", "results/mine"], folder);
+    fs::read_to_string(folder.join("results/mine/report.html")).unwrap()
+}
+
+/// Opens `page` at the fragment `hash`, and returns the JSON that its script stores in `data-seen`.
+fn observe(chromium: &Path, page: &str, hash: &str) -> serde_json::Value {
+    let place = tempfile::tempdir().unwrap();
+    let file = place.path().join("page.html");
+    fs::write(&file, page).unwrap();
+
+    let (document, console) = opened(chromium, &format!("file://{}{hash}", file.display()));
+    assert_eq!(console, Vec::<String>::new());
+    serde_json::from_str(&between(&document, "data-seen=\"", "\"").replace("&quot;", "\"")).unwrap()
+}
+
+#[test]
+fn slow_links_plotted_runs_and_printing_open_folded_sections() {
+    let Some(chromium) = chromium() else { return };
+    let place = tempfile::tempdir().unwrap();
+    sweep(place.path(), "hub");
+    let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    let script = r##"<script>
+        function openSections() {
+            return [...document.querySelectorAll("details[open] h2")].map((heading) => heading.id);
+        }
+        const seen = { loaded: openSections() };
+        document.querySelector("nav a[href='#figures']").click();
+        seen.linked = openSections();
+        document.querySelector("circle[data-run]").dispatchEvent(new MouseEvent("click", { bubbles: true }));
+        seen.clicked = openSections();
+        dispatchEvent(new Event("beforeprint"));
+        seen.foldedInPrint = document.querySelectorAll("details:not([open])").length;
+        dispatchEvent(new Event("afterprint"));
+        seen.printed = openSections();
+        document.body.dataset.seen = JSON.stringify(seen);
+        </script></body>"##;
+
+    let seen = observe(&chromium, &report.replace("</body>", script), "#run");
+    let expected = serde_json::json!({
+        "loaded": ["run"],
+        "linked": ["figures", "run"],
+        "clicked": ["figures", "runs", "run"],
+        "foldedInPrint": 0,
+        "printed": ["figures", "runs", "run"],
+    });
+    assert_eq!(seen, expected);
+}
+
+#[test]
+fn slow_the_figure_of_versions_is_legible_on_a_phone_and_a_laptop() {
+    let Some(chromium) = chromium() else { return };
+    let place = tempfile::tempdir().unwrap();
+    let script = r##"<script>
+        const layouts = [...document.querySelectorAll(".wide-layout, .narrow-layout")];
+        const shown = layouts.filter((svg) => svg.checkVisibility());
+        parent.document.body.dataset.seen = JSON.stringify({
+            layouts: shown.map((svg) => svg.getAttribute("class")),
+            scale: shown[0].getScreenCTM().a,
+            scrollsSideways: document.documentElement.scrollWidth > innerWidth,
+        });
+        </script></body>"##;
+    let report = report_with_versions(place.path()).replace("</body>", script);
+    let escaped = report.replace('&', "&amp;").replace('"', "&quot;");
+
+    for (width, layout) in [(390, "narrow-layout"), (1280, "wide-layout")] {
+        // Chromium has no window as narrow as a phone, but media queries also apply to a frame.
+        let page = format!(
+            "<meta charset=utf-8><iframe width={width} height=9000 srcdoc=\"{escaped}\"></iframe>"
+        );
+        let seen = observe(&chromium, &page, "");
+
+        assert_eq!(seen["layouts"], serde_json::json!([layout]));
+        assert_eq!(seen["scrollsSideways"], false);
+        // The smallest text in a row is drawn at 16 pixels.
+        assert!(16.0 * seen["scale"].as_f64().unwrap() >= 13.0, "{seen}");
+    }
 }

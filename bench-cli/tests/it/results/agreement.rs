@@ -102,6 +102,15 @@ fn check(kind: &Kind, engine: &str) {
         ["new/summary.md", "new/report.html"].map(|name| fs::read_to_string(place.path(name)));
     assert!(kind.node == "storm" || reports.iter().all(Result::is_ok));
     for text in reports.into_iter().flatten().chain([screen]) {
+        let verdicts = [
+            format!("op/s: {}", kind.result),
+            format!("ms: {}", kind.result),
+            format!("verdict {}", kind.result),
+        ];
+        assert!(
+            verdicts.iter().any(|verdict| text.contains(verdict)),
+            "{text}"
+        );
         assert_eq!(text.contains("git apply"), has_passed, "{text}");
         assert!(has_passed || !text.contains('★'), "{text}");
         if let Some(messages) = answer["msgs_per_op"].as_f64() {

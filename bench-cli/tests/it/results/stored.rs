@@ -1,9 +1,11 @@
-//! Snapshots of what `plot` makes of the sweeps of earlier releases: its screen, exit status, summary and patch.
+//! Snapshots of what `plot` makes of the sweeps of earlier releases: its screen at 80 columns, exit status, summary and patch.
 
 use std::fs;
 
 use super::unpack;
-use crate::common::{Place, called, copy_folder, fixtures, stderr, stdout};
+use crate::cli::terminal::terminal_command;
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, called, copy_folder, fixtures, stdout};
 
 const KINDS: [&str; 7] = [
     "passes",
@@ -32,8 +34,13 @@ const FORMATS: [&str; 13] = [
 ];
 
 fn outputs(place: &Place, folder: &str) -> String {
-    let output = place.bench(&["plot", folder]).output().unwrap();
-    let mut text = format!("{}{}{}\n", stdout(&output), stderr(&output), output.status);
+    let mut plot = terminal_command(place, 80, &["plot", folder]);
+    let output = plot
+        .env("NO_COLOR", "1")
+        .env_remove("RUST_LOG")
+        .output()
+        .unwrap();
+    let mut text = format!("{}{}\n", stdout(&output).replace('\r', ""), output.status);
 
     for name in ["summary.md", "best.patch"] {
         if let Ok(contents) = fs::read_to_string(place.path(folder).join(name)) {
@@ -46,6 +53,9 @@ fn outputs(place: &Place, folder: &str) -> String {
 
 #[test]
 fn slow_each_kind_of_result() {
+    if !has(Tool::Python) {
+        return;
+    }
     for kind in KINDS {
         for engine in ["simulated", "maelstrom"] {
             let name = format!("{kind}-{engine}");
@@ -60,6 +70,9 @@ fn slow_each_kind_of_result() {
 
 #[test]
 fn slow_each_format() {
+    if !has(Tool::Python) {
+        return;
+    }
     for name in FORMATS {
         let place = Place::new();
         // The patches of a sweep apply relative to its folder.
@@ -71,4 +84,24 @@ fn slow_each_format() {
         copy_folder(&fixtures().join("sweeps").join(name), &place.path(folder));
         insta::assert_snapshot!(name, outputs(&place, folder));
     }
+}
+
+#[test]
+fn only_a_terminal_gets_a_coloured_verdict() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = unpack("stopped-before-maelstrom");
+    let on_terminal = stdout(
+        &terminal_command(&place, 80, &["plot", "out"])
+            .output()
+            .unwrap(),
+    );
+    let in_pipe = stdout(&place.bench(&["plot", "out"]).output().unwrap());
+
+    assert!(
+        on_terminal.contains(": \x1b[32m\x1b[1mpassed\x1b[0m with"),
+        "{on_terminal}"
+    );
+    assert!(in_pipe.contains(": passed with"), "{in_pipe}");
 }

@@ -50,7 +50,8 @@ fn a_failure_that_does_not_repeat_alone_is_shown_everywhere_and_leaves_the_sweep
         said.contains(" 2/3 ") && said.contains("--out out-2 --jobs 1 --maelstrom "),
         "{said}"
     );
-    let log = said
+    let (_, verbose) = sweep(&place, " ", "-v");
+    let log = verbose
         .lines()
         .find_map(|line| line.trim().strip_prefix("log: "))
         .unwrap();

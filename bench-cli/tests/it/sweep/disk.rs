@@ -101,7 +101,7 @@ fn a_file_size_limit_ends_a_sweep_and_keeps_its_rows() {
     assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
     let said = stderr(&output);
     assert!(
-        said.contains("cannot write to out/sweep.csv") && said.contains("to resume it: "),
+        said.contains("cannot write to out/sweep.csv") && said.contains("to resume it:\n  "),
         "{said}"
     );
     assert_eq!(fs::read_to_string(&csv).unwrap(), lines.join("\n") + "\n");
@@ -158,7 +158,7 @@ fn a_full_disk_is_reported_and_leaves_no_partial_row() {
             .any(is_named),
         "{said}"
     );
-    assert!(said.contains("to resume it: "), "{said}");
+    assert!(said.contains("to resume it:\n  "), "{said}");
     let read = csv_file::read(&place.path("kept.csv")).unwrap();
     assert_eq!(read.torn_line, None);
     let (latencies, _) = bench_sweep::record::distribution::read(place.0.path());

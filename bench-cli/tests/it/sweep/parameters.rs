@@ -206,12 +206,13 @@ fn a_node_that_reads_its_batch_timeout_as_seconds_gets_a_hint() {
         reason.contains(" values lost; n") && reason.contains(" values, broadcast from 0."),
         "{reason}"
     );
+    let verbose = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
     // The report has no-break spaces between numbers and units.
     let report = fs::read_to_string(place.path("out/report.html"))
         .unwrap()
         .replace('\u{a0}', " ");
     assert!(
-        said.contains(reason) && report.contains(reason),
+        verbose.contains(reason) && report.contains(reason),
         "{reason}\n{said}"
     );
 }

@@ -108,7 +108,7 @@ fn a_sweep_ends_if_its_script_changes_and_resumes_when_it_is_restored() {
     copy_program(&place.path("first"), &place.path("node"));
     let undone = sweep(&place, "false", &[]);
     assert!(
-        undone.status.success() && stderr(&undone).contains("again that of out.v1"),
+        undone.status.success() && stderr(&undone).contains("This code was measured before"),
         "{}",
         stderr(&undone)
     );

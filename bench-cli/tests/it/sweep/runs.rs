@@ -94,10 +94,10 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
         said.contains("max = (4.54 ± 0.26) · timeout + (340 ± 130) ms"),
         "{said}"
     );
-    // Commands are not wrapped.
-    let mut prose = said.lines().filter(|line| !line.starts_with("next: "));
+    // In a pipe, only the tables and the fitted lines are wrapped.
+    let (measurements, result) = said.split_once("\nChallenge 3d").unwrap();
     assert!(
-        said.lines().count() < 24 && prose.all(|line| line.chars().count() <= 100),
+        result.lines().count() < 24 && measurements.lines().all(|line| line.chars().count() <= 100),
         "{said}"
     );
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());
@@ -333,7 +333,9 @@ fn problems_that_would_fail_every_run_are_found_before_the_first() {
         "{said}"
     );
     assert!(
-        said.contains("\n--engine embedded needs neither Maelstrom nor its dependencies"),
+        said.contains(
+            "\n--engine simulated and --engine embedded need neither Maelstrom nor its dependencies"
+        ),
         "{said}"
     );
     assert!(!place.path("out").exists());

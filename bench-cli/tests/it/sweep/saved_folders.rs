@@ -570,11 +570,13 @@ fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_ch
 #[test]
 fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     use crate::source::says;
-    const ANSWER: &str = "use 1650 ms: 0.04 msgs/op, instead of 1.09 at your 120";
+    const ANSWER: &str =
+        "1650 ms   your 120 ms     limit\n  msgs/op             0.04          1.09";
     let place = sweep_of("answer");
     let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
     assert!(
-        shown.contains("1900 ms was rejected: ") && !shown.contains("unfinished"),
+        shown.contains("1900 ms was also tried, but came too close")
+            && !shown.contains("unfinished"),
         "{shown}"
     );
     if !has(Tool::Go) {
@@ -590,7 +592,7 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     let mut runs = resumed.lines().filter(|line| line.starts_with('['));
     assert!(
         runs.next()
-            .is_some_and(|run| run.contains("with a long cut"))
+            .is_some_and(|run| run.contains("with one node cut off"))
             && runs.next().is_none(),
         "{resumed}"
     );
@@ -606,11 +608,11 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
 #[test]
 fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
     use crate::source::says;
-    const ANSWER: &str = "Send each peer one message every 470 ms";
+    const ANSWER: &str = "send each peer one message every 470 ms";
     let place = sweep_of("forecast");
     let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
     assert!(
-        shown.contains("500 ms was rejected: ") && !shown.contains("unfinished"),
+        shown.contains("500 ms was ") && !shown.contains("unfinished"),
         "{shown}"
     );
     if !has(Tool::Go) {
@@ -650,7 +652,7 @@ fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
     .unwrap();
     let sweep = "sweep . --challenge 3e --node-count 2 --rate 40 --time-limit 12 --recovery 4 --answer-only --out out";
     let rows = place.records();
-    says(&place, sweep, 0, "with partitions it loses values");
+    says(&place, sweep, 0, "loses values under network partitions");
     assert_eq!(place.records(), rows);
     fs::write(place.path("main.go"), code).unwrap();
     says(&place, sweep, 0, "since the last version: ");

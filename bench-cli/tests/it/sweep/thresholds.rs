@@ -39,7 +39,7 @@ fn thresholds_decide_the_exit_status() {
         (
             &["--max-latency", "1ms"],
             0,
-            "\nmax < 1 ms: no timeout can pass;",
+            "\nYour limits (max < 1 ms): missed, because the node is too slow",
         ),
         (
             &["--max-latency", "1ms", "--fail-if", "unmet"],

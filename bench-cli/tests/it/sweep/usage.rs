@@ -132,7 +132,7 @@ fn a_sweep_without_a_verdict_says_why() {
     let args: Vec<&str> = args.split(' ').collect();
     let output = place.bench(&args).output().unwrap();
     assert!(
-        stdout(&output).contains("the limits of 3d and 3e were not checked"),
+        stdout(&output).contains("The limits of 3d and 3e were not checked"),
         "{}",
         stdout(&output)
     );

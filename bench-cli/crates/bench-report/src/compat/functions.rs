@@ -8,6 +8,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Limits;
 use bench_sweep::stats::median::Spread;
 
+use crate::block::Block;
 use crate::formats::{data, html, markdown, terminal};
 use crate::plot::Recommended;
 use crate::sentences::findings::{self, Answer};
@@ -80,7 +81,12 @@ pub fn answers(
     limits: &[Limits],
     sweep: Option<Described<'_>>,
 ) -> Vec<Answer> {
-    findings::all(&of_series(series, limits), sweep)
+    let conclusions = of_series(series, limits);
+    let mut sections = findings::all(&conclusions, sweep);
+    for (section, answer) in sections.iter_mut().zip(conclusions.answers()) {
+        section.findings.insert(0, Block::new(&answer).headline());
+    }
+    sections
 }
 
 /// Renders `summary.md`.

@@ -659,10 +659,7 @@ mod tests {
         }))))
         .unwrap();
         assert!(
-            svg.matches(">not linear between 200 ms and 1000 ms; dashed")
-                .count()
-                == 1
-                && !svg.contains("not fitted")
+            svg.matches(">a line fits poorly; dashed").count() == 1 && !svg.contains("not fitted")
         );
     }
 

@@ -82,7 +82,7 @@ fn kind(level: &Series<'_>) -> &'static str {
     if level.is_unbatched() {
         NO_BATCHING
     } else {
-        "as written"
+        "your code"
     }
 }
 

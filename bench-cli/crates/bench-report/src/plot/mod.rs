@@ -123,7 +123,7 @@ pub(crate) const MESSAGES: &str = "msgs-per-op";
 
 const BYTES: &str = "bytes-per-op";
 
-const FRONTIER: &str = "frontier";
+pub(crate) const FRONTIER: &str = "frontier";
 
 /// The file name of the plot of waiting and network time, which needs the routes in `routes.csv`.
 pub(crate) const BREAKDOWN: &str = "latency-breakdown";

@@ -190,7 +190,7 @@ mod tests {
     fn a_mark_has_the_word_that_the_table_has() {
         for (is_rejected, is_single_reference, expected) in [
             (false, false, (Verdict::Unclear, "undecided")),
-            (false, true, (Verdict::Unclear, "1 run within")),
+            (false, true, (Verdict::Unclear, "ok (1 run)")),
             (true, false, (Verdict::Fail, "rejected")),
         ] {
             let verdict = RowVerdict {

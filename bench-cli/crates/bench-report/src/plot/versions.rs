@@ -9,7 +9,7 @@ use bench_sweep::spec::Limits;
 use bench_sweep::spec::names::distinct;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
-use super::canvas::{Canvas, bold, regular, shortened, text_width};
+use super::canvas::{Canvas, Font, bold, regular, shortened, text_width};
 use super::layout::{self, Layout, MARGIN};
 use super::page::Page;
 use super::rename::{self, Rename};
@@ -24,6 +24,9 @@ const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, Met
 
 // Lengths are in pixels.
 const WIDTH: i32 = 600;
+const NARROW_WIDTH: i32 = 372;
+/// The height of a caption's second line.
+const LINE_HEIGHT: i32 = 22;
 const HEADER_HEIGHT: i32 = 46;
 const ROW_HEIGHT: i32 = 47;
 /// From the top of a row to the middle of its name, and to that of its bars.
@@ -41,6 +44,30 @@ const FAR_LIMIT_FACTOR: f64 = 2.5;
 /// The shares of a panel's length at which that break begins and ends.
 const BREAK: [f64; 2] = [0.74, 0.86];
 
+#[derive(Clone, Copy)]
+enum Shape {
+    /// A version's outcome is beside its name.
+    Wide,
+    /// For phones. A version's outcome is below its name.
+    Narrow,
+}
+
+impl Shape {
+    fn width(self) -> i32 {
+        match self {
+            Shape::Wide => WIDTH,
+            Shape::Narrow => NARROW_WIDTH,
+        }
+    }
+
+    fn extra_row_height(self) -> i32 {
+        match self {
+            Shape::Wide => 0,
+            Shape::Narrow => LINE_HEIGHT,
+        }
+    }
+}
+
 /// Draws `versions`, oldest first, as SVG. `limits` replace those of the latest. `renames` apply to the folders' names.
 pub fn draw(
     versions: &[NamedVersion],
@@ -49,18 +76,29 @@ pub fn draw(
     page: Page,
 ) -> String {
     let answers = VersionAnswer::all(versions, limits);
-    let width = layout::width(page, WIDTH);
-    let panels = Panel::all(&answers, width);
+    draw_shape(&answers, renames, page, Shape::Wide)
+}
+
+fn draw_shape(
+    answers: &[VersionAnswer<'_>],
+    renames: &[Rename],
+    page: Page,
+    shape: Shape,
+) -> String {
+    let width = layout::width(page, shape.width());
+    let row_height = ROW_HEIGHT + shape.extra_row_height();
+    let bar_offset = BAR_OFFSET + shape.extra_row_height();
+    let panels = Panel::all(answers, width);
     let reference = answers.iter().rev().find_map(first_run);
     let layout = Layout {
         page,
         title: TITLE,
         subtitle: &[
-            "Bars are medians at each version's answer, with the range of its runs. Dotted: limits.",
+            "Median and range of each version's runs at its best timeout. Dotted lines are limits.",
         ],
         footer: layout::settings_of_runs(Vec::from_iter(reference)),
     };
-    let height = HEADER_HEIGHT + ROW_HEIGHT * answers.len() as i32;
+    let height = HEADER_HEIGHT + row_height * answers.len() as i32;
     let shown: Vec<&RunRecord> = answers
         .iter()
         .flat_map(VersionAnswer::runs)
@@ -69,25 +107,35 @@ pub fn draw(
     layout.draw_runs(&shown, (width, height), |canvas, top| {
         panels
             .iter()
-            .for_each(|panel| panel.draw_header(canvas, top, &answers));
+            .for_each(|panel| panel.draw_header(canvas, top, answers));
         for (index, answer) in answers.iter().enumerate() {
-            let row_top = top + HEADER_HEIGHT + ROW_HEIGHT * index as i32;
+            let row_top = top + HEADER_HEIGHT + row_height * index as i32;
             let caption = Caption::new(answer, renames, reference, index + 1 == answers.len());
-            caption.draw(canvas, row_top, width);
+            caption.draw(canvas, row_top, width, shape);
             panels
                 .iter()
-                .for_each(|panel| panel.draw_bar(canvas, row_top + BAR_OFFSET, answer));
+                .for_each(|panel| panel.draw_bar(canvas, row_top + bar_offset, answer));
         }
     })
 }
 
 /// Draws the figure for the report of the latest version.
+///
+/// The picture has two `<svg>` elements. The stylesheet shows the one that suits the width of the screen.
 pub fn picture(versions: &[NamedVersion], limits: &[Limits]) -> Picture {
+    let answers = VersionAnswer::all(versions, limits);
+    let wide = draw_shape(&answers, &[], Page::SCREEN, Shape::Wide);
+    let narrow = draw_shape(&answers, &[], Page::SCREEN, Shape::Narrow);
+
     Picture {
         name: NAME.to_owned(),
         caption: TITLE.to_owned(),
-        svg: draw(versions, limits, &[], Page::SCREEN),
+        svg: with_class(&wide, "wide-layout") + &with_class(&narrow, "narrow-layout"),
     }
+}
+
+fn with_class(svg: &str, class: &str) -> String {
+    svg.replacen("<svg ", &format!("<svg class=\"{class}\" "), 1)
 }
 
 fn first_run<'a>(answer: &VersionAnswer<'a>) -> Option<&'a RunRecord> {
@@ -137,7 +185,7 @@ impl Caption {
         }
     }
 
-    fn draw(&self, canvas: &mut Canvas, top: i32, width: i32) {
+    fn draw(&self, canvas: &mut Canvas, top: i32, width: i32, shape: Shape) {
         let left = f64::from(MARGIN);
         let right = f64::from(MARGIN + width);
         canvas.line(
@@ -145,7 +193,33 @@ impl Caption {
             GRID,
             1.0,
         );
+
         let middle = top + NAME_OFFSET;
+        match shape {
+            Shape::Wide => self.write_on_one_line(canvas, middle, width),
+            Shape::Narrow => self.write_on_two_lines(canvas, middle, width),
+        }
+    }
+
+    fn name_font(&self) -> Font {
+        if self.is_latest {
+            bold(FONT_SIZE)
+        } else {
+            regular(FONT_SIZE)
+        }
+    }
+
+    fn write_on_two_lines(&self, canvas: &mut Canvas, middle: i32, width: i32) {
+        let name = shortened(&self.name, self.name_font(), f64::from(width));
+        canvas.write((MARGIN, middle), &name, self.name_font(), INK);
+
+        let font = regular(SMALL_FONT_SIZE);
+        let outcome = shortened(&self.outcome, font, f64::from(width));
+        canvas.write((MARGIN, middle + LINE_HEIGHT), &outcome, font, self.colour);
+    }
+
+    fn write_on_one_line(&self, canvas: &mut Canvas, middle: i32, width: i32) {
+        let right = f64::from(MARGIN + width);
         let outcome = shortened(
             &self.outcome,
             regular(SMALL_FONT_SIZE),
@@ -158,11 +232,7 @@ impl Caption {
             SMALL_FONT_SIZE,
             self.colour,
         );
-        let font = if self.is_latest {
-            bold(FONT_SIZE)
-        } else {
-            regular(FONT_SIZE)
-        };
+        let font = self.name_font();
         let room = f64::from(width - 2 * GAP) - text_width(&outcome, regular(SMALL_FONT_SIZE));
         canvas.write(
             (MARGIN, middle),
@@ -415,7 +485,7 @@ mod tests {
             ">9002<",
             "300 ms · failed: crashed<",
             ">broken<",
-            ">no answer: unfinished<",
+            ">no result: unfinished<",
             ">stopped<",
             "200 ms · 3e: passed<",
             ">Star<",
@@ -444,6 +514,15 @@ mod tests {
                 20
             );
         }
+    }
+
+    #[test]
+    fn both_layouts_of_the_report_have_every_title_and_number() {
+        let versions = vec![with_maxima(&"A long subject ".repeat(9), 123_456); 3];
+        let svg = picture(&versions, OF_3E).svg;
+
+        assert_eq!(svg.matches(">median (ms)<").count(), 2, "{svg}");
+        assert_eq!(svg.matches(">123458<").count(), 2 * versions.len());
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
             && !change.before.has_failed()
         {
             clauses.push(format!(
-                "{name}: {after}, with partitions that the earlier code has not met"
+                "{name}: {after}, under network partitions that the earlier code was not tested with"
             ));
         } else if before != after && is_decided {
             clauses.push(format!("{name}: {before} → {after}"));
@@ -61,8 +61,8 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
         None => format!("from {first} to {other}"),
     };
     let basis = match last.basis {
-        Basis::Answers => "At their answers",
-        Basis::EqualTimeouts => "At a timeout that both have",
+        Basis::Answers => "With each at its best timeout",
+        Basis::EqualTimeouts => "At the same timeout",
     };
     Some(format!("{basis}, {finding}: {}.", line(changes)?))
 }

@@ -1,5 +1,6 @@
 //! Every attempt that failed, grouped by what it means and by its reason, and how many runs are ok.
 
+use crate::block::{MAX_BLOCKS, explained_runs};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::Series;
 use bench_sweep::analysis::series::Point;
@@ -18,8 +19,6 @@ pub(crate) struct Section<'a> {
     /// Without final punctuation.
     pub heading: String,
     pub groups: Vec<FailureGroup<'a>>,
-    /// Whether the answer speaks of these attempts too.
-    pub is_in_answer: bool,
 }
 
 /// Attempts that failed with the same status and reason.
@@ -65,7 +64,7 @@ impl Topic {
         let runs = count(failed, "run");
         match self {
             Topic::Row => headline(rows),
-            Topic::AsWritten => format!("{runs} of the source as it is written did not pass"),
+            Topic::AsWritten => format!("{runs} of your unmodified code did not pass"),
             Topic::Flaky => {
                 format!("{runs} failed, but not when repeated, which may be a rare bug")
             }
@@ -111,10 +110,89 @@ pub(crate) fn sections<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
         sections.push(Section {
             heading: topic.heading(failed.len(), rows),
             groups: by_reason(&failed, &names),
-            is_in_answer: matches!(topic, Topic::Forecast | Topic::Partitions),
         });
     }
     sections
+}
+
+/// Groups the failed attempts for a last screen: alike ones are one entry, and those that a block explains are left out.
+pub(crate) fn in_brief<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
+    let answers = conclusions.answers();
+    let explained: Vec<&RunRecord> = answers
+        .iter()
+        .take(MAX_BLOCKS)
+        .flat_map(explained_runs)
+        .collect();
+    let has_pass = answers
+        .iter()
+        .any(|answer| answer.outcome.passed().is_some());
+
+    let mut flaky = Vec::new();
+    let mut others = Vec::new();
+    for failure in conclusions.failures() {
+        // Beside a pass, a failed row is the only reason for the exit status 1.
+        let is_needed =
+            has_pass && matches!(failure.kind, FailureKind::Grid | FailureKind::AsWritten);
+        if failure.kind == FailureKind::Flaky {
+            flaky.push(failure);
+        } else if is_needed
+            || !explained
+                .iter()
+                .any(|told| are_alike(told, failure.attempt.record))
+        {
+            others.push(failure);
+        }
+    }
+    [others, flaky]
+        .iter()
+        .filter_map(|failures| brief_section(failures, conclusions.records()))
+        .collect()
+}
+
+fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Section<'a>> {
+    let topic = Topic::new(failures.first()?);
+    let heading = if failures.iter().all(|failure| Topic::new(failure) == topic) {
+        topic.heading(failures.len(), rows)
+    } else {
+        format!("{} did not pass", count(failures.len(), "run"))
+    };
+
+    let failed = failures.iter().map(|failure| failure.attempt.record);
+    let runs: Vec<_> = rows
+        .iter()
+        .map(|row| &row.run)
+        .chain(failed.clone().map(|record| &record.run))
+        .collect();
+    let names = Names::among(runs);
+    let mut groups: Vec<FailureGroup<'a>> = Vec::new();
+    for record in failed {
+        let run = (names.run(&record.run), record);
+        match groups
+            .iter_mut()
+            .find(|group| are_alike(group.runs[0].1, record))
+        {
+            Some(group) => group.runs.push(run),
+            None => groups.push(FailureGroup {
+                status: record.measured.status,
+                reason: &record.measured.reason,
+                runs: vec![run],
+            }),
+        }
+    }
+    Some(Section { heading, groups })
+}
+
+/// Returns whether two runs have failed in the same way, whatever the nodes, values and times in their reasons.
+fn are_alike(first: &RunRecord, second: &RunRecord) -> bool {
+    match [first, second].map(|record| record.causes().fatal().map(|cause| cause.habit)) {
+        [None, None] if first.has_lost_values() && second.has_lost_values() => true,
+        [None, None] => {
+            let [first_words, second_words] =
+                [first, second].map(|record| record.measured.reason.replace(char::is_numeric, ""));
+            first.measured.status == second.measured.status && first_words == second_words
+        }
+        [first_cause, second_cause] => first_cause == second_cause,
+    }
 }
 
 /// Returns a warning for each file of attempts that could not be read, and one for those that are gone.
@@ -226,18 +304,10 @@ impl FailureGroup<'_> {
             self.reason
         )
     }
-
-    pub(crate) fn brief(&self) -> FailureGroup<'_> {
-        let (_, first) = self.runs[0];
-        FailureGroup {
-            reason: brief_reason(first),
-            ..self.clone()
-        }
-    }
 }
 
 /// Leaves out which node lacks which values, if the reason also counts the lost ones.
-fn brief_reason(record: &RunRecord) -> &str {
+pub(crate) fn brief_reason(record: &RunRecord) -> &str {
     let reason = record.measured.reason.as_str();
     let has_count = record
         .metrics()

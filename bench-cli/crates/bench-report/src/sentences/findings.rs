@@ -1,4 +1,4 @@
-//! The section of a report for one decision: the answer, the verdict on each configuration, and what to measure next.
+//! The section of a report for one decision: the verdict on each configuration, and what to measure next.
 
 use std::fmt;
 
@@ -8,8 +8,8 @@ use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter};
 
+use super::answer;
 use super::next_steps::{self, Described};
-use super::{answer, unfinished};
 use crate::tables::cells;
 use bench_sweep::analysis::advice::FEWEST_MESSAGES;
 use bench_sweep::analysis::passing::Judgement;
@@ -31,10 +31,10 @@ pub struct Answer {
 /// Returns the section of each decision. `sweep` is the measured sweep, if its spec is known.
 pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<Answer> {
     let mut sections = Vec::new();
-    for ((scenario, decision), answer) in conclusions.decisions().zip(conclusions.answers()) {
+    for (scenario, decision) in conclusions.decisions() {
         sections.push(Answer {
             question: question(scenario, decision),
-            findings: findings(&answer::lines(&answer), scenario, decision, conclusions),
+            findings: findings(scenario, decision, conclusions),
             is_met: matches!(
                 decision.outcome(),
                 Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
@@ -42,15 +42,7 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
     }
-    if let Some(last) = sections.last_mut() {
-        let lines = [
-            answer::outlook_lines(conclusions),
-            unfinished::lines(conclusions),
-        ]
-        .concat();
-        last.findings
-            .extend(lines.iter().map(|line| line.text(conclusions)));
-    }
+
     sections
 }
 
@@ -69,19 +61,15 @@ fn question(scenario: &Scenario<'_>, decision: &Decision<'_>) -> String {
     if decision.as_it_is().is_some() && decision.outcome().passed().is_none() {
         return format!("How the node stands to {limits}{at}{disclaimer}");
     }
-    format!("What meets {limits}{at}, with 95 % confidence for one more run{disclaimer}")
+    format!("What meets {limits}{at}, and is likely to pass again{disclaimer}")
 }
 
 fn findings(
-    lines: &[answer::Line],
     scenario: &Scenario<'_>,
     decision: &Decision<'_>,
     conclusions: &Conclusions<'_>,
 ) -> Vec<String> {
-    let mut findings: Vec<String> = lines
-        .iter()
-        .map(|line| line.text(conclusions).trim().to_owned())
-        .collect();
+    let mut findings = Vec::new();
     if decision.as_it_is().is_some()
         || matches!(
             decision.outcome(),
@@ -308,7 +296,7 @@ mod tests {
         let answers = answers(&Series::group(&records), &[Limits::CHALLENGES[0]], None);
         assert_eq!(answers.len(), 2);
         assert!(
-            answers[1].question.contains("at 25 nodes, with 95 %"),
+            answers[1].question.contains("at 25 nodes, and is likely"),
             "{}",
             answers[1]
         );

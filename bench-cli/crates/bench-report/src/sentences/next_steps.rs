@@ -10,6 +10,8 @@ use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
+const TO_TUNE: &str = "To search for the longest timeout within the limits";
+
 /// The spec and the folder of a sweep, from which follow-up commands are built.
 #[derive(Clone, Copy, Debug)]
 pub struct Described<'a> {
@@ -76,14 +78,17 @@ pub(super) fn all(
     if conclusions.scenarios().len() == 1
         && let Some(command) = sweep.and_then(|sweep| tune_command(decision, sweep))
     {
-        steps.push(("To search up to the limit".to_owned(), command));
+        steps.push((TO_TUNE.to_owned(), command));
     }
     steps
 }
 
-/// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
+/// Returns the one command that a short summary suggests, after its purpose: to meet any limits at all, to decide a cheaper
 /// configuration, or to find the best value. An unfinished answer has named its own.
-pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Option<String> {
+pub fn most_useful(
+    conclusions: &Conclusions<'_>,
+    sweep: Option<Described<'_>>,
+) -> Option<(String, String)> {
     let is_flaky = conclusions
         .failures()
         .iter()
@@ -110,11 +115,11 @@ pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) 
         let is_open = decision.contender().is_some()
             || matches!(decision.outcome(), Outcome::Undecided(Doubt::Unproven(..)));
         if (is_open || !is_any_met)
-            && let Some((_, command)) = all(scenario, decision, conclusions, sweep)
+            && let Some(step) = all(scenario, decision, conclusions, sweep)
                 .into_iter()
                 .next()
         {
-            return Some(command);
+            return Some(step);
         }
     }
     if conclusions.scenarios().len() > 1 {
@@ -124,6 +129,7 @@ pub fn most_useful(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) 
         .decisions()
         .filter_map(|(_, decision)| tune_command(decision, sweep?))
         .last()
+        .map(|command| (TO_TUNE.to_owned(), command))
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.
@@ -146,7 +152,7 @@ fn limits_to_name<'c>(
     }
 }
 
-pub(super) fn limit_flags(limits: &[Limits]) -> Vec<String> {
+pub(crate) fn limit_flags(limits: &[Limits]) -> Vec<String> {
     Limits::flags(limits)
         .into_iter()
         .flat_map(|(name, value)| [format!("--{name}"), value])
@@ -168,7 +174,7 @@ fn topology_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<Str
         PROGRAM,
         "sweep",
         "--spec",
-        sweep.folder?,
+        &shell::path_argument(sweep.folder?),
         "--topology",
         "tree4,total",
     ]
@@ -195,9 +201,14 @@ fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String>
         .advice()
         .meeting()
         .all(|one| one.series != best.series || one.x <= best.x);
-    let mut words = [PROGRAM, "tune", "--spec", sweep.folder?]
-        .map(str::to_owned)
-        .to_vec();
+    let mut words = [
+        PROGRAM,
+        "tune",
+        "--spec",
+        &shell::path_argument(sweep.folder?),
+    ]
+    .map(str::to_owned)
+    .to_vec();
     if !is_inside {
         let beyond = (MIN_GAIN * reach_ms).round();
         words.extend(["--batch-timeout".to_owned(), format!("{},{beyond}", best.x)]);

@@ -13,7 +13,7 @@ use crate::tables::medians;
 pub(crate) fn outcome(version: &VersionAnswer<'_>) -> String {
     let side = match &version.answer {
         Ok(side) => side,
-        Err(lack) => return format!("no answer: {}", why_no_answer(*lack)),
+        Err(lack) => return format!("no result: {}", why_no_answer(*lack)),
     };
     let verdict = match version.failure {
         Some(failed) => format!("failed: {}", failure(failed)),

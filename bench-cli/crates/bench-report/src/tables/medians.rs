@@ -161,7 +161,7 @@ pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
         && row.is_single_reference
         && !row.has_unfit_design
     {
-        Some("1 run within")
+        Some("ok (1 run)")
     } else {
         None
     }

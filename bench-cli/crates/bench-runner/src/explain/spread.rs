@@ -250,7 +250,7 @@ pub(crate) fn in_words(
         };
         (!history.events().iter().any(proves_earlier_loss)).then(|| {
             format!(
-                "{node} lost {value} when it was killed. It must write each value to a file before it answers, and \
+                "{node} lost the value {value} when it was killed. It must write each value to a file before it answers, and \
                  sync it to survive a power loss. The folder that {DATA_VARIABLE} names is still there when it starts again."
             )
         })
@@ -271,7 +271,7 @@ pub(crate) fn in_words(
     Some(match message.lost {
         _ if *has_value && *has_arrived => forgotten(node, message.delivered.unwrap_or(message.sent)).unwrap_or_else(|| {
             format!(
-                "{node} got {value} from {src}, and did not keep it. Look at how {node} stores what other nodes send."
+                "{node} got the value {value} from {src}, and did not keep it. Look at how {node} stores what other nodes send."
             )
         }),
         Some((_, why)) if *has_value => {
@@ -282,21 +282,21 @@ pub(crate) fn in_words(
                 Loss::Ended => return None,
             };
             format!(
-                "{src} last sent {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
+                "{src} last sent the value {value} to {node} at {sent}. That message did not arrive, because {why}. {src} must keep \
                  the value {value} for {node}, and send it again until {node} has answered."
             )
         }
         _ if *has_value || is_working_off_backlog(history, journal, (add, *since), message) => return None,
         _ if message.sent > *since => format!(
-            "{src} never sent {value} to {node}, although it sent {node} other messages later. Check \
+            "{src} never sent the value {value} to {node}, although it sent {node} other messages later. Check \
              when {src} omits a value that {node} needs."
         ),
         _ if is_answered_after(journal, message, *since) => format!(
-            "{src} never sent {value} to {node}. It got {value} before {node} had answered its message of {sent}. Look at \
+            "{src} never sent the value {value} to {node}. {src} got it before {node} had answered its message of {sent}. Look at \
              what {src} forgets when that answer arrives."
         ),
         _ => format!(
-            "{src} never sent {value} to {node}, and sent {node} nothing after receiving {value}. It must \
+            "{src} never sent the value {value} to {node}, and sent {node} nothing after receiving it. {src} must \
              send each new value to its neighbours."
         ),
     })
@@ -329,22 +329,22 @@ mod tests {
             .stories;
         for (sent, value, expected) in [
             (20, 7, "← arrived, so n1 lost it"),
-            (20, 7, "n1 got 7 from n0, and did not keep it."),
+            (20, 7, "n1 got the value 7 from n0, and did not keep it."),
             (5, 6, "← last message to n1 before 7"),
             (
                 5,
                 6,
-                "n0 never sent 7 to n1, and sent n1 nothing after receiving 7.",
+                "n0 never sent the value 7 to n1, and sent n1 nothing after receiving it.",
             ),
             (
                 8,
                 6,
-                "It got 7 before n1 had answered its message of 0.008 s.",
+                "n0 got it before n1 had answered its message of 0.008 s.",
             ),
             (
                 20,
                 8,
-                "n0 never sent 7 to n1, although it sent n1 other messages later.",
+                "n0 never sent the value 7 to n1, although it sent n1 other messages later.",
             ),
         ] {
             let message = format!(r#"{{"type":"merge","value":[{value}]}}"#);

@@ -13,9 +13,20 @@ pub fn quote(word: &str) -> Cow<'_, str> {
     shlex::try_quote(word).unwrap_or(Cow::Borrowed(word))
 }
 
-/// Quotes a path for a shell, if necessary.
+/// Turns a path into an unquoted argument. A leading dash gets `./` before it, so that the path is not taken for a flag.
+#[doc(hidden)]
+pub fn path_argument(path: impl AsRef<Path>) -> String {
+    let text = path.as_ref().to_string_lossy();
+    if text.starts_with('-') {
+        format!("./{text}")
+    } else {
+        text.into_owned()
+    }
+}
+
+/// Turns a path into an argument, and quotes it for a shell if necessary.
 pub fn path(path: &Path) -> String {
-    quote(&path.to_string_lossy()).into_owned()
+    quote(&path_argument(path)).into_owned()
 }
 
 /// Joins `words` into a command line, quoting as necessary.
@@ -30,6 +41,13 @@ pub fn join<S: AsRef<str>>(words: &[S]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_path_with_a_leading_dash_is_not_a_flag() {
+        assert_eq!(path(Path::new("-new")), "./-new");
+        assert_eq!(path(Path::new("-a b")), "'./-a b'");
+        assert_eq!(path(Path::new("results/-new")), "results/-new");
+    }
 
     #[test]
     fn words_are_quoted_only_where_a_shell_needs_it() {

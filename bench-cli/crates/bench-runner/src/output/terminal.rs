@@ -62,10 +62,13 @@ fn columns_of(stream: impl AsFd) -> Option<usize> {
 
 /// Prints to stdout. Implements `out!` and `outln!`.
 pub fn to_stdout(text: fmt::Arguments<'_>) {
-    if let Err(error) = io::stdout()
-        .lock()
-        .write_all(plain(&text.to_string()).as_bytes())
-    {
+    styled_to_stdout(&plain(&text.to_string()));
+}
+
+/// Prints text that has colours. The caller must have passed everything else in it through [`plain`].
+#[doc(hidden)]
+pub fn styled_to_stdout(text: &str) {
+    if let Err(error) = io::stdout().lock().write_all(text.as_bytes()) {
         stdout_error().get_or_insert(error);
     }
 }
@@ -108,9 +111,14 @@ pub fn in_lines(text: &str, stream: impl AsFd) -> Cow<'_, str> {
 
 /// Prints to stderr, above the progress bars. Implements `errln!` and the logger.
 pub fn to_stderr(text: fmt::Arguments<'_>) {
-    let text = text.to_string();
+    styled_to_stderr(&plain(&text.to_string()));
+}
+
+/// Like [`styled_to_stdout`], for stderr.
+#[doc(hidden)]
+pub fn styled_to_stderr(text: &str) {
     bars().suspend(|| {
-        let _ = io::stderr().lock().write_all(plain(&text).as_bytes());
+        let _ = io::stderr().lock().write_all(text.as_bytes());
     });
 }
 

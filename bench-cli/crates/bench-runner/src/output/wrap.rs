@@ -13,13 +13,19 @@ const OTHER_PROGRAMS: [&str; 8] = [
     "cd", "(cd", "sudo", "chmod", "curl", "perl", "df", "scancel",
 ];
 
+/// The words that stay on the line of the number before them.
+const UNITS: &[&str] = &[
+    "ns", "µs", "ms", "s", "min", "h", "seconds", "minutes", "%", "msgs/op", "bytes/op", "op/s",
+    "ops/s", "bytes", "B", "kB", "KB", "MB", "GB", "KiB", "MiB", "GiB",
+];
+
 /// Breaks `text` at spaces into lines for which `fits(line_index, line)` holds. An overlong word gets its own
 /// line.
 ///
 /// This function is for text in proportional fonts. It cannot use `textwrap`, which needs the width of each
 /// word instead of a predicate.
 pub fn lines(text: &str, fits: impl Fn(usize, &str) -> bool) -> Vec<String> {
-    let mut words = text.split(' ');
+    let mut words = unbreakable_parts(text).into_iter();
     let mut lines = vec![words.next().unwrap_or_default().to_owned()];
     for word in words {
         let last = lines.len() - 1;
@@ -74,7 +80,7 @@ pub fn message(text: &str, width: usize) -> String {
 fn options<'a>(width: usize) -> Options<'a> {
     Options::new(width)
         .break_words(false)
-        .word_separator(WordSeparator::AsciiSpace)
+        .word_separator(WordSeparator::Custom(words_with_units))
         .word_splitter(WordSplitter::NoHyphenation)
         .wrap_algorithm(WrapAlgorithm::FirstFit)
 }
@@ -89,11 +95,60 @@ fn indentation(line: &str) -> &str {
     &line[..line.len() - line.trim_start_matches(' ').len()]
 }
 
+/// Returns whether `before` ends with a number and `after` begins with its unit, ignoring colours and punctuation.
+fn is_inside_quantity(before: &str, after: &str) -> bool {
+    let number = before.rsplit(' ').next().unwrap_or_default();
+    let unit = after.split(' ').next().unwrap_or_default();
+    let unit = unit.trim_end_matches(|c: char| !c.is_alphanumeric() && c != '%');
+
+    number
+        .trim_end_matches(')')
+        .ends_with(|c: char| c.is_ascii_digit())
+        && UNITS.contains(&unit)
+}
+
+/// Returns the byte offsets of the spaces at which a line may break.
+fn breaks(text: &str) -> Vec<usize> {
+    text.match_indices(' ')
+        .map(|(space, _)| space)
+        .filter(|&space| !is_inside_quantity(&text[..space], &text[space + 1..]))
+        .collect()
+}
+
+/// Splits `text` at each space that is not between a number and its unit.
+fn unbreakable_parts(text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut start = 0;
+    for space in breaks(text) {
+        parts.push(&text[start..space]);
+        start = space + 1;
+    }
+    parts.push(&text[start..]);
+    parts
+}
+
+/// Splits a line into words with their trailing spaces. A number and its unit count as one word.
+fn words_with_units(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let mut words = Vec::new();
+    let mut start = 0;
+    for space in breaks(line) {
+        let end = space + 1;
+        if !line[end..].starts_with(' ') {
+            words.push(Word::from(&line[start..end]));
+            start = end;
+        }
+    }
+    if start < line.len() {
+        words.push(Word::from(&line[start..]));
+    }
+    Box::new(words.into_iter())
+}
+
 /// Splits a line at spaces, except that a command and the rest of the line count as one word.
 fn words_and_command(line: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
     let (prose, command) = line.split_at(command_start(line));
     let command = (!command.is_empty()).then(|| Word::from(command));
-    Box::new(WordSeparator::AsciiSpace.find_words(prose).chain(command))
+    Box::new(words_with_units(prose).chain(command))
 }
 
 /// Returns the byte offset of the first command in a line, or the line's length if there is none.
@@ -110,6 +165,7 @@ fn command_start(line: &str) -> usize {
             matches!(previous, "of" | "if" | "that") || matches!(next, "itself" | "is" | "was");
         let is_subcommand = !next.is_empty() && next.bytes().all(|byte| byte.is_ascii_lowercase());
         if word.ends_with("bench-cli") && is_subcommand && !is_noun
+            || word == "git" && matches!(next, "apply" | "-C")
             || OTHER_PROGRAMS.contains(&word)
         {
             return start;
@@ -166,6 +222,31 @@ mod tests {
             wrapped("  --consistency-models a/b-c", 8),
             "  --consistency-models\n    a/b-c\n"
         );
+    }
+
+    #[test]
+    fn a_number_stays_with_its_unit() {
+        for quantity in ["1212 ms", "0.482 s,", "(95 %)", "4.16 msgs/op.", "34 MB;"] {
+            let text = format!("about {quantity} more");
+            let indented = format!("about\n    {quantity}\n    more");
+
+            assert_eq!(to_width(&text, 1), ["about", quantity, "more"]);
+            assert_eq!(lines(&text, |_, _| false), ["about", quantity, "more"]);
+            assert_eq!(message(&text, 5), indented);
+            assert_eq!(wrapped(&text, 5), indented + "\n");
+        }
+        assert_eq!(to_width("5 sweeps  in ms", 1), ["5", "sweeps", "in", "ms"]);
+    }
+
+    #[test]
+    fn git_commands_are_not_broken() {
+        for command in ["git apply out/best.patch", "git -C node apply /best.patch"] {
+            assert_eq!(
+                message(&format!("Apply: {command}"), 12),
+                format!("Apply:\n    {command}")
+            );
+        }
+        assert_eq!(message("git ignores it", 12), "git ignores\n    it");
     }
 
     fn of_eight(text: &str) -> Vec<String> {

@@ -70,7 +70,7 @@ impl Found {
     fn no_timer(evidence: &str) -> Found {
         Found {
             timer: Timer::None,
-            notes: vec![format!("no batch timeout: {evidence}")],
+            notes: vec![format!("No batch timeout found: {evidence}.")],
             delays_values: false,
         }
     }
@@ -78,7 +78,7 @@ impl Found {
     /// Returns the error of a command that needs a timeout.
     pub fn refusal(&self) -> UsageError {
         UsageError::new(format!(
-            "{}\nTo batch its messages from outside, add --batcher. If it has a timer, name that with --vary FILE:LINE:ms",
+            "{}\nTo see what batching would gain, add --batcher. If your node does have a timer, name it with --vary FILE:LINE:ms",
             self.notes.join("\n")
         ))
     }
@@ -159,7 +159,7 @@ impl Source {
                 (Found::batch_timer(Vec::new()), None)
             }
             (_, []) => (
-                Found::no_timer("the source has no constant that could be one"),
+                Found::no_timer("your code has no constant that could be one"),
                 None,
             ),
             (Effort::ReadOnly, all) => {
@@ -201,7 +201,7 @@ impl Source {
         let list = self.list(BATCH_TIMEOUT, &possible);
         (!list.is_empty()).then(|| {
             format!(
-                "if one of these numbers is its timer, add that flag, followed by :ms or :s{list}"
+                "If one of these numbers is the batch timeout, add its flag, followed by :ms or :s{list}"
             )
         })
     }
@@ -216,7 +216,7 @@ impl Source {
                 return Ok((Found::batch_timer(Vec::new()), None));
             }
             let mut found = Found::no_timer(
-                "doubling none of the node's durations changes its messages or its latency",
+                "no duration in your code affects msgs/op or latency when it is doubled",
             );
             found.notes.extend(untried);
             return Ok((found, None));
@@ -228,7 +228,12 @@ impl Source {
         let notes = others
             .iter()
             .filter(is_beyond_noise)
-            .map(|other| format!("also matters: --vary {}", self.described(other)))
+            .map(|other| {
+                format!(
+                    "another duration also matters: --vary {}",
+                    self.described(other)
+                )
+            })
             .collect();
         Ok((
             Found {
@@ -268,7 +273,7 @@ impl Source {
         let listed = candidates.get(..MAX_LISTED).unwrap_or(&candidates);
         (!listed.is_empty()).then(|| {
             format!(
-                "note: with --param, the batch timeout stays as it is written; to vary it too, add its constant:{}",
+                "note: with --param, the batch timeout keeps the value in your code; to vary it too, add its constant:{}",
                 self.list(BATCH_TIMEOUT, listed)
             )
         })

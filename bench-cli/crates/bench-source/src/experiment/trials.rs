@@ -10,7 +10,6 @@ use bench_harness::checker::set_full::Quantiles;
 use bench_harness::results::Plots;
 use bench_harness::settings::{NodeCommand, Settings, node_names};
 use bench_runner::config::{TestConfig, Verbosity};
-use bench_runner::errln;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
@@ -110,8 +109,6 @@ struct Figures {
     latencies: Option<Quantiles>,
     /// How long values wait in each node, if they do.
     wait_ms: Option<u64>,
-    /// Whether it has used up its messages, so that `msgs_per_op` is extrapolated.
-    is_over_budget: bool,
 }
 
 impl Figures {
@@ -123,7 +120,6 @@ impl Figures {
             msgs_per_op: tally.messages as f64 * stretch / operations,
             latencies: None,
             wait_ms: None,
-            is_over_budget: true,
         }
     }
 
@@ -135,22 +131,6 @@ impl Figures {
         let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
         self.latencies
             .map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
-    }
-
-    fn describe(&self) -> String {
-        let latencies = self
-            .latencies
-            .map(|ms| format!(", median {} ms, max {} ms", ms.median, ms.max));
-        let remark = if self.is_over_budget {
-            ", had it gone on at its first rate"
-        } else {
-            ""
-        };
-        format!(
-            "{:.2} msgs/op{}{remark}",
-            self.msgs_per_op,
-            latencies.unwrap_or_default()
-        )
     }
 }
 
@@ -196,13 +176,8 @@ impl Source {
             plan.push((baseline, &long));
         }
         let edits = self.edits(conditions.values)?;
-        let is_first_round = !matches!(variants, [Trial::Scaled(_, ..1.0), ..]);
-        let shows_figures = matches!(baseline, Trial::AsWritten)
-            && is_first_round
-            && edits.is_empty()
-            && !self.is_quiet;
         let mut results = self
-            .run_trials(&plan, &edits, conditions, clock, shows_figures)?
+            .run_trials(&plan, &edits, conditions, clock)?
             .into_iter();
         let short_baseline = match results.next().context("no trial has run")? {
             Ok(figures) => figures,
@@ -240,11 +215,6 @@ impl Source {
         })
     }
 
-    /// Returns whether the search for the batch timeout has printed a short run of the source as it is written.
-    pub fn has_shown_figures(&self) -> bool {
-        self.first_figures.is_completed()
-    }
-
     /// Builds and runs the trials of `plan`. If the first fails, its error is the only result.
     fn run_trials(
         &self,
@@ -252,22 +222,16 @@ impl Source {
         edits: &[Edit],
         conditions: &Conditions<'_>,
         clock: ClockKind,
-        shows_figures: bool,
     ) -> anyhow::Result<Vec<anyhow::Result<Figures>>> {
-        let _spinner = self.progress("finding the batch timeout");
+        let _spinner = self.progress("Finding the batch timeout in your code");
         let (first_trial, first_settings) = plan[0];
         let first_node = self.node(first_trial, edits, conditions)?;
         let has_first_failed = AtomicBool::new(false);
         let should_go_on = || !has_first_failed.load(Ordering::Relaxed) && !signals::has_arrived();
         let run_first = || {
             let result = self.figures(first_node.clone(), first_settings, clock);
-            match &result {
-                Ok(figures) if shows_figures => {
-                    self.first_figures
-                        .call_once(|| errln!("as written, in a short run: {}", figures.describe()));
-                }
-                Ok(_) => {}
-                Err(_) => has_first_failed.store(true, Ordering::Relaxed),
+            if result.is_err() {
+                has_first_failed.store(true, Ordering::Relaxed);
             }
             result
         };
@@ -377,10 +341,9 @@ impl Source {
             .built(&[], true)
             .and_then(|bin| self.figures(NodeCommand { bin, ..node }, settings, clock))
         {
-            Err(in_place) => in_place.context("the node failed as it is written"),
-            Ok(_) if !self.varied.is_empty() => error.context(
-                "the node works as it is written, but not with the first values of --param",
-            ),
+            Err(in_place) => in_place.context("your unmodified code failed"),
+            Ok(_) if !self.varied.is_empty() => error
+                .context("your unmodified code works, but not with the first values of --param"),
             Ok(_) => error.context(format!(
                 "the node works in its own folder, but not in a copy of its files ({WAY_ON})"
             )),
@@ -495,6 +458,5 @@ fn measure(
             .context("the node was sent no operation")?,
         latencies: run.measurements.stable_latencies,
         wait_ms: routes.and_then(|routes| routes.ok()?.wait_in_each_node_ms()),
-        is_over_budget: false,
     })
 }

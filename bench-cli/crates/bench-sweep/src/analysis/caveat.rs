@@ -159,11 +159,7 @@ pub fn where_lines_hold(series: &Series<'_>, fits: &[(Quantile, &Fit)]) -> Optio
     });
     let width = |part: &RangeInclusive<f64>| part.end() - part.start();
     let Some(widest) = shared.iter().max_by(|a, b| width(a).total_cmp(&width(b))) else {
-        return Some(format!(
-            "not linear between {} and {}",
-            label(*whole.start()),
-            label(*whole.end())
-        ));
+        return Some("a line fits poorly".to_owned());
     };
     let start = label(*widest.start());
     let end = label(*widest.end());

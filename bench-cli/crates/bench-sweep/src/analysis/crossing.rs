@@ -15,8 +15,8 @@ use crate::stats::lack_of_fit::NEGLIGIBLE;
 /// The first limit that a series reaches as its batch timeout grows.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Crossing {
-    quantile: Quantile,
-    limit_ms: f64,
+    pub quantile: Quantile,
+    pub limit_ms: f64,
     pub timeout_ms: f64,
     /// Whether the timeout lies between measured ones.
     pub is_inside: bool,

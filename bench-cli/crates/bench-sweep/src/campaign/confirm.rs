@@ -87,7 +87,7 @@ fn plot_arguments(csv: &Path, limits: &[Limits]) -> String {
         .into_iter()
         .flat_map(|(name, value)| [format!("--{name}"), value]);
     shell::join(
-        &std::iter::once(csv.display().to_string())
+        &std::iter::once(shell::path_argument(csv))
             .chain(flags)
             .collect::<Vec<_>>(),
     )

@@ -125,7 +125,7 @@ impl<'a> Sweeps<'a> {
         if !short.is_empty() && matches!(self.after.progress, Progress::Unknown { .. }) {
             let (after, before, names) = (&self.after.name, &self.before.name, named(&short));
             let missing = format!(
-                "{after} has fewer runs of {names} than {before}, and no sweep.toml says that it is whole"
+                "{after} has fewer runs of {names} than {before}, and no sweep.toml says that it is complete"
             );
             checks.doubt(missing, self.supply(&short));
         }

@@ -66,7 +66,7 @@ pub fn conditions(
     {
         checks.doubt(
             format!(
-                "{} has neither its listed runs nor those of its answer",
+                "{} has no runs at the requested timeouts or at a recommended one",
                 sweep.name
             ),
             [sweep.with_flags("")],
@@ -111,7 +111,7 @@ fn check_threshold(
         let command = sweep.with_flags(&format!(" --runs {}", sweep.repetitions()));
         checks.doubt(
             format!(
-                "{} has left out listed timeouts, at which {threshold} may be true",
+                "{} skipped some of the requested timeouts, at which {threshold} may be true",
                 sweep.name
             ),
             [command],

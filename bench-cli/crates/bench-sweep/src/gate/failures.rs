@@ -78,9 +78,9 @@ impl<'a> GatedSweep<'a> {
         if let Some(first) = as_written.first() {
             let runs = count(as_written.len(), "run");
             let reason = first.attempt.record.reason_and_log(&self.folder);
-            checks.failures.push(format!(
-                "the source as it is written failed in {runs}: {reason}"
-            ));
+            checks
+                .failures
+                .push(format!("your unmodified code failed in {runs}: {reason}"));
         }
         self.doubt_flaky(&self.failures(Effect::LeavesUndecided), checks);
         if let Some(problem) = self.runs.gaps.unreadable.first() {
@@ -91,7 +91,7 @@ impl<'a> GatedSweep<'a> {
         }
         if self.runs.lacks_as_written() {
             let missing = format!(
-                "{} is unfinished, and has not measured the source as it is written",
+                "{} is unfinished, and has not measured your unmodified code",
                 self.name
             );
             checks.doubt(missing, [self.with_flags("")]);
@@ -157,7 +157,7 @@ impl<'a> GatedSweep<'a> {
         if gaps.abridged.is_some() {
             checks
                 .uncovered
-                .push("the listed runs that the sweep left out".to_owned());
+                .push("the runs for the plots, which the sweep skipped".to_owned());
         }
         if !gaps.missing_files.is_empty() {
             let files: Vec<String> = gaps
@@ -177,9 +177,9 @@ impl<'a> GatedSweep<'a> {
             ));
         }
         if gaps.may_lack_answer {
-            checks
-                .uncovered
-                .push("any runs after the listed values, which may have failed".to_owned());
+            checks.uncovered.push(
+                "any runs beyond those of the requested values, which may have failed".to_owned(),
+            );
         }
     }
 

@@ -310,7 +310,7 @@ impl<'a> GatedSweep<'a> {
         {
             let name = &self.name;
             let missing = format!(
-                "{name} has {runs} of {most} runs of {series} at {label}, and no sweep.toml says that it is whole"
+                "{name} has {runs} of {most} runs of {series} at {label}, and no sweep.toml says that it is complete"
             );
             checks.doubt(missing, self.repeated());
         }

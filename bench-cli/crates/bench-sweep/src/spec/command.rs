@@ -69,8 +69,8 @@ impl SweepSpec {
         let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         let mut known = Grid::of(&Settings::default());
         if let Some((existing, folder)) = existing {
-            flag("spec", folder.to_owned());
-            flag("out", folder.to_owned());
+            flag("spec", shell::path_argument(folder));
+            flag("out", shell::path_argument(folder));
             known.clone_from(&existing.grid);
         } else {
             flag("engine", self.engine.to_string());

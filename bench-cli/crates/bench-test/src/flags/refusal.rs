@@ -27,7 +27,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     (
         "test soak doctor tune",
         "--answer-only",
-        "makes no listed runs after an answer; leave it out",
+        "makes no extra runs for plots; leave it out",
     ),
     (
         "test soak",

@@ -35,8 +35,9 @@ pub struct LaunchArgs {
 pub struct BatcherArgs {
     /// Batch the node's messages from outside
     ///
-    /// A program in front of each node holds what it sends to other nodes, and sends each of them one message for each
-    /// --batch-timeout. The node itself stays as it is, and gets no timeout.
+    /// A proxy in front of each node collects the node's outgoing messages, and sends each peer one batch per
+    /// --batch-timeout. This shows what batching would gain. The node itself is unchanged, and is not given the
+    /// timeout.
     #[arg(long, hide_short_help = true)]
     pub batcher: bool,
 }
@@ -198,7 +199,9 @@ pub struct SourceArgs {
     pub source: Option<PathBuf>,
     /// Constant with the timeout: FILE:LINE or NAME
     ///
-    /// By default, an experiment finds it. fanout=FANOUT does the same for a --param. Add :COLUMN if a line has several constants, and :ms or :s if the unit is
+    /// By default, bench-cli finds the constant by changing each duration in your code and measuring the effect. To
+    /// name the constant of a --param, write fanout=FANOUT. Add :COLUMN if a line has several constants, and :ms or
+    /// :s if the unit is
     /// unknown. Repeatable.
     #[arg(long, value_name = "CONSTANT")]
     pub vary: Vec<Vary>,

@@ -6,7 +6,7 @@ use bench_runner::store::verdict::{Outcome, StoredVerdict};
 use bench_sweep::record::RunRecord;
 use maud::{Markup, html};
 
-use super::report::{heading, progress};
+use super::header::{heading, progress};
 use crate::RunsDone;
 
 /// A sweep in the list.

@@ -5,6 +5,7 @@ use std::path::{Component, Path};
 
 use bench_source::relative;
 use bench_sweep::spec::{Node, SweepSpec};
+use maud::{Markup, html};
 
 /// The default parent of a sweep's folder.
 const RESULTS: &str = "results";
@@ -48,6 +49,17 @@ impl Location {
         Location {
             landmark: folder.clone(),
             folder,
+        }
+    }
+}
+
+/// Renders a note that names the working directory.
+pub(super) fn where_to_run(location: &Location) -> Markup {
+    html! {
+        @if location.landmark.starts_with("..") {
+            p class="note" { "Run it in the node's folder." }
+        } @else {
+            p class="note" { "Run it in the folder that contains " code { (location.landmark) } "." }
         }
     }
 }

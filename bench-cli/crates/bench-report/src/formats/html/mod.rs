@@ -1,8 +1,14 @@
 //! Pages for a browser: `report.html`, and the index of `bench-cli serve`.
 
+mod advice;
+mod failed;
 mod figure;
+mod header;
 pub mod index;
 mod location;
+mod measurements;
+mod plots;
 pub mod report;
 pub(crate) mod runs;
+mod settings;
 mod top;

@@ -1,105 +1,64 @@
 //! `report.html`: the report of a sweep as one self-contained file, which can be mailed or printed.
 
-use std::path::Path;
-
-use bench_harness::plural::count;
-use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::html;
-use bench_runner::output::html::prose;
-use bench_sweep::analysis::warning::Subject;
-use bench_sweep::analysis::{Conclusions, Series, names};
-use bench_sweep::record::{RunRecord, columns};
-use bench_sweep::spec::names::{distinct, first_names};
-use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_sweep::analysis::Conclusions;
 use maud::{Markup, PreEscaped, html};
 
-use super::location::Location;
-use super::{figure, runs, top};
-use crate::plot::{LATENCY_FIT, versions};
-use crate::sentences::failures::shown_series;
-use crate::sentences::failures::{self, FailureGroup, Section};
-use crate::sentences::findings::{self, Answer};
-use crate::sentences::next_steps::Described;
-use crate::tables::{self, Part};
-use crate::{Picture, RunsDone, Sweep, SweepReport, sentences};
+use super::plots::{self, Plots};
+use super::{advice, failed, header, measurements, runs, settings, top};
+use crate::SweepReport;
+use crate::sentences::findings::Answer;
 
 const SCRIPT: &str = include_str!("script.js");
-/// The name of the plot that gets a section of its own, above the tables.
-const FRONTIER: &str = "frontier";
-/// The maximum total size of the plots embedded in one section. Further plots are only linked.
-const MAX_PLOT_BYTES: usize = 2_000_000;
 /// How often the page of a running sweep reloads itself.
 const REFRESH_SECONDS: u32 = 3;
 
-/// Renders `report.html`. `answer` precedes the other recommendations.
+/// Renders `report.html`. `answer` is the result of `tune`, which precedes the other advice.
 pub fn render(
     report: &SweepReport<'_>,
     conclusions: &Conclusions<'_>,
     answer: Option<&Answer>,
 ) -> String {
-    let heading = heading(report.sweep.records);
-    let of_versions = report
-        .pictures
-        .iter()
-        .find(|picture| picture.name == versions::NAME);
-    let has_skipped_lines = top::has_skipped_lines(conclusions);
-    let first_plot = if has_skipped_lines {
-        of_versions
-    } else {
-        top::fit_plot(report)
-    };
-    let mut others: Vec<&Picture> = report.pictures.iter().collect();
-    others.retain(|picture| ![first_plot, of_versions].contains(&Some(picture)));
-    if has_skipped_lines {
-        others.retain(|picture| !picture.name.contains(LATENCY_FIT));
-    }
-    let of_versions = of_versions
-        .filter(|_| !has_skipped_lines)
-        .map(|picture| figure::picture(picture, true));
-    let (frontier, others): (Vec<&Picture>, Vec<&Picture>) = others
-        .into_iter()
-        .partition(|picture| picture.name.ends_with(FRONTIER));
-    let forecast = conclusions.with_batcher();
-    let rows = [
-        report.sweep.records,
-        forecast.map_or(&[], Conclusions::records),
-    ]
-    .concat();
-    let sections = [
-        ("failed", "Failed runs", failed(conclusions)),
-        ("versions", "Versions", of_versions),
+    let plots = Plots::new(report, conclusions);
+    let featured = non_empty_sections([
+        ("messages", "Messages", plots.messages.map(plots::single)),
+        ("versions", "Versions", plots.versions.map(plots::single)),
+    ]);
+    let folded = non_empty_sections([
+        ("failed", "Failed runs", failed::render(conclusions)),
         (
             "advice",
-            "Recommendation",
-            advice(report, conclusions, answer),
+            "Further advice",
+            advice::render(report, conclusions, answer),
         ),
-        ("frontier", "Messages against latency", pictures(&frontier)),
-        ("figures", "Measurements", Some(measurements(conclusions))),
-        ("pictures", "Plots", pictures(&others)),
-        ("runs", "All runs", Some(runs::table(&rows, report.csv))),
-        ("run", "What was run", Some(provenance(report))),
-    ];
-    let present = || {
-        sections
-            .iter()
-            .filter_map(|(id, name, body)| Some((id, name, body.as_ref()?)))
-    };
-    let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
+        (
+            "frontier",
+            "Messages against latency",
+            plots.frontier.map(plots::single),
+        ),
+        (
+            "figures",
+            "Measurements",
+            Some(measurements::render(conclusions)),
+        ),
+        ("pictures", "More plots", plots::grid(&plots.others)),
+        ("runs", "All runs", Some(all_runs(report, conclusions))),
+        ("run", "Settings", Some(settings::render(report))),
+    ]);
+    // Each reload would close what the reader has opened, so a running sweep folds nothing.
+    let is_running = report.progress.is_some();
+
     let body = html! {
-        header {
-            h1 { (heading) }
-            p class="lead" { (lead(report.sweep, conclusions)) " " (prose(&names::settings(report.sweep.records).join(", "))) "." }
-            @if let Some(done) = report.progress { (progress(done)) }
-        }
+        (header::render(report, conclusions))
         main {
-            (top::section(conclusions, answer, first_plot))
+            (top::section(conclusions, answer, plots.main))
             nav aria-label="Sections" {
-                @for (id, name, _) in present() { a href={ "#" (id) } { (name) } " " }
+                @for section in featured.iter().chain(&folded) { (section.link()) " " }
             }
-            @for (id, name, body) in present() {
-                section aria-labelledby=(id) { h2 id=(id) { (name) } (body) }
+            div class="featured" {
+                @for section in &featured { (section.plain()) }
             }
+            @for section in &folded { (section.foldable(is_running)) }
         }
         div id="hover" role="status" hidden {}
         footer class="note" {
@@ -107,323 +66,60 @@ pub fn render(
             (html::file_link(report.csv, report.csv)) "."
         }
     };
+
+    let heading = header::heading(report.sweep.records);
+    let title = format!("{heading} – {}", report.title).replace('\u{a0}', " ");
     let script = html! { script { (PreEscaped(SCRIPT)) } };
-    html::document(
-        &title,
-        report.progress.map(|_| REFRESH_SECONDS),
-        body,
-        script,
-    )
+    html::document(&title, is_running.then_some(REFRESH_SECONDS), body, script)
 }
 
-/// Returns the series, engines and start time of a sweep, which identify it better than its folder name.
-pub(super) fn heading(records: &[RunRecord]) -> String {
-    let subjects = first_names(&distinct(records.iter().map(RunRecord::series)), 4);
-    let engine = |record: &RunRecord| format!("{}{}", record.run.engine, record.fallback_suffix());
-    let engines = distinct(
-        records
-            .iter()
-            .filter(|record| record.run.has_engine())
-            .map(engine),
-    )
-    .join(", ");
-    let began = records
-        .iter()
-        .filter_map(|record| record.measured.started_at)
-        .min();
-    // No-break spaces keep the timestamp on one line.
-    let began = began.map(|at| at.strftime("%Y-%m-%d\u{a0}%H:%M\u{a0}UTC").to_string());
-    [subjects, engines]
-        .into_iter()
-        .filter(|part| !part.is_empty())
-        .chain(began)
-        .collect::<Vec<_>>()
-        .join(" · ")
+/// A part of the page below the result.
+struct Section {
+    id: &'static str,
+    title: &'static str,
+    body: Markup,
 }
 
-/// Renders the progress bar of a running sweep.
-pub(super) fn progress(RunsDone { done, planned }: RunsDone) -> Markup {
-    html! {
-        p class="progress" {
-            progress value=(done) max=(planned.max(1)) {}
-            " running: " (done) " of " (count(planned, "run"))
-        }
+impl Section {
+    fn link(&self) -> Markup {
+        html! { a href={ "#" (self.id) } { (self.title) } }
     }
-}
 
-/// Summarizes the workload, the x axis and the number of ok runs, for the line below the heading.
-fn lead(Sweep { records, axis, .. }: Sweep<'_>, conclusions: &Conclusions<'_>) -> String {
-    let shown: Vec<&RunRecord> = shown_series(conclusions)
-        .into_iter()
-        .flat_map(|series| series.records)
-        .collect();
-    let ok = shown.iter().filter(|record| record.is_ok()).count();
-    let runs = count(shown.len(), "run");
-    let mut outcome = if ok == shown.len() {
-        "all correct".to_owned()
-    } else {
-        format!("{ok} correct")
-    };
-    let others = conclusions
-        .failures()
-        .iter()
-        .filter(|failure| !failure.attempt.is_row() && !shown.contains(&failure.attempt.record))
-        .count();
-    if others > 0 {
-        outcome += &format!("; {} did not pass", count(others, "other attempt"));
+    fn heading(&self) -> Markup {
+        html! { h2 id=(self.id) { (self.title) } }
     }
-    let default = || Parameter::default_axis(records.iter().map(|record| &record.run));
-    let axis = axis.cloned().unwrap_or_else(default);
-    let varying = Parameter::varying(records.iter().map(|record| &record.run));
-    let axis = varying
-        .first()
-        .filter(|_| !varying.contains(&axis))
-        .unwrap_or(&axis)
-        .words();
-    if !records.iter().all(RunRecord::has_verdict) {
-        return format!(
-            "A table of {}, against {axis}.",
-            count(records.len(), "row")
-        );
-    }
-    let workload = records
-        .first()
-        .map_or_else(Default::default, |record| record.settings().workload);
-    if conclusions.series().iter().all(Series::is_as_it_is) {
-        return format!("{workload}: the node as it is written. {runs}, {outcome}.");
-    }
-    format!(
-        "{workload}: {} and messages against {axis}. {runs}, {outcome}.",
-        workload.latency_name()
-    )
-}
 
-/// Lists the node's own parameters and the batch timeout, each with the values that were measured.
-fn parameters(records: &[RunRecord]) -> String {
-    let all = Parameter::all(records.iter().map(|record| &record.run));
-    let own = all
-        .iter()
-        .filter(|parameter| matches!(parameter, Parameter::User(_) | Parameter::BatchTimeout));
-    let shown = own.map(|parameter| {
-        let shown = distinct(records.iter().map(|record| parameter.shown(&record.run))).join(", ");
-        format!("{}: {shown}", parameter.words())
-    });
-    shown.collect::<Vec<_>>().join("; ")
-}
-
-/// Renders a command that the reader can paste, with a note on the directory to run it in.
-fn command_block(location: &Location, command: &str) -> Markup {
-    html! {
-        pre { code { (command) } }
-        (where_to_run(location))
+    fn plain(&self) -> Markup {
+        html! { section aria-labelledby=(self.id) { (self.heading()) (self.body) } }
     }
-}
 
-fn where_to_run(location: &Location) -> Markup {
-    html! {
-        @if location.landmark.starts_with("..") {
-            p class="note" { "Run it in the node's folder." }
-        } @else {
-            p class="note" { "Run it in the folder that contains " code { (location.landmark) } "." }
-        }
-    }
-}
-
-fn provenance(report: &SweepReport<'_>) -> Markup {
-    let Sweep { records, spec, .. } = report.sweep;
-    let values =
-        |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
-    let began = || {
-        records
-            .iter()
-            .filter_map(|record| record.measured.started_at)
-    };
-    let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
-    let took: Option<f64> = records
-        .iter()
-        .map(|record| record.duration().map(columns::seconds))
-        .sum();
-    let mut pairs = vec![
-        ("Node", values(&|record| record.run.node.shown())),
-        ("Series", values(&RunRecord::series)),
-        ("Parameters", parameters(records)),
-        ("Engine", values(&RunRecord::engine)),
-        (
-            "bench-cli",
-            values(&|record| record.measured.bench_version.clone()),
-        ),
-        ("First run began", time(began().min())),
-        ("Last run began", time(began().max())),
-        (
-            "Total run time",
-            took.map(|took| format!("{took:.0} s")).unwrap_or_default(),
-        ),
-    ];
-    pairs.retain(|(_, value)| !value.is_empty());
-    if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
-        pairs.push(("Sample of the configurations", sampled));
-    }
-    let settings = names::settings(records).join(", ");
-    pairs.push((
-        "Settings",
-        if settings.is_empty() {
-            "unknown".to_owned()
-        } else {
-            settings
-        },
-    ));
-    html! { (html::definitions(&pairs)) (repeat_command(report)) }
-}
-
-/// Renders the command that repeats the sweep.
-fn repeat_command(report: &SweepReport<'_>) -> Markup {
-    let location = Location::new(Path::new(report.folder), report.sweep.spec);
-    html! {
-        h3 { "To repeat it" }
-        @if report.sweep.spec.is_some() {
-            (command_block(&location, &format!("{PROGRAM} sweep --spec {}", shell::quote(&location.folder))))
-        } @else {
-            p class="note" {
-                "There is no sweep.toml next to the runs, so the command that made them is not known. "
-                "The CSV has the settings of each run."
-            }
-        }
-    }
-}
-
-/// Renders the tables. Those that few readers need are folded away.
-fn measurements(conclusions: &Conclusions<'_>) -> Markup {
-    let shown = |Part {
-                     title,
-                     sheet,
-                     legend,
-                     remarks,
-                 }: &Part| {
+    fn foldable(&self, is_open: bool) -> Markup {
         html! {
-            @if !sheet.rows.is_empty() {
-                (html::sheet(title, sheet))
-                p class="note" { (prose(legend)) }
-            }
-            @if !remarks.is_empty() { (html::list(remarks)) }
-        }
-    };
-    let folded = |part: &Part| html! { details { summary { (part.title) } (shown(part)) } };
-    let render = |mut part: Part| match part.title {
-        tables::FRONT | tables::EFFECTS => folded(&part),
-        tables::FITS if !part.sheet.rows.is_empty() => {
-            let robust = Part {
-                title: "Robust fits",
-                remarks: Vec::new(),
-                ..part.clone()
-            };
-            ["robust slope", "robust intercept"]
-                .into_iter()
-                .for_each(|column| part.sheet.remove(column));
-            html! { (shown(&part)) (folded(&robust)) }
-        }
-        _ => shown(&part),
-    };
-    html! { @for part in tables::all(conclusions) { (render(part)) } }
-}
-
-fn advice(
-    report: &SweepReport<'_>,
-    conclusions: &Conclusions<'_>,
-    first: Option<&Answer>,
-) -> Option<Markup> {
-    let location = Location::new(Path::new(report.folder), report.sweep.spec);
-    let sweep = report.sweep.spec.map(|spec| Described {
-        spec,
-        folder: Some(&location.folder),
-    });
-    let mut answers = findings::all(conclusions, sweep);
-    if first.is_none() {
-        // The top of the page has these.
-        let shown: Vec<String> = sentences::answer::all(conclusions)
-            .iter()
-            .map(|line| line.text(conclusions))
-            .collect();
-        for answer in &mut answers {
-            answer
-                .findings
-                .retain(|finding| !shown.iter().any(|line| line.trim() == finding.trim()));
-        }
-        answers.retain(|answer| !answer.findings.is_empty() || !answer.next.is_empty());
-    }
-    answers.splice(0..0, first.cloned());
-    if answers.is_empty() {
-        return None;
-    }
-    Some(html! {
-        @for Answer { question, findings, next, .. } in &answers {
-            h3 { (prose(question)) }
-            (html::list(findings))
-            @for (aim, command) in next {
-                p { (aim) ":" }
-                pre { code { (command) } }
+            section class="foldable" aria-labelledby=(self.id) {
+                details open[is_open] { summary { (self.heading()) } (self.body) }
             }
         }
-        @if answers.iter().any(|answer| !answer.next.is_empty()) { (where_to_run(&location)) }
-    })
-}
-
-fn pictures(pictures: &[&Picture]) -> Option<Markup> {
-    if pictures.is_empty() {
-        return None;
     }
-    let mut bytes_left = MAX_PLOT_BYTES;
-    let figures = pictures.iter().map(|picture| {
-        bytes_left = bytes_left.saturating_sub(picture.svg.len());
-        figure::picture(picture, bytes_left > 0)
-    });
-    Some(html! {
-        p class="note screen" { "Point at a run to see its values; click it to find it in the table." }
-        div class="pictures" { @for figure in figures { (figure) } }
-    })
 }
 
-fn failed(conclusions: &Conclusions<'_>) -> Option<Markup> {
-    let sections = failures::sections(conclusions);
-    let unreadable = failures::unreadable(conclusions);
-    if sections.is_empty() && unreadable.is_empty() {
-        return None;
-    }
-    Some(html! {
-        @for problem in &unreadable { p class="bad" { (prose(problem)) } }
-        @for section in &sections { (failure_table(section)) }
-        // If runs lost nearly all broadcast values, show the warning that names the likely cause.
-        @for warning in conclusions.warnings() {
-            @if warning.subject == Subject::Loss {
-                p class="bad" { (prose(&sentences::warning(warning))) }
-            }
-        }
-    })
+fn non_empty_sections(
+    parts: impl IntoIterator<Item = (&'static str, &'static str, Option<Markup>)>,
+) -> Vec<Section> {
+    parts
+        .into_iter()
+        .filter_map(|(id, title, body)| body.map(|body| Section { id, title, body }))
+        .collect()
 }
 
-fn failure_table(
-    Section {
-        heading, groups, ..
-    }: &Section<'_>,
-) -> Markup {
-    let header = ["status", "reason", "runs"].map(|name| (name, true));
-    let rows = html! {
-        @for FailureGroup { status, reason, runs } in groups {
-            tr {
-                th scope="row" class="bad" { (status) }
-                td class="text prose" { (prose(reason)) }
-                td class="text prose" { (html::join(runs.iter().map(|(name, record)| link(name, record)), ", ")) }
-            }
-        }
-    };
-    html::table(heading, None, &header, rows)
-}
-
-/// Links `name` to what explains the failure of `record`, if that was kept.
-fn link(name: &str, record: &RunRecord) -> Markup {
-    match runs::explanation(record) {
-        Some(path) => html::file_link(&path, name),
-        None => html! { span { (name) } },
-    }
+/// Renders the runs of the sweep, followed by those of its forecast.
+fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
+    let forecast = conclusions.with_batcher();
+    let rows = [
+        report.sweep.records,
+        forecast.map_or(&[], Conclusions::records),
+    ]
+    .concat();
+    runs::table(&rows, report.csv)
 }
 
 #[cfg(test)]
@@ -431,14 +127,17 @@ mod tests {
     use std::time::Duration;
 
     use bench_runner::options::engine::EngineKind;
+    use bench_runner::output::html::prose;
     use bench_sweep::analysis::Series;
     use bench_sweep::examples::{example, failed, of_program, with_nodes};
-    use bench_sweep::record::Status;
-    use bench_sweep::spec::Limits;
+    use bench_sweep::record::{RunRecord, Status};
+    use bench_sweep::spec::{Limits, SweepSpec};
     use node::StrategyKind;
 
+    use super::plots::MAX_PLOT_BYTES;
     use super::*;
     use crate::page::page;
+    use crate::{Picture, RunsDone, Sweep};
 
     fn report<'a>(records: &'a [RunRecord]) -> SweepReport<'a> {
         report_with_limits(records, &[])
@@ -457,6 +156,42 @@ mod tests {
             },
             pictures: &[],
             progress: None,
+        }
+    }
+
+    fn picture(name: &str) -> Picture {
+        Picture {
+            name: name.to_owned(),
+            caption: name.to_owned(),
+            svg: "<svg width=\"1\"></svg>".to_owned(),
+        }
+    }
+
+    /// Returns the captions of the plots above the first folded section.
+    fn unfolded_plots(page: &str) -> Vec<&str> {
+        let unfolded = page.split("<details").next().unwrap();
+        unfolded
+            .split("role=\"img\" aria-label=\"")
+            .skip(1)
+            .filter_map(|rest| rest.split('"').next())
+            .collect()
+    }
+
+    #[test]
+    fn another_plot_replaces_a_missing_latency_plot() {
+        let records = [example(100, 1)];
+        for (names, main) in [
+            (["half-frontier", "half-msgs-per-op"], "half-msgs-per-op"),
+            (["msgs-per-op", "versions"], "versions"),
+        ] {
+            let page = page(&SweepReport {
+                pictures: &names.map(picture),
+                ..report(&records)
+            });
+
+            let (top, _) = page.split_once("<nav").unwrap();
+            assert_eq!(unfolded_plots(top), [main]);
+            assert_eq!(page.matches("<svg").count(), names.len());
         }
     }
 
@@ -547,7 +282,11 @@ mod tests {
         let answer = crate::advice::answers(&Series::group(&records), &limits, None).remove(0);
         assert!(!answer.findings.is_empty() && !answer.next.is_empty());
         let commands = answer.next.iter().map(|(_, command)| command);
-        let findings = answer.findings.iter().map(|words| prose(words));
+        // The page has the verdict of the headline in an element of its own.
+        let findings = answer
+            .findings
+            .iter()
+            .map(|words| prose(words.trim_start_matches("Challenge 3d: passed")));
         for words in findings
             .chain(commands.map(|words| html! { (words) }))
             .map(Markup::into_string)
@@ -555,7 +294,7 @@ mod tests {
             assert!(page.contains(&words), "{words}\n{page}");
         }
         assert!(page.contains("<h3>What meets 3d"), "{page}");
-        assert!(!crate::page::page(&report(&records)).contains("Recommendation"));
+        assert!(!crate::page::page(&report(&records)).contains("Further advice"));
     }
 
     #[test]
@@ -628,22 +367,25 @@ mod tests {
     }
 
     #[test]
-    fn the_page_opens_with_the_fit_and_then_failures_and_the_frontier() {
+    fn latency_messages_and_versions_come_first_and_the_rest_is_folded() {
         let failed = failed(100, 2, Status::TimedOut);
         let records = [example(100, 1), failed, example(200, 1)];
-        let picture = |name: &str| Picture {
-            name: name.to_owned(),
-            caption: name.to_owned(),
-            svg: "<svg width=\"1\"></svg>".to_owned(),
-        };
-        let pictures = ["latency-fit", "msgs-per-op", "frontier"].map(picture);
+        let pictures = [
+            "latency-fit",
+            "msgs-per-op",
+            "frontier",
+            "effects",
+            "versions",
+        ]
+        .map(picture);
         let limits = [Limits::CHALLENGES[0]];
         let page = page(&SweepReport {
             pictures: &pictures,
             ..report_with_limits(&records, &limits)
         });
         let offsets: Vec<usize> = [
-            "failed", "advice", "frontier", "figures", "pictures", "runs", "run",
+            "messages", "versions", "failed", "advice", "frontier", "figures", "pictures", "runs",
+            "run",
         ]
         .iter()
         .map(|id| page.find(&format!("<h2 id=\"{id}\">")).unwrap())
@@ -652,6 +394,12 @@ mod tests {
             offsets.is_sorted() && page.find("./latency-fit.svg").unwrap() < offsets[0],
             "{offsets:?}"
         );
+        assert_eq!(
+            unfolded_plots(&page),
+            ["latency-fit", "msgs-per-op", "versions"]
+        );
+        assert_eq!(page.matches("<details><summary><h2").count(), 7);
+        assert_eq!(page.matches("<svg").count(), pictures.len());
         for link in [
             "<a href=\"./runs/hub-50ms-r1/log.txt\">log</a>",
             "<a href=\"./runs/hub-50ms-r1/store/latest/run.html\">messages</a>",
@@ -676,6 +424,7 @@ mod tests {
             "{page}"
         );
         assert!(page.contains("running: 1 of 18 runs"), "{page}");
+        assert!(!page.contains("<details><summary><h2"), "{page}");
     }
 
     #[test]

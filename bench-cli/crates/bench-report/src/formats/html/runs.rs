@@ -12,9 +12,6 @@ use bench_sweep::record::{RunRecord, columns};
 use bench_sweep::spec::Names;
 use maud::{Markup, html};
 
-/// The table starts collapsed if it has at least this many runs.
-const MIN_RUNS_TO_COLLAPSE: usize = 100;
-
 /// The first columns, which are shown even if all runs have the same value.
 const LEADING_COLUMNS: [&str; 9] = [
     "series",
@@ -93,10 +90,8 @@ pub(super) fn table(records: &[RunRecord], csv: &str) -> Markup {
     let caption =
         format!("Columns that are equal in all runs are omitted; {csv} has all columns{note}");
     html! {
-        details open[records.len() < MIN_RUNS_TO_COLLAPSE] {
-            summary { (count(records.len(), "run")) ", in the order in which they ended" }
-            (html::table(&caption, Some("sortable"), &header, rows))
-        }
+        p { (count(records.len(), "run")) ", in the order in which they ended." }
+        (html::table(&caption, Some("sortable"), &header, rows))
     }
 }
 

@@ -1,4 +1,5 @@
-// Optional extras for report.html: instant tooltips, highlighting a run in all plots and tables, and sorting.
+// Optional extras for report.html: instant tooltips, highlighting a run in all plots and tables, sorting,
+// and opening folded sections.
 "use strict";
 const hover = document.getElementById("hover");
 const textOf = new WeakMap();
@@ -36,11 +37,37 @@ document.addEventListener("pointerover", (event) => {
 });
 document.addEventListener("pointermove", (event) => { if (!hover.hidden) place(event); });
 
+function unfold(element) {
+  const details = element?.closest("details");
+  if (details) details.open = true;
+}
+
+function showSection(hash) {
+  const heading = document.getElementById(hash.slice(1));
+  unfold(heading);
+  heading?.scrollIntoView();
+}
+
+// A second click on the same link fires no hashchange event.
+for (const link of document.querySelectorAll("nav a")) link.addEventListener("click", () => showSection(link.hash));
+addEventListener("hashchange", () => showSection(location.hash));
+// Only unfold on load: the browser scrolls to the section, or restores the position after a reload.
+if (location.hash) unfold(document.getElementById(location.hash.slice(1)));
+
+const openedForPrint = [];
+addEventListener("beforeprint", () => {
+  openedForPrint.push(...document.querySelectorAll("details:not([open])"));
+  for (const details of openedForPrint) details.open = true;
+});
+addEventListener("afterprint", () => {
+  for (const details of openedForPrint.splice(0)) details.open = false;
+});
+
 document.addEventListener("click", (event) => {
   const spot = event.target.closest("circle[data-run]");
   const row = spot && document.querySelector(`tr[data-run="${CSS.escape(spot.dataset.run)}"]`);
   if (!row) return;
-  row.closest("details").open = true;
+  unfold(row);
   row.scrollIntoView({ block: "center" });
 });
 

@@ -1,12 +1,12 @@
-//! The top of `report.html`: the recommendation and the fitted lines, next to their plot.
+//! The top of `report.html`: the result and the fitted lines, next to their plot.
 
 use bench_runner::output::html::prose;
 use bench_sweep::analysis::Conclusions;
 use maud::{Markup, html};
 
 use super::figure;
+use crate::block::{Ending, MAX_BLOCKS, Part};
 use crate::plot::LATENCY_FIT;
-use crate::sentences::answer::{self, Line};
 use crate::sentences::findings::Answer;
 use crate::sentences::fitted_lines::{self, Lines};
 use crate::{Picture, SweepReport};
@@ -40,20 +40,28 @@ pub(crate) fn section(
     checked: Option<&Answer>,
     plot: Option<&Picture>,
 ) -> Markup {
-    let recommendations = match checked {
-        Some(answer) => vec![Line::Prose(answer.findings[0].clone())],
-        None => answer::all(conclusions),
+    let ending = match checked {
+        Some(answer) => Ending {
+            blocks: Vec::new(),
+            closing: vec![Part::Text(answer.findings[0].clone())],
+        },
+        None => Ending::new(conclusions, MAX_BLOCKS),
     };
     let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
         section class=[plot.map(|_| "first")] aria-label="Summary" {
             div {
-                @for line in &recommendations {
-                    @match line {
-                        Line::Prose(sentence) => p class="answer" { (prose(sentence)) },
-                        command => pre { code { (command.text(conclusions)) } },
+                @for block in &ending.blocks {
+                    div class="result" {
+                        h2 {
+                            (block.title) ": "
+                            span class={ "verdict " (block.verdict) } { (block.verdict) }
+                            (prose(&block.reason))
+                        }
+                        @for part in &block.parts { (render_part(part, conclusions)) }
                     }
                 }
+                @for part in &ending.closing { (render_part(part, conclusions)) }
                 @for Lines { series: name, equations, cause } in lines {
                     h3 { (name) }
                     @for equation in &equations { p class="equation" { (prose(equation)) } }
@@ -66,5 +74,24 @@ pub(crate) fn section(
             }
             @if let Some(plot) = plot { (figure::picture(plot, true)) }
         }
+    }
+}
+
+fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> Markup {
+    match part {
+        Part::Text(text) | Part::Cause(text) => html! { p { (prose(text)) } },
+        Part::Step(step) => html! {
+            p class="step" { span { (step.label()) ":" } " " code { (step.in_report(conclusions)) } }
+        },
+        Part::Figures(sheet) => html! {
+            table class="figures" {
+                thead { tr { td {} @for title in &sheet.header[1..] { th scope="col" { (prose(title)) } } } }
+                tbody {
+                    @for row in &sheet.rows {
+                        tr { th scope="row" { (row[0]) } @for cell in &row[1..] { td { (prose(cell)) } } }
+                    }
+                }
+            }
+        },
     }
 }

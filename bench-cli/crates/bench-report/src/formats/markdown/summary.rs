@@ -14,11 +14,12 @@ use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
 use crate::tables::{self, Part, cells, medians};
 
-/// Renders `summary.md`: the tables, the recommendations, the failed runs and the settings.
+/// Renders `summary.md`: the result, the tables, the failed runs and the settings.
 /// `first` precedes the other recommendations.
 pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
     let records = conclusions.records();
     let mut text = String::from("# Summary of the sweep\n\n");
+    text.push_str(&super::block::render(conclusions));
     for Part {
         title,
         sheet,
@@ -32,13 +33,14 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
         }
         text.push_str(&list(&remarks));
     }
-    let answers: Vec<Answer> = first
+    let mut answers: Vec<Answer> = first
         .cloned()
         .into_iter()
         .chain(findings::all(conclusions, None))
         .collect();
+    answers.retain(|answer| !answer.findings.is_empty());
     if !answers.is_empty() {
-        text.push_str("## Recommendation\n\n");
+        text.push_str("## All configurations\n\n");
     }
     for Answer {
         question, findings, ..

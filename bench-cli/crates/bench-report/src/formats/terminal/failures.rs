@@ -12,7 +12,7 @@ use crate::sentences::failures::{self, Section};
 /// How much is shown of each section of failures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Detail {
-    /// The first reasons, each with one log.
+    /// The first reasons that the result does not give, without logs.
     Short,
     Full,
 }
@@ -26,40 +26,48 @@ pub fn render(
     width: usize,
     detail: Detail,
 ) -> String {
-    let [max_reasons, max_logs] = if detail == Detail::Short {
-        [MAX_SHORT_REASONS, 1]
-    } else {
-        [usize::MAX; 2]
-    };
     let mut text = String::new();
     for problem in failures::unreadable(conclusions) {
         text.push_str(&wrapped(&format!("warning: {problem}"), width));
     }
-    for Section {
-        heading,
-        groups,
-        is_in_answer,
-    } in failures::sections(conclusions)
-    {
-        text.push_str(&wrapped(&format!("{heading}:"), width));
-        for group in groups.iter().take(max_reasons) {
-            let reason = if detail == Detail::Short && is_in_answer {
-                group.brief().text()
-            } else {
-                group.text()
-            };
-            text.push_str(&wrapped(&format!("  {reason}"), width));
-            let logs = group.runs.iter().map(|(_, record)| &record.measured.log);
-            for log in logs.filter(|log| !log.is_empty()).take(max_logs) {
-                let _ = writeln!(text, "    log: {}", directory.join(log).display());
-            }
-        }
-        if groups.len() > max_reasons {
-            let _ = writeln!(
-                text,
-                "  and {}, with -v",
-                count(groups.len() - max_reasons, "other reason")
-            );
+
+    match detail {
+        Detail::Short => text.extend(
+            failures::in_brief(conclusions)
+                .iter()
+                .map(|section| without_logs(section, width)),
+        ),
+        Detail::Full => text.extend(
+            failures::sections(conclusions)
+                .iter()
+                .map(|section| with_logs(section, directory, width)),
+        ),
+    }
+    text
+}
+
+fn without_logs(Section { heading, groups }: &Section<'_>, width: usize) -> String {
+    let mut text = wrapped(&format!("{heading} (-v shows details and logs):"), width);
+    for group in groups.iter().take(MAX_SHORT_REASONS) {
+        text.push_str(&wrapped(&format!("  {}", group.text()), width));
+    }
+    if groups.len() > MAX_SHORT_REASONS {
+        let _ = writeln!(
+            text,
+            "  and {}",
+            count(groups.len() - MAX_SHORT_REASONS, "other reason")
+        );
+    }
+    text
+}
+
+fn with_logs(Section { heading, groups }: &Section<'_>, directory: &Path, width: usize) -> String {
+    let mut text = wrapped(&format!("{heading}:"), width);
+    for group in groups {
+        text.push_str(&wrapped(&format!("  {}", group.text()), width));
+        let logs = group.runs.iter().map(|(_, record)| &record.measured.log);
+        for log in logs.filter(|log| !log.is_empty()) {
+            let _ = writeln!(text, "    log: {}", directory.join(log).display());
         }
     }
     text

@@ -1,5 +1,7 @@
 //! Text for a terminal.
 
+#[doc(hidden)]
+pub mod block;
 mod columns;
 pub mod comparison;
 pub mod failures;

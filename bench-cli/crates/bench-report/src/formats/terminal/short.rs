@@ -1,10 +1,11 @@
-//! The short summary of a sweep, sized for a terminal of 24 lines. [`full`](super::full) has the full tables.
+//! The short summary of a sweep. [`full`](super::full) has the full tables.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use bench_runner::output::wrap::wrapped;
 use bench_runner::spacing::evenly_spaced;
+use bench_sweep::analysis::conclusions::Basis;
 use bench_sweep::analysis::conclusions::{Curve, Doubt, Outcome, Row, RowVerdict};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
@@ -13,62 +14,58 @@ use bench_sweep::stats::median::Spread;
 
 use super::failures::{self, Detail};
 use super::{WIDEST, columns};
-use crate::sentences::answer;
 use crate::sentences::fitted_lines::{self, Lines};
 use crate::tables::{cells, medians};
 
 const MAX_ROWS: usize = 12;
-/// Those of the median and the max, which come before the explanation.
-const EQUATIONS: usize = 2;
-/// The length of the last screen, without the lines on the report and on the size of the folder.
-const MAX_WORDS: usize = 190;
 
 /// Formats the short summary for a terminal of `width` columns. It has the medians of up to twelve
 /// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
 /// with `directory`.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
-    let answers = answer::all(conclusions)
-        .into_iter()
-        .map(|line| wrapped(&line.text(conclusions), width));
-    [measurements(conclusions, directory, width)]
-        .into_iter()
-        .chain(answers)
-        .collect()
+    measurements(conclusions, directory, width) + &super::block::for_report(conclusions, width)
 }
 
-/// Like [`render`], without the recommendations.
+/// Like [`render`], without the result.
 pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
     let mut text = String::new();
-    // Beside a forecast, the answer has the figures of the node itself.
+
+    // Beside a forecast, the result has the figures of the node itself.
     let shown = conclusions.with_lines();
-    if shown.runs().design.batcher {
-        text = wrapped("Forecast, if your node batched:", width);
-    }
-    text += &table(shown, width.min(WIDEST));
-    let mut remarks = fits(shown);
-    let mut end: String = warnings(shown)
-        .iter()
-        .map(|line| wrapped(line, width))
-        .collect();
-    end += &failures::render(conclusions, directory, width, Detail::Short);
-    // The answer for a source may have two forecasts. The report keeps the lines that find no room beside it.
-    if has_source(conclusions) && shown.series().len() == 1 {
-        let kept = if shown.runs().design.batcher {
-            0
-        } else {
-            EQUATIONS
-        };
-        let answer: usize = answer::all(conclusions)
-            .iter()
-            .map(|line| words(&line.text(conclusions)))
-            .sum();
-        let room = MAX_WORDS.saturating_sub(words(&text) + words(&end) + answer);
-        while remarks.len() > kept && remarks.iter().map(|line| words(line)).sum::<usize>() > room {
-            remarks.pop();
+    if needs_table(conclusions) {
+        if shown.runs().design.batcher {
+            text += &wrapped("Forecast, if your node batched:", width);
         }
+        text += &table(shown, width.min(WIDEST));
+        text.extend(fits(shown).iter().map(|line| wrapped(line, width)));
     }
-    text.extend(remarks.iter().map(|line| wrapped(line, width)));
-    text + &end
+
+    text.extend(
+        warnings(conclusions)
+            .iter()
+            .map(|line| wrapped(line, width)),
+    );
+    text + &failures::render(conclusions, directory, width, Detail::Short)
+}
+
+/// Returns false if a search has measured no line, so that the table would only repeat the figures of the result.
+fn needs_table(conclusions: &Conclusions<'_>) -> bool {
+    let rows = conclusions
+        .with_lines()
+        .curves()
+        .iter()
+        .flat_map(Curve::rows);
+    match rows.filter(|row| row.is_listed).count() {
+        0 => false,
+        1 => {
+            conclusions.limits().is_empty()
+                || !conclusions
+                    .runs()
+                    .freedom
+                    .is_some_and(|freedom| freedom.of_timeouts)
+        }
+        _ => true,
+    }
 }
 
 fn has_source(conclusions: &Conclusions<'_>) -> bool {
@@ -77,10 +74,6 @@ fn has_source(conclusions: &Conclusions<'_>) -> bool {
         .spec
         .as_ref()
         .is_some_and(SweepSpec::has_source)
-}
-
-fn words(text: &str) -> usize {
-    text.split_whitespace().count()
 }
 
 /// Formats the table of medians, cut to [`MAX_ROWS`], with its caption.
@@ -210,20 +203,34 @@ fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
         .filter(|first| nodes.all(|node| node == *first))
 }
 
-/// Returns the warnings. Those about fitted lines are left to `-v`, unless they say why there is no line.
+/// Returns the warnings that the result does not give. Those about fitted lines are left to `-v`, unless they say why there is no line.
 fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
-    let (others, fits): (Vec<&Warning>, Vec<&Warning>) = conclusions
+    let shown = conclusions.with_lines();
+    let (mut others, fits): (Vec<&Warning>, Vec<&Warning>) = shown
         .warnings()
         .iter()
         .partition(|warning| warning.subject != Subject::Fit);
-    let expects_lines =
-        conclusions.runs().gaps.abridged.is_none() && !conclusions.runs().grid().is_empty();
-    let why_no_line = fits
-        .first()
-        .filter(|_| expects_lines && !fitted_lines::has_lines(conclusions));
+
+    for answer in conclusions.answers() {
+        match (&answer.outcome, answer.basis) {
+            (_, Basis::Unchecked(_)) => others.clear(),
+            (Outcome::Incorrect { failure, .. }, _)
+                if answer.limits.goal().cause_of_miss(failure).is_some() =>
+            {
+                others.retain(|warning| warning.subject != Subject::Loss)
+            }
+            _ => {}
+        }
+    }
+
+    let expects_lines = needs_table(conclusions)
+        && shown.runs().gaps.abridged.is_none()
+        && !shown.runs().grid().is_empty();
+    if expects_lines && !fitted_lines::has_lines(shown) {
+        others.extend(fits.first());
+    }
     others
         .iter()
-        .chain(why_no_line)
         .map(|warning| format!("warning: {warning}"))
         .collect()
 }
@@ -260,12 +267,10 @@ mod tests {
     }
 
     fn assert_fits_a_screen(text: &str) {
-        // Leave two of the 24 lines for the list of files and the prompt.
-        assert!(
-            text.lines().count() <= 22,
-            "{} lines:\n{text}",
-            text.lines().count()
-        );
+        // The measurements and the result each leave two of 24 lines for the report and the prompt.
+        for screen in text.splitn(2, "\nChallenge") {
+            assert!(screen.lines().count() <= 22, "{text}");
+        }
     }
 
     #[test]
@@ -321,9 +326,8 @@ mod tests {
             &(1..=38).map(|step| 10 * step).collect::<Vec<_>>(),
         ));
         assert!(
-            text.contains(
-                "3d with 5 nodes: hub at 300 ms passes with the fewest messages: 1.05 msgs/op"
-            ),
+            text.contains("3d with 5 nodes: passed with hub at 300 ms")
+                && text.contains("  msgs/op                   1.05 "),
             "{text}"
         );
         assert!(
@@ -376,6 +380,9 @@ mod tests {
         );
         // 3d is met below 400 ms.
         assert!(text.contains(" 375 ") && text.contains(" 400 "), "{text}");
-        assert!(text.contains("  and 1 other reason, with -v"), "{text}");
+        assert!(
+            text.contains("hub 5000 ms #1, hub 5000 ms #2, hub 5000 ms #3: crashed"),
+            "{text}"
+        );
     }
 }

@@ -344,7 +344,7 @@ impl Unpaired {
             NoAnswer::Unfinished => format!("{name} is unfinished"),
             NoAnswer::Storm(at_least) => {
                 format!(
-                    "{name} has no whole run, and at least {} msgs/op",
+                    "{name} was stopped early, because it needs at least {} msgs/op",
                     at_least.floor()
                 )
             }

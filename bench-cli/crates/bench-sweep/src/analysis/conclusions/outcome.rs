@@ -252,7 +252,7 @@ fn failure_with_partitions<'a>(
     sweep.failure_of_design(unfit.run())
 }
 
-/// Finds a failure of the unmodified node. If no configuration may still pass, one at a listed value counts too.
+/// Finds a failure of the unmodified node. One at another value counts only if every configuration has failed.
 fn decisive_failure<'a>(decision: &Decision<'a>, sweep: &SweepRuns) -> Option<&'a RunRecord> {
     let mut failed = decision
         .candidates()
@@ -265,14 +265,10 @@ fn decisive_failure<'a>(decision: &Decision<'a>, sweep: &SweepRuns) -> Option<&'
         return unmodified.failure;
     }
 
-    match decision.choice() {
-        Choice::None => {
-            failed
-                .find(|candidate| !candidate.listed.is_empty())?
-                .failure
-        }
-        _ => None,
+    if failed.clone().count() < decision.candidates().len() {
+        return None;
     }
+    failed.next()?.failure
 }
 
 fn is_of_unmodified_node(failure: &Failure<'_>) -> bool {

@@ -17,8 +17,7 @@ pub struct Recommendation<'a> {
     pub best: Candidate<'a>,
     /// Whether the source has these values already.
     pub is_as_written: bool,
-    /// Whether no configuration passes with fewer messages.
-    pub is_cheapest: bool,
+
     /// The source as it is written, if that is another configuration and was measured.
     pub instead_of: Option<Candidate<'a>>,
     pub confirmation: Option<&'a Confirmation>,
@@ -52,7 +51,7 @@ impl<'a> Recommendation<'a> {
         partitioned.sort_by_key(|record| record.is_ok());
         Some(Recommendation {
             best: best.clone(),
-            is_cheapest: matches!(decision.choice(), Choice::Best(cheapest) if cheapest.is(best)),
+
             is_as_written,
             instead_of: if is_as_written {
                 None

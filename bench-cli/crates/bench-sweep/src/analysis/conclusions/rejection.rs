@@ -1,6 +1,7 @@
 //! Why a check did not confirm the configuration that a search had found best.
 
 use super::Candidate;
+use crate::analysis::plan::check::is_inconclusive;
 use crate::analysis::runs::Check;
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
@@ -97,6 +98,8 @@ impl Objection {
                 highest,
             });
         }
-        (check.is_complete() && !evidence.is_empty()).then_some(Objection::TooClose)
+        let is_conclusive =
+            check.is_complete() && !evidence.is_empty() && !is_inconclusive(&check.runs, limits);
+        is_conclusive.then_some(Objection::TooClose)
     }
 }

@@ -28,7 +28,7 @@ pub(super) const LINE_RUNS: u32 = 2;
 
 /// A tree has fewer hops than the topologies that it replaces, and so allows a longer timeout.
 const TREE_FACTOR: f64 = 1.3;
-const TREE_NOTE: &str = "forecast: with --topology tree4";
+const TREE_NOTE: &str = "Estimating what --topology tree4 would gain";
 
 impl<'a> Planner<'a> {
     /// Finds the answer with a batcher, if the node needs fewer messages than any timeout of its own gives.
@@ -281,7 +281,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let batch = Batch::new(Design::BATCHER, Purpose::Grid, spec.clone(), runs);
-        Halt::run("forecast: with a batcher in front of the node", batch)
+        Halt::run("Estimating what batching would gain", batch)
     }
 
     /// Returns the design that `tree4` would change, if the sweep may forecast that.

@@ -155,7 +155,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         let batch = Batch::like(Design::OWN, Purpose::AsWritten, spec, runs)?;
-        Halt::run("for comparison: the source as it is written", batch)
+        Halt::run("Measuring your unmodified code for comparison", batch)
     }
 }
 

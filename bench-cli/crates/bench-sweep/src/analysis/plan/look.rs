@@ -93,7 +93,7 @@ impl<'a> Planner<'a> {
                 ..Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
             }
         };
-        Halt::run("look: the node as it is written", batch)
+        Halt::run("Measuring your node", batch)
     }
 
     /// Repeats at full length what a short run has found wrong, and ends the sweep if that fails too.
@@ -102,10 +102,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         };
         let Some(row) = self.row_as_written() else {
-            return Halt::run(
-                "look: the node as it is written, at full length",
-                self.rows(vec![run]),
-            );
+            return Halt::run("Measuring your node in a full run", self.rows(vec![run]));
         };
         if row.has_failed() && self.question.ends_at_failure {
             self.abridge(Abridged::Fails);
@@ -157,7 +154,7 @@ impl<'a> Planner<'a> {
         });
         let batch = Batch::like(Design::OWN, Purpose::Search, &spec, runs)?;
         Halt::run(
-            "check: more runs, since the first are close to a limit",
+            "Adding runs, because the first results are close to a limit",
             batch,
         )
     }

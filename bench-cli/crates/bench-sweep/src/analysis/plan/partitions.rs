@@ -31,7 +31,7 @@ impl Planner<'_> {
             // These take seconds, and can spare Maelstrom minutes.
             if spec.engine == EngineKind::Maelstrom && !with_partitions.is_empty() {
                 *wave = Wave {
-                    note: format!("{}, with partitions", wave.note),
+                    note: format!("{} with network partitions", wave.note),
                     batches: with_partitions,
                 };
                 return Ok(());
@@ -87,7 +87,7 @@ impl Planner<'_> {
                 Some(record) if !record.is_ok() => break,
                 Some(_) => {}
                 None => {
-                    let note = format!("check: as it is written, with {}", Cuts::describe(&run));
+                    let note = format!("Testing your node with {}", Cuts::describe(&run));
                     return halt(
                         note,
                         Design::OWN,
@@ -126,7 +126,7 @@ impl Planner<'_> {
                 }
             }
         }
-        halt("check: with partitions", design, spec, &runs)
+        halt("Testing with network partitions", design, spec, &runs)
     }
 
     /// Runs a node that has no timeout to choose with partitions, whatever its figures. A loss is what it must hear first.
@@ -149,7 +149,7 @@ impl Planner<'_> {
         // A loss can be told only once there is a row.
         batches.extend(self.cheap_row(false)?);
         Err(Halt::Run(Wave {
-            note: "check: as it is written, with partitions".to_owned(),
+            note: "Testing your node with network partitions".to_owned(),
             batches,
         }))
     }

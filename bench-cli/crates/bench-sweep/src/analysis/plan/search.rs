@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
         }
         let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
         let note = format!(
-            "search: try {} ms in short runs{}",
+            "Trying {} ms{}",
             timeouts.join(" and "),
             self.design.suffix()
         );
@@ -256,7 +256,7 @@ impl<'a> Search<'a> {
         } else {
             Purpose::Search
         };
-        let note = format!("search: {ms} ms in a whole run");
+        let note = format!("Measuring {ms} ms in a full run");
         Ok(self
             .whole_runs(&at_timeouts(&self.spec, &[ms], 1), purpose, &note)?
             .pop())
@@ -662,7 +662,7 @@ impl<'a> Search<'a> {
                 .all(|record| record.run.repetition != run.repetition)
         });
         let note = format!(
-            "check: {} ms{}",
+            "Confirming {} ms{}",
             spec.first_run()?.batch_timeout_ms().unwrap_or(0),
             self.design.suffix()
         );

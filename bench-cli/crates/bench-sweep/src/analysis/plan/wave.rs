@@ -35,6 +35,9 @@ pub struct Batch {
 }
 
 impl Wave {
+    /// Ends the name of a short run in progress events.
+    pub const SHORT_RUN_REMARK: &str = ", short run";
+
     pub fn new(note: impl Into<String>, batch: Batch) -> Wave {
         Wave {
             note: note.into(),

@@ -63,8 +63,11 @@ impl Cuts {
     /// Names the faults of `run`, after the word "with".
     pub fn describe(run: &RunSpec) -> String {
         match Cuts::of(run) {
-            Cuts::Short => "partitions".to_owned(),
-            Cuts::Long => format!("a cut of {} s", run.settings.time_limit.as_secs_f64()),
+            Cuts::Short => "network partitions".to_owned(),
+            Cuts::Long => format!(
+                "one node cut off for {} s",
+                run.settings.time_limit.as_secs_f64()
+            ),
         }
     }
 }

@@ -205,8 +205,8 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
             || of_sweep.kept_node.keeps_all_logs,
         needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
         remark: match batch.purpose {
-            Purpose::Probe => ", short".to_owned(),
-            _ if batch.has_long_cut() => ", with a long cut".to_owned(),
+            Purpose::Probe => Wave::SHORT_RUN_REMARK.to_owned(),
+            _ if batch.has_long_cut() => ", with one node cut off".to_owned(),
             Purpose::Partitions => ", with partitions".to_owned(),
             _ if batch.design.tree4 => ", on tree4".to_owned(),
             _ => String::new(),

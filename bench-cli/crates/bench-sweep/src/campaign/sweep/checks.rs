@@ -123,7 +123,7 @@ pub(super) async fn check(
             ));
         }
         if findings[own..].iter().any(Finding::is_fault) {
-            others = "--engine simulated or --engine embedded needs neither Maelstrom nor its dependencies; ";
+            others = "--engine simulated and --engine embedded need neither Maelstrom nor its dependencies; ";
         }
         findings.push(machine::disk(&options.directory, kept));
     }

@@ -395,7 +395,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
             .map(|at_least| format!(": at least {} msgs/op", at_least.floor()))
             .unwrap_or_default();
         return anyhow::anyhow!(
-            "{name} has no whole run, since its node sent far too many messages{figure}"
+            "{name} has no complete run, because the node sent far too many messages{figure}"
         );
     }
     let simulated = runs
@@ -404,7 +404,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         .filter(|simulated| !simulated.grid().is_empty());
     let simulated = simulated.map(|_| {
         format!(
-            "\nFor its runs in simulated time: bench-cli plot {} -o simulated.svg",
+            "\nTo plot its simulated runs: bench-cli plot {} -o simulated.svg",
             shell::path(&folder.join(Design::SIMULATED_FOLDER))
         )
     });
@@ -412,7 +412,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     if !runs.changed_files.is_empty() {
         let files = first_names(&runs.changed_files, 3);
         return anyhow::anyhow!(
-            "{name} is unfinished, and has no full run; its node has changed since ({files}){simulated}"
+            "{name} is unfinished: it stopped before a full run had ended. It cannot be resumed, because the node has changed ({files}){simulated}"
         );
     }
     let flag = if runs.freedom.is_some_and(|freedom| freedom.skips_rest) {
@@ -421,7 +421,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
         ""
     };
     anyhow::anyhow!(
-        "{name} is unfinished, and has no full run yet; to resume it: bench-cli sweep --spec {name} --out {name}{flag}{simulated}"
+        "{name} is unfinished: it stopped before a full run had ended; to resume it: bench-cli sweep --spec {name} --out {name}{flag}{simulated}"
     )
 }
 

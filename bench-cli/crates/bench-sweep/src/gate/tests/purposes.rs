@@ -108,7 +108,7 @@ fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
         assert_all_say(
             &with_last(purpose, lost(WRITTEN_MS)),
             "Fail",
-            "the source as it is written failed in 1 run",
+            "your unmodified code failed in 1 run",
         );
     }
 }
@@ -183,7 +183,7 @@ fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
     assert_all_say(
         &unmeasured,
         "Undecided",
-        "has not measured the source as it is written",
+        "has not measured your unmodified code",
     );
     damaged
         .gaps

@@ -4,7 +4,7 @@ use bench_runner::causes::{Explanation, Habit};
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 
-use super::answer::values;
+use crate::sentences::answer::values;
 
 /// Explains why nothing is recommended: by a failure, by the configuration that comes closest, or by the source's own.
 pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) -> Option<String> {
@@ -67,10 +67,7 @@ pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
             .find_map(|attempt| attempt.record.causes().of(habit))
     };
     let cause = shown(Habit::ClientWaits).or_else(|| shown(Habit::RepeatsBehindBatcher))?;
-    Some(format!(
-        "There is no forecast with a batcher. {}",
-        cause.text
-    ))
+    Some(format!("There is no forecast for batching. {}", cause.text))
 }
 
 fn of_candidate<'a>(candidate: &Candidate<'a>, goal: &Goal) -> Option<&'a Explanation> {

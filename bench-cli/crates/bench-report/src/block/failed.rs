@@ -1,0 +1,105 @@
+//! The block of a node that loses values, hangs or crashes.
+
+use bench_runner::causes::Habit;
+use bench_sweep::analysis::Goal;
+use bench_sweep::analysis::conclusions::Answer;
+use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::record::{RunRecord, Status};
+
+use super::figures::table;
+use super::{Part, Step, forecast, missed, sentence, the_node};
+use crate::sentences::answer::values;
+use crate::sentences::failures::brief_reason;
+
+pub(super) fn describe(
+    failure: &RunRecord,
+    cuts: Option<Cuts>,
+    answer: &Answer<'_, '_>,
+) -> (String, Vec<Part>) {
+    let sweep = answer.conclusions.runs();
+    let circumstance = match cuts {
+        Some(_) => " under network partitions".to_owned(),
+        None if failure.run.has_batcher() => " behind a batcher".to_owned(),
+        None if sweep.is_as_written(&failure.run) || failure.run.batch_timeout.is_none() => {
+            String::new()
+        }
+        None => format!(" with {}", values(&failure.run)),
+    };
+    let reason = format!(
+        ", because {} {}{circumstance}",
+        the_node(answer),
+        symptom(failure)
+    );
+
+    let mut explanation = explain(failure);
+    if cuts == Some(Cuts::Long) {
+        explanation = format!(
+            "This happened with {}. {explanation}",
+            Cuts::describe(&failure.run)
+        );
+    }
+    let mut parts = vec![Part::Cause(explanation)];
+    parts.extend(
+        sweep
+            .test_command(failure)
+            .map(|command| Part::Step(Step::Replay(command))),
+    );
+
+    if cuts.is_some() {
+        parts.extend(without_partitions(answer));
+    }
+    (reason, parts)
+}
+
+/// Says what the node does in a failed run, after a subject such as "your node".
+pub(super) fn symptom(failure: &RunRecord) -> &'static str {
+    match failure.causes().fatal().map(|cause| cause.habit) {
+        Some(Habit::Hangs) => "stops answering",
+        Some(_) => "crashes",
+        None if failure.has_lost_values() => "loses values",
+        None if failure.measured.status == Status::Crashed => "crashes",
+        None => "does not work correctly",
+    }
+}
+
+/// Returns the cause that the run proves, or else what the checker has said.
+pub(super) fn explain(failure: &RunRecord) -> String {
+    match (
+        Goal::default().cause_of_miss(failure),
+        brief_reason(failure),
+    ) {
+        (Some(cause), _) => cause.text.clone(),
+        (None, "") => format!("The run has the status {}.", failure.measured.status),
+        (None, reason) => format!("The run reported: {}.", reason.trim_end_matches('.')),
+    }
+}
+
+/// Says how the node would stand once it survives partitions.
+fn without_partitions(answer: &Answer<'_, '_>) -> Vec<Part> {
+    if let Some(best) = answer.outcome.within_limits() {
+        let mut parts = vec![Part::Text("Without partitions, the node can meet the limits. Repeat the sweep after your fix, which may change these figures:".to_owned())];
+        parts.extend(table(
+            [&best.best].into_iter().chain(&best.instead_of),
+            answer,
+        ));
+        return parts;
+    }
+
+    let Some(subject) = answer.subject() else {
+        return Vec::new();
+    };
+    let lead = match missed::shortcoming(subject, answer) {
+        Some(shortcoming) => sentence(&format!(
+            "apart from that, {} {shortcoming}",
+            the_node(answer)
+        )),
+        None => "These are the figures without partitions.".to_owned(),
+    };
+    let mut parts = vec![Part::Text(lead)];
+    parts.extend(table(
+        [subject].into_iter().chain(forecast::best(answer)),
+        answer,
+    ));
+    parts.extend(missed::remedies(answer));
+    parts
+}

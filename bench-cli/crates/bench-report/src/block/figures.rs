@@ -1,0 +1,80 @@
+//! The figures of one or two configurations, beside their limits.
+
+use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision};
+
+use super::{Part, the_node};
+use crate::sentences::answer::values;
+
+/// Builds a column for each of `candidates`. Returns `None` if none of them has a figure.
+pub(super) fn table<'c, 'a: 'c>(
+    candidates: impl IntoIterator<Item = &'c Candidate<'a>>,
+    answer: &Answer<'_, '_>,
+) -> Option<Part> {
+    let goal = answer.limits.goal();
+    let mut metrics = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
+    if goal.bound(MetricDef::BYTES_PER_OP).is_some() {
+        metrics.push(MetricDef::BYTES_PER_OP);
+    }
+
+    let mut candidates = Vec::from_iter(candidates);
+    candidates.dedup_by(|a, b| a.is(b));
+    candidates.retain(|candidate| {
+        metrics
+            .iter()
+            .any(|metric| candidate.median(metric).is_some())
+    });
+    if candidates.is_empty() {
+        return None;
+    }
+
+    let mut sheet = Sheet::new(&[""]);
+    sheet.header.extend(
+        candidates
+            .iter()
+            .map(|candidate| heading(candidate, answer)),
+    );
+    sheet.header.push("limit".to_owned());
+    for metric in metrics {
+        let measured = candidates
+            .iter()
+            .map(|candidate| Some(metric.show(candidate.median(metric)?)));
+        let limit = goal
+            .bound(metric)
+            .map(|limit| format!("{limit} {}", metric.unit).trim_end().to_owned());
+        let cells = measured
+            .chain([limit])
+            .map(|cell| cell.unwrap_or_else(|| "–".to_owned()));
+        sheet
+            .rows
+            .push([metric.noun.to_owned()].into_iter().chain(cells).collect());
+    }
+    Some(Part::Figures(sheet))
+}
+
+fn heading(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+    let run = candidate.run();
+    let sweep = answer.conclusions.runs();
+    let has_idle_timer = sweep.batches == Some(false) && sweep.is_as_written(run);
+
+    match run.batch_timeout_ms() {
+        Some(ms) if run.has_batcher() => format!("batched every {ms} ms"),
+        _ if has_idle_timer || answer.decision.and_then(Decision::as_it_is).is_some() => {
+            the_node(answer).to_owned()
+        }
+        _ if sweep.is_as_written(run) => format!("your {}", values(run)),
+        _ => name(candidate, answer),
+    }
+}
+
+/// Names a configuration by its values, and also by its series if only that tells it from another.
+pub(super) fn name(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+    let run = candidate.run();
+    let mut others = answer.decision.into_iter().flat_map(Decision::candidates);
+    if others.any(|other| other.run().series() != run.series()) {
+        candidate.assessed.configuration()
+    } else {
+        values(run)
+    }
+}

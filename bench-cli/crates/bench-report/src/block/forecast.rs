@@ -1,0 +1,275 @@
+//! What a batcher or another topology would give.
+
+use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Outcome};
+use bench_sweep::analysis::plan::{Abridged, TIMER};
+use bench_sweep::analysis::{Conclusions, MetricDef};
+use bench_sweep::spec::RunSpec;
+
+use super::rejections;
+use super::{Part, Step, cause, failed, missed, undecided};
+use crate::sentences::answer::{medians, values};
+
+/// Returns the configuration with a batcher that would meet the limits.
+pub(super) fn best<'c, 'a>(answer: &Answer<'c, 'a>) -> Option<&'c Candidate<'a>> {
+    Some(&answer.forecast?.outcome().within_limits()?.best)
+}
+
+/// Words the forecast with a batcher, below the table that has its figures.
+pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
+    let Some(forecast) = answer.forecast else {
+        return Vec::new();
+    };
+    let conclusions = answer
+        .conclusions
+        .with_batcher()
+        .unwrap_or(answer.conclusions);
+
+    let mut parts = Vec::new();
+    match best(answer) {
+        Some(best) => parts.push(Part::Text(how_to_batch(best, forecast, conclusions))),
+        None => {
+            parts.extend(why_none(forecast, conclusions, answer).map(Part::Text));
+            if !matches!(forecast.outcome(), Outcome::Incorrect { .. }) {
+                parts.extend(cause::of_miss(forecast, conclusions).map(Part::Cause));
+            }
+        }
+    }
+
+    parts.extend(rejections::near_misses(forecast).map(Part::Text));
+
+    if let Outcome::Incorrect { failure, cuts, .. } = forecast.outcome()
+        && !matches!(answer.outcome, Outcome::Incorrect { .. })
+    {
+        let circumstance = if cuts.is_some() {
+            " under network partitions"
+        } else {
+            ""
+        };
+        parts.push(Part::Cause(format!(
+            "With its messages batched, the node {}{circumstance}. {}",
+            failed::symptom(failure),
+            failed::explain(failure)
+        )));
+        parts.extend(
+            conclusions
+                .runs()
+                .test_command(failure)
+                .map(|command| Part::Step(Step::Replay(command))),
+        );
+    }
+    parts
+}
+
+fn how_to_batch(
+    best: &Candidate<'_>,
+    forecast: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+) -> String {
+    let run = best.run();
+    let (timer, parameters): (Vec<_>, Vec<_>) = run
+        .parameters
+        .iter()
+        .cloned()
+        .partition(|(name, _)| name == TIMER);
+    let period = values(&RunSpec {
+        parameters,
+        ..run.clone()
+    });
+    if forecast.is_too_short() {
+        return format!(
+            "The forecast is for the node with a batcher at {period}. Its runs are shorter than those of the challenge."
+        );
+    }
+
+    let mut text = format!(
+        "Batching would meet the limits: collect new values, and send each peer one message every {period}."
+    );
+    if let Some(ms) = timer.first().and_then(|(_, value)| value.size()) {
+        let place = conclusions
+            .runs()
+            .timer
+            .as_ref()
+            .map(|place| format!(" at {place}"));
+        text += &format!(
+            " Also set your own timer{} to {ms} ms.",
+            place.unwrap_or_default()
+        );
+    }
+
+    if let Some(messages) = best.median(MetricDef::MSGS_PER_OP) {
+        let doubled = 2.0 * messages;
+        let is_too_many = forecast
+            .limits()
+            .msgs_per_op
+            .is_some_and(|limit| doubled >= limit);
+        let verdict = if is_too_many {
+            ", which would miss the limit"
+        } else {
+            ""
+        };
+        text += &format!(
+            " This forecast puts acknowledgements into the batches. If you send them separately, expect about {doubled:.1} msgs/op{verdict}."
+        );
+    }
+    text
+}
+
+fn why_none(
+    forecast: &Decision<'_>,
+    conclusions: &Conclusions<'_>,
+    answer: &Answer<'_, '_>,
+) -> Option<String> {
+    let is_starving = conclusions.runs().grid().is_empty() && forecast.rejections().len() > 1;
+    Some(match forecast.outcome() {
+        Outcome::Undecided(Doubt::NoForecast(cause)) => format!("There is no forecast, because batching would hold up the clients. {}", cause.text),
+        _ if is_starving => "No forecast can be made for batching, because the node fell behind in longer runs. That happens if it waits for replies before it sends more.".to_owned(),
+        Outcome::Undecided(Doubt::Unproven(candidate, why)) => format!("The forecast for batching every {} {}.", values(candidate.run()), undecided::obstacle(candidate, *why)),
+        Outcome::Missed(_) => {
+            let closest = forecast.subject(conclusions.runs())?;
+            let shortcoming = missed::shortcoming(closest, answer)?;
+            let finding = format!("With batches every {}, the node {shortcoming}", values(closest.run()));
+            format!("Batching alone would not meet the limits. {}.", medians(&finding, &closest.runs))
+        }
+        Outcome::Passed(_) | Outcome::Incorrect { .. } | Outcome::Undecided(_) => return None,
+    })
+}
+
+/// Says what a tree would give, and how to get the forecasts that the sweep has not made.
+pub(super) fn further_designs(answer: &Answer<'_, '_>) -> Vec<Part> {
+    let conclusions = answer.conclusions;
+    let mut parts = Vec::new();
+    if conclusions.with_batcher().is_none() && !matches!(answer.outcome, Outcome::Incorrect { .. })
+    {
+        parts.extend(offer_batcher(answer));
+    }
+
+    let base = conclusions.with_batcher().unwrap_or(conclusions);
+    match base.on_tree() {
+        Some(forecast) => parts.extend(on_tree(forecast).map(Part::Text)),
+        None if matches!(answer.outcome, Outcome::Incorrect { .. }) => {}
+        None => parts.extend(offer_tree(base)),
+    }
+    parts
+}
+
+fn offer_batcher(answer: &Answer<'_, '_>) -> Vec<Part> {
+    let sweep = answer.conclusions.runs();
+    let Some((decision, node)) = answer.decision.zip(answer.subject()) else {
+        return Vec::new();
+    };
+    if decision.as_it_is().is_none() && sweep.gaps.abridged != Some(Abridged::NoBatchTimeout) {
+        return Vec::new();
+    }
+
+    let has_passed = answer.outcome.passed().is_some();
+    if !has_passed && let Some(why) = cause::of_no_forecast(answer.conclusions) {
+        return vec![Part::Text(why)];
+    }
+
+    // Batching would only hide a bug.
+    let has_bug = node
+        .runs
+        .iter()
+        .any(|record| record.causes().bug().is_some());
+    let could_save = if has_passed {
+        !node.runs.iter().any(|record| record.holds_values_back())
+    } else {
+        decision.needs_batching() && !has_bug
+    };
+    if !could_save || sweep.spec.is_none() || sweep.gaps.search.is_some() {
+        return Vec::new();
+    }
+    vec![
+        Part::Text(
+            "bench-cli can forecast what batching would save, without a change to your code."
+                .to_owned(),
+        ),
+        Part::Step(Step::Repeat(vec!["--batcher".to_owned()])),
+    ]
+}
+
+/// In real time, a sweep does not measure `tree4` by itself.
+fn offer_tree(conclusions: &Conclusions<'_>) -> Vec<Part> {
+    let start = conclusions
+        .decisions()
+        .last()
+        .and_then(|(_, decision)| decision.start_of_tree());
+    let Some((start, spec)) = start.zip(conclusions.runs().spec.as_ref()) else {
+        return Vec::new();
+    };
+    if start.is_simulated() || conclusions.scenarios().len() > 1 {
+        return Vec::new();
+    }
+
+    let mut flags = vec!["--topology".to_owned(), "tree4".to_owned()];
+    if spec.has_batcher() {
+        flags.push("--batcher".to_owned());
+    }
+    vec![
+        Part::Text(
+            "The node follows the topology that Maelstrom suggests. A tree would need fewer hops."
+                .to_owned(),
+        ),
+        Part::Step(Step::Repeat(flags)),
+    ]
+}
+
+/// Words the last of the limits. Configurations with a single run were only steps on the way.
+fn on_tree(forecast: &Conclusions<'_>) -> Option<String> {
+    let (_, decision) = forecast.decisions().last()?;
+    let candidates = decision.candidates().iter();
+    let failure = candidates.clone().find_map(|candidate| candidate.failure);
+    let failure = failure.map(|failure| {
+        format!(
+            "On a tree with {}, the node {}.",
+            values(&failure.run),
+            failed::symptom(failure)
+        )
+    });
+
+    // Each timeout that the search has rejected is followed by a shorter one.
+    let repeated =
+        candidates.filter(|candidate| candidate.runs.len() > 1 && candidate.failure.is_none());
+    let Some(best) = repeated.min_by_key(|candidate| {
+        (
+            !candidate.judgement.is_within_limits(),
+            candidate.run().batch_timeout,
+        )
+    }) else {
+        return failure;
+    };
+
+    let batches = best
+        .run()
+        .batch_timeout_ms()
+        .map(|ms| format!(", batching every {ms} ms"));
+    let design = format!(
+        "On a tree with four children per node{}, the node would",
+        batches.unwrap_or_default()
+    );
+    let limits = decision
+        .limits()
+        .goal()
+        .challenge
+        .map_or("the limits".to_owned(), |name| {
+            format!("the limits of {name}")
+        });
+    let finding = if best.judgement.is_within_limits() {
+        format!(
+            "{design} meet {limits} with {:.2} msgs/op.",
+            best.messages()
+        )
+    } else {
+        format!(
+            "{}.",
+            medians(&format!("{design} miss {limits}"), &best.runs)
+        )
+    };
+    Some(
+        [finding]
+            .into_iter()
+            .chain(failure)
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
+}

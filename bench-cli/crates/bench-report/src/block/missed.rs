@@ -1,0 +1,228 @@
+//! The block of a node that is too slow, or sends too much.
+
+use std::collections::BTreeSet;
+
+use bench_harness::plural::count;
+use bench_runner::runner::budget::Ending;
+use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Remedy, Shortfall};
+use bench_sweep::analysis::crossing::Crossing;
+use bench_sweep::analysis::plan::Abridged;
+use bench_sweep::analysis::{MetricDef, SweepRuns};
+use bench_sweep::record::RunRecord;
+
+use super::figures::table;
+use super::{Part, cause, forecast, rejections, sentence, the_node};
+
+pub(super) fn describe(answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+    let witness = answer
+        .decision
+        .and_then(Decision::remedy)
+        .map(|remedy| &remedy.witness);
+    let reason = match witness
+        .or(answer.subject())
+        .and_then(|closest| shortcoming(closest, answer))
+    {
+        Some(shortcoming) => format!(", because {} {shortcoming}", the_node(answer)),
+        None => ", because no measured configuration meets the limits".to_owned(),
+    };
+
+    let columns = answer
+        .subject()
+        .into_iter()
+        .chain(forecast::best(answer).or(witness));
+    let mut parts = Vec::from_iter(table(columns, answer));
+    parts.extend(remedies(answer));
+    (reason, parts)
+}
+
+/// Says which limits `candidate` misses, after a subject such as "your node".
+pub(super) fn shortcoming(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> Option<String> {
+    let missed = answer.limits.goal().missed_by(&candidate.runs);
+    let mut faults = Vec::new();
+    if missed.contains(&MetricDef::MSGS_PER_OP) {
+        faults.push("sends too many messages");
+    } else if missed.contains(&MetricDef::BYTES_PER_OP) {
+        faults.push("sends too many bytes");
+    }
+    if missed.iter().any(|metric| metric.is_latency()) {
+        faults.push("is too slow");
+    }
+
+    if faults.is_empty() {
+        None
+    } else {
+        Some(faults.join(" and "))
+    }
+}
+
+/// Says why nothing meets the limits, and what would.
+pub(super) fn remedies(answer: &Answer<'_, '_>) -> Vec<Part> {
+    let Some(decision) = answer.decision else {
+        return forecast::describe(answer);
+    };
+
+    let mut parts = Vec::from_iter(cause::of_miss(decision, answer.conclusions).map(Part::Cause));
+    let mut sentences = on_timeouts(decision, answer.conclusions.runs());
+    if let Some(remedy) = decision.remedy()
+        && !decision.is_too_short()
+    {
+        sentences.extend(on_hops(remedy));
+    }
+    if !sentences.is_empty() {
+        parts.push(Part::Text(sentences.join(" ")));
+    }
+
+    parts.extend(rejections::near_misses(decision).map(Part::Text));
+    parts.extend(forecast::describe(answer));
+    parts
+}
+
+/// Says whether another batch timeout could help.
+fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
+    match sweep.gaps.abridged {
+        _ if decision.as_it_is().is_some() => return Vec::new(),
+        Some(Abridged::NoBatchTimeout) => {
+            return vec![
+                "The node does not batch: it has a timer, but no value waits for it.".to_owned(),
+            ];
+        }
+        Some(Abridged::ClearMiss | Abridged::Fails) => return Vec::new(),
+        _ => {}
+    }
+
+    let mut sentences = Vec::new();
+    let is_proven = !decision.is_too_short();
+    let finding = match decision.remedy().map(|remedy| remedy.shortfall) {
+        Some(Shortfall::Network) if is_proven => {
+            return vec!["No batch timeout can pass.".to_owned()];
+        }
+        Some(Shortfall::Both) if is_proven => Some(
+            "No batch timeout can pass: shorter ones send too much, and longer ones are too slow.",
+        ),
+        Some(Shortfall::Latency | Shortfall::Network) => {
+            Some("Even the shortest measured timeout is too slow.")
+        }
+        Some(Shortfall::Cost) => Some("Every measured timeout that is fast enough sends too much."),
+        Some(Shortfall::Both) | None => None,
+    };
+    sentences.extend(finding.map(str::to_owned));
+
+    if let Some((name, crossing)) = decision.crossing()
+        && !decision.is_settled()
+    {
+        sentences.push(format!(
+            "By the fitted line of {name}, {}.",
+            self::crossing(crossing)
+        ));
+    }
+    if sweep.is_only_answer() {
+        sentences.push(timeouts_tried(sweep));
+    }
+    sentences
+}
+
+pub(super) fn crossing(crossing: Crossing) -> String {
+    let reaches = if crossing.is_inside {
+        "reaches"
+    } else {
+        "would reach"
+    };
+    format!(
+        "the {} latency {reaches} {} ms at a timeout near {} ms",
+        crossing.quantile.label(),
+        crossing.limit_ms,
+        crossing.timeout_ms
+    )
+}
+
+/// Lists the timeouts of a search, since no table has its short runs.
+fn timeouts_tried(sweep: &SweepRuns) -> String {
+    let mut attempts = sweep.attempts();
+    attempts.retain(|attempt| attempt.design == sweep.design);
+    let timeouts: BTreeSet<u64> = attempts
+        .iter()
+        .filter_map(|attempt| attempt.record.batch_timeout_ms())
+        .collect();
+    let timeouts: Vec<String> = timeouts.iter().map(u64::to_string).collect();
+    format!("The sweep tried {} ms.", timeouts.join(", "))
+}
+
+/// Says how many hops the slow values take. If they would be too slow without any waiting, also says what must change.
+fn on_hops(remedy: &Remedy<'_>) -> Option<String> {
+    let hops = remedy.route?.hops;
+    let route = format!("Values travel over {}", count(hops as usize, "hop"));
+    let advice = match hops {
+        _ if remedy.shortfall != Shortfall::Network => return Some(format!("{route}.")),
+        ..=1 => "This network needs a higher limit on latency.",
+        2 => "The node needs fewer hops: send each value directly to all nodes.",
+        3.. => "The node needs fewer hops: two are enough if all values go through one node.",
+    };
+
+    let topology = if remedy.needs_other_topology {
+        " You may ignore the topology that Maelstrom suggests."
+    } else {
+        ""
+    };
+    Some(format!(
+        "{route}, which takes too long even if they never wait in a node. {advice}{topology}"
+    ))
+}
+
+/// Says what a run proves that was stopped because of its messages.
+pub(super) fn describe_storm(storm: &RunRecord, answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+    let reason = format!(
+        ", because {} floods the network with messages",
+        the_node(answer)
+    );
+    let Some(tally) = storm.storm() else {
+        return (reason, Vec::new());
+    };
+
+    let mut finding = format!(
+        "The run was stopped after {} messages in {:.1} s, so its correctness was not checked.",
+        tally.messages,
+        tally.elapsed_ms as f64 / 1e3
+    );
+    if let Some((at_least, limit)) = storm.min_msgs_per_op().zip(answer.limits.msgs_per_op)
+        && at_least >= limit
+    {
+        finding += &match rate(answer.conclusions.runs(), storm)
+            .filter(|rate| *rate > 1.1 * at_least)
+        {
+            Some(rate) => format!(
+                " Until then, it had about {rate:.0} msgs/op. A full run would have at least {} msgs/op, and the limit is {limit}.",
+                at_least.floor()
+            ),
+            None => format!(
+                " That is at least {} msgs/op, and the limit is {limit}.",
+                at_least.floor()
+            ),
+        };
+    }
+
+    let advice = match (storm.causes().bug(), tally.ending) {
+        (Some(bug), _) => bug.text.clone(),
+        (None, Ending::Storm) => sentence(&storm.measured.reason),
+        (None, _) => "Send each value to fewer peers, and stop sending it to a peer that has acknowledged it.".to_owned(),
+    };
+
+    let mut parts = vec![Part::Text(finding), Part::Cause(advice)];
+    parts.extend(table(forecast::best(answer), answer));
+    parts.extend(forecast::describe(answer));
+    (reason, parts)
+}
+
+/// Returns the messages of a stopped run for each operation that was due until then.
+fn rate(runs: &SweepRuns, record: &RunRecord) -> Option<f64> {
+    let attempt = runs
+        .attempts()
+        .into_iter()
+        .find(|attempt| std::ptr::eq(attempt.record, record))?;
+    let planned = attempt
+        .length
+        .map_or(record.settings().time_limit, |length| length.operations);
+    let tally = record.storm()?;
+    let operations =
+        record.settings().rate * planned.as_secs_f64().min(tally.elapsed_ms as f64 / 1e3);
+    (operations >= 1.0).then(|| tally.messages as f64 / operations)
+}

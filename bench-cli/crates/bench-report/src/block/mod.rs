@@ -1,0 +1,326 @@
+//! The result of a sweep in words: a block for each challenge, which the terminal and both reports show.
+//!
+//! ```text
+//! Challenge 3e: passed with a batch timeout of 245 ms (simulated)     the headline
+//!
+//!                     245 ms   your 100 ms   limit                    the figures
+//!   msgs/op             4.16          9.70      20
+//!
+//!   Confirmed in 4 runs.                                              the evidence, or the cause
+//!
+//!   Apply:   git apply results/mine/best.patch                        what to do next
+//! ```
+//!
+//! Each variant of [`Outcome`] has a module. None of them decides anything.
+
+mod cause;
+mod failed;
+mod figures;
+mod forecast;
+mod missed;
+mod passed;
+mod rejections;
+mod step;
+#[cfg(test)]
+mod tests;
+mod undecided;
+
+use bench_runner::options::engine::EngineKind;
+use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::{Answer, Basis, Doubt, Miss, Outcome};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Node;
+use bench_sweep::spec::names::first_names;
+
+pub use self::rejections::withdrawal;
+pub use self::step::Step;
+use crate::sentences::answer::values;
+use crate::sentences::unfinished;
+
+/// The most blocks on a screen. `summary.md` has all of them.
+pub const MAX_BLOCKS: usize = 6;
+
+/// The blocks of a sweep, and what applies to all of them.
+#[derive(Clone, Debug, Default)]
+pub struct Ending {
+    pub blocks: Vec<Block>,
+    pub closing: Vec<Part>,
+}
+
+/// The headline is the title, a colon, the verdict and the reason.
+#[derive(Clone, Debug)]
+pub struct Block {
+    pub title: String,
+    pub verdict: &'static str,
+    /// Begins with a space or a comma, unless it is empty.
+    pub reason: String,
+    pub parts: Vec<Part>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Part {
+    Text(String),
+    /// A paragraph about the node, which the block of another challenge does not repeat.
+    Cause(String),
+    Figures(Sheet),
+    Step(Step),
+}
+
+impl Ending {
+    /// If there are more than `max_blocks` answers, keeps those that are confirmed, and then those that have not passed.
+    pub fn new(conclusions: &Conclusions<'_>, max_blocks: usize) -> Ending {
+        let mut answers = conclusions.answers();
+        let mut ending = Ending {
+            blocks: Vec::new(),
+            closing: closing(&answers, conclusions),
+        };
+        if answers.iter().any(is_confirmed) {
+            // `tune` has chosen among the topologies, each of which is a scenario.
+            answers
+                .retain(|answer| !matches!(answer.outcome, Outcome::Undecided(Doubt::Unconfirmed)));
+        }
+
+        let mut shown: Vec<usize> = (0..answers.len()).collect();
+        shown.sort_by_key(|&index| {
+            (
+                !is_confirmed(&answers[index]),
+                answers[index].outcome.passed().is_some(),
+            )
+        });
+        shown.truncate(max_blocks);
+        shown.sort_unstable();
+        for &index in &shown {
+            ending.add(&answers[index]);
+        }
+
+        if shown.len() < answers.len() {
+            let omitted = format!(
+                "These are {} of {} results. summary.md has all of them.",
+                shown.len(),
+                answers.len()
+            );
+            ending.closing.insert(0, Part::Text(omitted));
+        }
+        ending
+    }
+
+    /// Has only the blocks of these `answers`, for a command that goes on.
+    pub fn from_answers(answers: &[Answer<'_, '_>]) -> Ending {
+        let mut ending = Ending::default();
+        answers.iter().for_each(|answer| ending.add(answer));
+        ending
+    }
+
+    fn add(&mut self, answer: &Answer<'_, '_>) {
+        let mut block = Block::new(answer);
+        block.parts.retain(|part| {
+            let is_about_node = matches!(part, Part::Cause(_) | Part::Step(Step::Replay(_)));
+            !is_about_node
+                || !self
+                    .blocks
+                    .iter()
+                    .any(|earlier| earlier.parts.contains(part))
+        });
+        self.blocks.push(block);
+    }
+}
+
+impl Block {
+    pub fn new(answer: &Answer<'_, '_>) -> Block {
+        let (reason, mut parts) = match &answer.outcome {
+            Outcome::Passed(pass) => passed::describe(pass.recommendation(), answer),
+            Outcome::Incorrect { failure, cuts, .. } => failed::describe(failure, *cuts, answer),
+            Outcome::Missed(Miss::Limits) => missed::describe(answer),
+            Outcome::Missed(Miss::Storm(storm)) => missed::describe_storm(storm, answer),
+            Outcome::Undecided(doubt) => undecided::describe(doubt, answer),
+        };
+
+        parts.extend(note_on_maelstrom(answer).map(Part::Text));
+        parts.extend(
+            answer
+                .patches
+                .first()
+                .map(|name| Part::Step(Step::Apply(name.clone()))),
+        );
+
+        let title = match answer.limits.goal().challenge {
+            Some(_) => format!("Challenge {}", answer.title()),
+            None => format!("Your limits ({})", answer.title()),
+        };
+        Block {
+            title,
+            verdict: answer.outcome.name(),
+            reason: reason + engine(answer),
+            parts,
+        }
+    }
+
+    pub fn headline(&self) -> String {
+        format!("{}: {}{}", self.title, self.verdict, self.reason)
+    }
+}
+
+/// Lists the failed or stopped runs whose reason the block of `answer` gives.
+pub(crate) fn explained_runs<'a>(answer: &Answer<'_, 'a>) -> Vec<&'a RunRecord> {
+    match (&answer.outcome, answer.basis) {
+        (
+            Outcome::Incorrect { failure: run, .. }
+            | Outcome::Missed(Miss::Storm(run))
+            | Outcome::Undecided(Doubt::Storm(run)),
+            _,
+        ) => vec![run],
+        (&Outcome::Undecided(Doubt::Machine(trouble)), _) | (_, Basis::Unchecked(trouble)) => {
+            vec![trouble.example]
+        }
+        (Outcome::Passed(pass), _) => rejections::failed_elsewhere(pass.recommendation(), answer)
+            .into_iter()
+            .take(1)
+            .collect(),
+        (Outcome::Missed(Miss::Limits) | Outcome::Undecided(_), _) => Vec::new(),
+    }
+}
+
+/// Names the engine, as the end of a headline.
+fn engine(answer: &Answer<'_, '_>) -> &'static str {
+    let record = match answer.outcome {
+        Outcome::Incorrect { failure: run, .. } | Outcome::Missed(Miss::Storm(run)) => Some(run),
+        Outcome::Passed(_) | Outcome::Missed(Miss::Limits) => {
+            answer.subject().map(|subject| subject.runs[0])
+        }
+        Outcome::Undecided(_) => None,
+    };
+    let Some(record) = record.filter(|record| record.run.has_engine()) else {
+        return "";
+    };
+
+    match (answer.basis, record.run.engine) {
+        (Basis::Confirmed, _) => " (confirmed by Maelstrom)",
+        (_, EngineKind::Maelstrom) => " (measured by Maelstrom)",
+        _ if record.is_simulated() => " (simulated)",
+        _ => " (measured in real time)",
+    }
+}
+
+fn note_on_maelstrom(answer: &Answer<'_, '_>) -> Option<String> {
+    match answer.basis {
+        Basis::Measured | Basis::Confirmed | Basis::AwaitsMaelstrom => None,
+        Basis::Unchecked(trouble) => Some(format!(
+            "Maelstrom could not check this result, because {}. {}",
+            undecided::trouble(trouble),
+            undecided::way_out(trouble)
+        )),
+        Basis::OnlySimulated => Some(
+            "Maelstrom was not started, because it would take minutes to show the same flood."
+                .to_owned(),
+        ),
+    }
+}
+
+/// Returns the subject of sentences about the node.
+fn the_node(answer: &Answer<'_, '_>) -> &'static str {
+    if answer.scenario.node == Node::Bundled {
+        "the node"
+    } else {
+        "your node"
+    }
+}
+
+/// Makes a sentence of a clause.
+fn sentence(clause: &str) -> String {
+    let mut text = format!("{}.", clause.trim_end_matches('.'));
+    // The name of a node or of a metric keeps its case.
+    let first_word = text.split(' ').next().unwrap_or_default();
+    if first_word.bytes().all(|byte| byte.is_ascii_lowercase()) {
+        text[..1].make_ascii_uppercase();
+    }
+    text
+}
+
+fn is_confirmed(answer: &Answer<'_, '_>) -> bool {
+    answer
+        .value()
+        .is_some_and(|(_, best)| best.confirmation.is_some())
+}
+
+fn closing(answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
+    let mut parts = Vec::from_iter(value_for_all_limits(answers, conclusions).map(Part::Text));
+    if let Some(last) = answers.last() {
+        parts.extend(forecast::further_designs(last));
+    }
+    parts.extend(disclaimers(conclusions).into_iter().map(Part::Text));
+
+    let changed = first_names(&conclusions.runs().changed_files, 3);
+    if !changed.is_empty() {
+        parts.push(Part::Text(format!("The node has changed since this sweep began ({changed}). These results are for the earlier code.")));
+    }
+
+    let is_final = answers
+        .iter()
+        .any(|answer| matches!(answer.basis, Basis::OnlySimulated));
+    if let Some(gaps) = unfinished::sentence("The sweep", conclusions)
+        && !is_final
+    {
+        let awaits_maelstrom = answers.iter().any(|answer| {
+            matches!(answer.basis, Basis::AwaitsMaelstrom)
+                && !matches!(answer.outcome, Outcome::Undecided(_))
+        });
+        if awaits_maelstrom {
+            parts.push(Part::Text(
+                "The sweep is unfinished: Maelstrom has not checked the result yet.".to_owned(),
+            ));
+        } else if !answers
+            .iter()
+            .any(|answer| matches!(answer.basis, Basis::Unchecked(_)))
+        {
+            parts.push(Part::Text(gaps));
+        }
+        parts.push(Part::Step(Step::to_finish(conclusions)));
+    }
+    parts
+}
+
+/// Says which of the different answers to two challenges passes both.
+fn value_for_all_limits(
+    answers: &[Answer<'_, '_>],
+    conclusions: &Conclusions<'_>,
+) -> Option<String> {
+    let ([first, last], [_]) = (answers, conclusions.scenarios()) else {
+        return None;
+    };
+    let best = [&first.outcome.passed()?.best, &last.outcome.passed()?.best];
+    let both = format!(
+        "both {} and {}",
+        first.limits.goal().challenge?,
+        last.limits.goal().challenge?
+    );
+    if best[0].run().configuration() == best[1].run().configuration() {
+        return None;
+    }
+
+    let passing = best.into_iter().filter(|candidate| {
+        answers
+            .iter()
+            .all(|answer| answer.passes_with(candidate.run()))
+    });
+    Some(
+        match passing.min_by(|a, b| a.messages().total_cmp(&b.messages())) {
+            Some(candidate) => format!("{} passes {both}.", values(candidate.run())),
+            None => format!("Neither value has passed {both}."),
+        },
+    )
+}
+
+/// Says of each challenge that no scenario has its settings, if so.
+fn disclaimers(conclusions: &Conclusions<'_>) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for limits in conclusions.limits() {
+        let scenarios = conclusions.scenarios().iter();
+        let of_each: Option<Vec<String>> = scenarios
+            .map(|scenario| limits.disclaimer([&scenario.run().settings]))
+            .collect();
+        let shortest = of_each.into_iter().flatten().min_by_key(String::len);
+        sentences.extend(shortest.map(|text| format!("Note that this is {text}.")));
+    }
+    sentences
+}

@@ -1,0 +1,184 @@
+//! The block of a node that has passed.
+
+use bench_harness::plural::count;
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::conclusions::{Answer, Decision, OPERATIONS_ON_A_MAC, Recommendation};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Parameter;
+
+use super::figures::{name, table};
+use super::missed;
+use super::{Part, cause, failed, rejections, undecided};
+use crate::sentences::answer::values;
+
+/// The ratio to a limit from which another machine or engine can make the difference.
+const TIGHT: f64 = 0.98;
+
+pub(super) fn describe<'a>(
+    best: &Recommendation<'a>,
+    answer: &Answer<'_, 'a>,
+) -> (String, Vec<Part>) {
+    let mut parts = Vec::from_iter(table(
+        [&best.best].into_iter().chain(&best.instead_of),
+        answer,
+    ));
+
+    let mut sentences = evidence(best, answer);
+    if best.is_as_written {
+        sentences.push("Your code needs no change.".to_owned());
+    }
+    if let Some(decision) = answer.decision {
+        sentences.extend(room_to_save(best, decision, answer));
+        sentences.extend(reservations(best, decision, answer));
+    }
+    parts.push(Part::Text(sentences.join(" ")));
+
+    parts.extend(cause::remaining_bug(best).map(Part::Cause));
+    parts.extend(fault_of_own_value(best, answer).map(Part::Cause));
+    parts.extend(
+        rejections::failures(&rejections::failed_elsewhere(best, answer), answer).map(Part::Cause),
+    );
+    parts.extend(
+        answer
+            .decision
+            .and_then(rejections::near_misses)
+            .map(Part::Text),
+    );
+    (configuration(best, answer), parts)
+}
+
+/// Names the configuration, after the word "passed".
+fn configuration(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> String {
+    let name = name(&best.best, answer);
+    let is_only_timeout = best
+        .run()
+        .batch_timeout_ms()
+        .is_some_and(|ms| name == format!("{ms} ms"));
+    let article = if best.is_as_written { "your" } else { "a" };
+
+    if answer.decision.and_then(Decision::as_it_is).is_some() {
+        String::new()
+    } else if !is_only_timeout {
+        format!(" with {name}")
+    } else if answer.conclusions.runs().batches == Some(false) {
+        format!(" with {article} timer of {name}")
+    } else {
+        format!(" with {article} batch timeout of {name}")
+    }
+}
+
+fn evidence(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Vec<String> {
+    let goal = answer.limits.goal();
+    let mut sentences = Vec::new();
+
+    if let Some(confirmation) = best.confirmation {
+        let passed: Vec<&RunRecord> = confirmation
+            .runs
+            .iter()
+            .filter(|run| goal.is_met_by(run))
+            .collect();
+        let kind = if passed.iter().all(|run| run.is_simulated()) {
+            "simulated run"
+        } else {
+            "run"
+        };
+        sentences.push(format!("Confirmed in {}.", count(passed.len(), kind)));
+        if let Some((metric, load)) = goal
+            .loads(&passed)
+            .into_iter()
+            .find(|(_, load)| *load > TIGHT)
+        {
+            sentences.push(format!(
+                "The {} came within {:.0} % of its limit.",
+                metric.noun,
+                (100.0 * (1.0 - load)).ceil()
+            ));
+        }
+    } else {
+        sentences.push(format!(
+            "Measured in {}.",
+            count(best.best.runs.len(), "run")
+        ));
+    }
+
+    if !best.partitioned.is_empty() && best.partitioned.iter().all(|run| run.is_ok()) {
+        sentences.push("No value was lost under network partitions.".to_owned());
+    }
+    if best.best.median(MetricDef::MSGS_PER_OP).is_none() {
+        sentences.push("The messages were not measured.".to_owned());
+    }
+    sentences
+}
+
+/// Says what may save more messages, unless a search has settled that.
+fn room_to_save(
+    best: &Recommendation<'_>,
+    decision: &Decision<'_>,
+    answer: &Answer<'_, '_>,
+) -> Option<String> {
+    if best.confirmation.is_some() {
+        return None;
+    }
+    if let Some(contender) = decision.contender() {
+        let obstacle = undecided::obstacle(contender, decision.obstacle(contender));
+        return Some(format!(
+            "{} needs only {:.2} msgs/op, but it {obstacle}.",
+            name(contender, answer),
+            contender.messages()
+        ));
+    }
+
+    let axis = &answer.conclusions.by_default_axis()[0].axis;
+    match decision.crossing() {
+        Some((_, crossing)) => Some(format!(
+            "By the fitted line, {}.",
+            missed::crossing(crossing)
+        )),
+        None if !decision.is_at_edge() => None,
+        None if *axis == Parameter::BatchTimeout => {
+            Some("A longer timeout may save more messages.".to_owned())
+        }
+        None => Some(format!("A higher {} may save more messages.", axis.words())),
+    }
+}
+
+fn reservations(
+    best: &Recommendation<'_>,
+    decision: &Decision<'_>,
+    answer: &Answer<'_, '_>,
+) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if let Some(msgs_per_op) = decision.miss_on_a_mac() {
+        sentences.push(format!("On a Mac, Maelstrom may make only {OPERATIONS_ON_A_MAC} operations. A node that sends on a timer would then miss the limit, with {msgs_per_op:.2} msgs/op."));
+    }
+
+    if let Some(leaner) = decision.leaner()
+        && let Some(fewer) = leaner.median(MetricDef::BYTES_PER_OP)
+        && let Some(bytes) = best.best.median(MetricDef::BYTES_PER_OP)
+    {
+        sentences.push(format!("{} passes with far fewer bytes: {fewer:.0} bytes/op instead of {bytes:.0}, at {:.2} msgs/op.", name(leaner, answer), leaner.messages()));
+    }
+    sentences
+}
+
+/// Says what is wrong with the value in the user's code, where the figures do not show it.
+fn fault_of_own_value(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Option<String> {
+    let own = best.instead_of.as_ref()?;
+    let cause = cause::of_written(best, &answer.limits.goal(), answer.conclusions);
+    let Some(failure) = own.failure else {
+        return cause;
+    };
+
+    let fault = format!(
+        "With your {}, the node {}.",
+        values(own.run()),
+        failed::symptom(failure)
+    );
+    Some(
+        [fault]
+            .into_iter()
+            .chain(cause)
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
+}

@@ -1,0 +1,132 @@
+//! Why other values than the best one are not recommended.
+
+use bench_harness::plural::count;
+use bench_sweep::analysis::conclusions::{
+    Answer, Candidate, Decision, Objection, Outcome, Recommendation, Rejection,
+};
+use bench_sweep::analysis::runs::{Cuts, FailureKind};
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::RunSpec;
+use bench_sweep::spec::names::distinct;
+
+use super::{failed, the_node};
+use crate::sentences::answer::values;
+use crate::sentences::failures::brief_reason;
+
+/// Names the values that were correct, but beyond a limit or too close to it.
+pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
+    let mut sentences: Vec<String> = decision.rejections().iter().filter_map(rejection).collect();
+    if let Some(tight) = decision.too_tight() {
+        sentences.push(format!(
+            "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
+            values(tight.run()),
+            tight.messages()
+        ));
+    }
+
+    if sentences.is_empty() {
+        None
+    } else {
+        Some(sentences.join(" "))
+    }
+}
+
+fn rejection(rejection: &Rejection<'_>) -> Option<String> {
+    let value = values(rejection.candidate.run());
+    match rejection.objection {
+        Objection::Failed(_) => None,
+        Objection::Missed {
+            runs,
+            metric,
+            highest,
+        } => Some(format!(
+            "{value} was rejected, because its {} exceeded the limit in {runs} of {}, and reached {}.",
+            metric.noun,
+            count(rejection.fresh_runs, "run"),
+            metric.show(highest)
+        )),
+        Objection::TooClose => Some(format!(
+            "{value} was also tried, but came too close to a limit to be safe."
+        )),
+    }
+}
+
+/// Lists the runs in which the search has seen the node fail with other values than the `best` ones.
+pub(super) fn failed_elsewhere<'a>(
+    best: &Recommendation<'_>,
+    answer: &Answer<'_, 'a>,
+) -> Vec<&'a RunRecord> {
+    let sweep = answer.conclusions.runs();
+    let mut failed = sweep.failures_of_patches(best.run());
+    for failure in answer.conclusions.failures() {
+        let record = failure.attempt.record;
+        if failure.kind == FailureKind::Explored
+            && failure.attempt.design == sweep.design
+            && *record.settings() == best.run().settings
+        {
+            failed.push(record);
+        }
+    }
+    failed
+}
+
+/// Warns of the values at which the node fails like the first of the `failed` runs. It may have a bug at any value.
+pub(super) fn failures(failed: &[&RunRecord], answer: &Answer<'_, '_>) -> Option<String> {
+    let first = failed.first()?;
+    let symptom = failed::symptom(first);
+    let alike = failed
+        .iter()
+        .filter(|record| failed::symptom(record) == symptom);
+    let places = distinct(alike.clone().map(|record| values(&record.run))).join(" and ");
+
+    let only_with_faults = alike
+        .into_iter()
+        .all(|record| *record.settings() != answer.scenario.settings);
+    let circumstance = if only_with_faults {
+        format!(" with {}", Cuts::describe(&first.run))
+    } else {
+        String::new()
+    };
+    Some(format!(
+        "Avoid {places}, where {} {symptom}{circumstance}. {}",
+        the_node(answer),
+        failed::explain(first)
+    ))
+}
+
+/// Says why the configuration of `run`, which was announced earlier, is no longer that of `answer`.
+pub fn withdrawal(run: &RunSpec, answer: &Answer<'_, '_>) -> String {
+    let mut candidates = answer
+        .decision
+        .into_iter()
+        .chain(answer.forecast)
+        .flat_map(Decision::candidates);
+    let why = match (
+        candidates.find(|candidate| candidate.run().configuration() == run.configuration()),
+        &answer.outcome,
+    ) {
+        (
+            Some(Candidate {
+                failure: Some(failure),
+                ..
+            }),
+            _,
+        )
+        | (_, Outcome::Incorrect { failure, .. }) => {
+            format!("a later run failed: {}", brief_reason(failure))
+        }
+        (Some(candidate), _) if candidate.judgement.is_ruled_out() => {
+            "a later run missed a limit".to_owned()
+        }
+        (
+            Some(Candidate {
+                confirmation: Some(_),
+                ..
+            }),
+            _,
+        ) => "another value needs fewer messages".to_owned(),
+        (Some(_), _) => "later runs came too close to a limit".to_owned(),
+        (None, _) => "later runs of your node gave other figures".to_owned(),
+    };
+    format!("{} is withdrawn, since {why}", values(run))
+}

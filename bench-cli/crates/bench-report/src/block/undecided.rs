@@ -1,0 +1,106 @@
+//! The block of a sweep that can say neither yes nor no.
+
+use bench_harness::plural::count;
+use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Obstacle, Trouble};
+
+use super::figures::{name, table};
+use super::{Part, failed, forecast, missed, rejections, the_node};
+
+pub(super) fn describe(doubt: &Doubt<'_>, answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+    let mut parts = Vec::from_iter(table(
+        answer.subject().into_iter().chain(forecast::best(answer)),
+        answer,
+    ));
+
+    let reason = match doubt {
+        Doubt::Storm(storm) => return missed::describe_storm(storm, answer),
+        Doubt::Unfinished => "the sweep was stopped too early".to_owned(),
+        Doubt::NoPartitions(best) => {
+            parts.push(Part::Text("These figures meet the limits, but the challenge also requires that no value is lost under partitions.".to_owned()));
+            let stopped = best.partitioned.iter().find(|run| !run.is_ok());
+            parts.extend(stopped.map(|run| Part::Cause(failed::explain(run))));
+            format!(
+                "{} has no result under network partitions",
+                subject(&best.best, answer)
+            )
+        }
+        Doubt::Machine(runs) => {
+            parts = vec![Part::Text(format!(
+                "That says nothing about {}. {}",
+                the_node(answer),
+                way_out(*runs)
+            ))];
+            trouble(*runs)
+        }
+        Doubt::Unproven(candidate, why) => {
+            parts.extend(missed::remedies(answer));
+            format!(
+                "{} {}",
+                subject(candidate, answer),
+                obstacle(candidate, *why)
+            )
+        }
+        Doubt::Unconfirmed => {
+            parts.extend(
+                answer
+                    .decision
+                    .and_then(rejections::near_misses)
+                    .map(Part::Text),
+            );
+            "further runs did not confirm any configuration".to_owned()
+        }
+        Doubt::NoEffect => {
+            parts.push(Part::Text(
+                "The runs meet the limits, but no batch timeout is recommended.".to_owned(),
+            ));
+            "the batch timeout has no effect".to_owned()
+        }
+        Doubt::OnlyForecast | Doubt::NoForecast(_) => {
+            parts.extend(forecast::describe(answer));
+            "runs with --batcher are only a forecast".to_owned()
+        }
+    };
+    (format!(", because {reason}"), parts)
+}
+
+fn subject(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+    match answer.decision.and_then(Decision::as_it_is) {
+        Some(_) => the_node(answer).to_owned(),
+        None => name(candidate, answer),
+    }
+}
+
+/// Says what keeps `candidate` from passing, after its name.
+pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String {
+    if let Some(row) = candidate.runs.iter().find(|row| row.has_unknown_verdict()) {
+        return format!("is not known to be correct ({})", row.measured.reason);
+    }
+
+    match obstacle {
+        Obstacle::Missing(metric) => format!("has no value of {}", metric.label),
+        Obstacle::TooFewRuns if candidate.judgement.is_within_limits() => {
+            "is within the limits, with too few runs to tell".to_owned()
+        }
+        Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
+        Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
+        Obstacle::TooClose => "is too close to a limit to tell".to_owned(),
+    }
+}
+
+/// Says what has spoiled the runs, after the word "because".
+pub(super) fn trouble(trouble: Trouble<'_>) -> String {
+    let runs = format!("{} of {}", trouble.affected, count(trouble.total, "run"));
+    if trouble.example.is_ok() {
+        format!("the machine was too busy in {runs}")
+    } else {
+        format!("{runs} gave no result")
+    }
+}
+
+pub(super) fn way_out(trouble: Trouble<'_>) -> String {
+    if trouble.example.is_ok() {
+        return "Repeat the command when the machine is idle.".to_owned();
+    }
+    let reason = trouble.example.measured.reason.trim_end_matches('.');
+    format!("The error was: {reason}. Fix that, and repeat the command.")
+}

@@ -1,0 +1,45 @@
+//! The section of `report.html` with advice that goes beyond the result.
+
+use std::path::Path;
+
+use bench_runner::output::html;
+use bench_runner::output::html::prose;
+use bench_sweep::analysis::Conclusions;
+use maud::{Markup, html};
+
+use super::location::{Location, where_to_run};
+use crate::SweepReport;
+use crate::sentences::findings::{self, Answer};
+use crate::sentences::next_steps::Described;
+
+/// Renders `first`, followed by the sweep's findings. Returns `None` if there is no advice.
+pub(super) fn render(
+    report: &SweepReport<'_>,
+    conclusions: &Conclusions<'_>,
+    first: Option<&Answer>,
+) -> Option<Markup> {
+    let location = Location::new(Path::new(report.folder), report.sweep.spec);
+    let sweep = report.sweep.spec.map(|spec| Described {
+        spec,
+        folder: Some(&location.folder),
+    });
+
+    let mut answers = findings::all(conclusions, sweep);
+    answers.splice(0..0, first.cloned());
+    answers.retain(|answer| !answer.findings.is_empty() || !answer.next.is_empty());
+    if answers.is_empty() {
+        return None;
+    }
+
+    Some(html! {
+        @for Answer { question, findings, next, .. } in &answers {
+            h3 { (prose(question)) }
+            (html::list(findings))
+            @for (aim, command) in next {
+                p { (aim) ":" }
+                pre { code { (command) } }
+            }
+        }
+        @if answers.iter().any(|answer| !answer.next.is_empty()) { (where_to_run(&location)) }
+    })
+}

@@ -1,0 +1,82 @@
+//! Decides where each plot goes in `report.html`.
+
+use bench_sweep::analysis::Conclusions;
+use maud::{Markup, html};
+
+use super::{figure, top};
+use crate::plot::{FRONTIER, LATENCY_FIT, MESSAGES, versions};
+use crate::{Picture, SweepReport};
+
+/// The maximum total size of the plots embedded in one section. Further plots are only linked.
+pub(super) const MAX_PLOT_BYTES: usize = 2_000_000;
+
+/// The plots of a report. None is in more than one field.
+pub(super) struct Plots<'a> {
+    /// The plot beside the result.
+    pub main: Option<&'a Picture>,
+    pub messages: Option<&'a Picture>,
+    pub versions: Option<&'a Picture>,
+    pub frontier: Option<&'a Picture>,
+    pub others: Vec<&'a Picture>,
+}
+
+impl<'a> Plots<'a> {
+    pub(super) fn new(report: &SweepReport<'a>, conclusions: &Conclusions<'_>) -> Plots<'a> {
+        let mut others: Vec<&Picture> = report.pictures.iter().collect();
+        let latency = if top::has_skipped_lines(conclusions) {
+            others.retain(|picture| !picture.name.contains(LATENCY_FIT));
+            None
+        } else {
+            top::fit_plot(report)
+        };
+
+        let mut versions = report
+            .pictures
+            .iter()
+            .find(|picture| picture.name == versions::NAME);
+        others.retain(|picture| ![latency, versions].contains(&Some(picture)));
+        let mut messages = take_named(&mut others, MESSAGES);
+        let frontier = take_named(&mut others, FRONTIER);
+
+        // A sweep without fitted lines has few timeouts, so its versions say more than its messages.
+        let main = latency
+            .or_else(|| versions.take())
+            .or_else(|| messages.take());
+        Plots {
+            main,
+            messages,
+            versions,
+            frontier,
+            others,
+        }
+    }
+}
+
+/// Removes the plot called `name`, which may be prefixed with the name of the CSV.
+fn take_named<'a>(pictures: &mut Vec<&'a Picture>, name: &str) -> Option<&'a Picture> {
+    let index = pictures
+        .iter()
+        .position(|picture| picture.name.ends_with(name))?;
+    Some(pictures.remove(index))
+}
+
+/// Renders a plot that has a section to itself.
+pub(super) fn single(picture: &Picture) -> Markup {
+    figure::picture(picture, picture.svg.len() < MAX_PLOT_BYTES)
+}
+
+/// Renders plots side by side, or returns `None` if there are none.
+pub(super) fn grid(pictures: &[&Picture]) -> Option<Markup> {
+    if pictures.is_empty() {
+        return None;
+    }
+    let mut bytes_left = MAX_PLOT_BYTES;
+    let figures = pictures.iter().map(|picture| {
+        bytes_left = bytes_left.saturating_sub(picture.svg.len());
+        figure::picture(picture, bytes_left > 0)
+    });
+    Some(html! {
+        p class="note screen" { "Point at a run to see its values; click it to find it in the table." }
+        div class="pictures" { @for figure in figures { (figure) } }
+    })
+}

@@ -1,0 +1,98 @@
+//! The section of `report.html` that lists the settings of a sweep, and the command that repeats it.
+
+use std::path::Path;
+
+use bench_runner::options::shell;
+use bench_runner::options::usage::PROGRAM;
+use bench_runner::output::html;
+use bench_sweep::analysis::names;
+use bench_sweep::record::{RunRecord, columns};
+use bench_sweep::spec::names::distinct;
+use bench_sweep::spec::{Parameter, SweepSpec};
+use maud::{Markup, html};
+
+use super::location::{Location, where_to_run};
+use crate::{Sweep, SweepReport};
+
+pub(super) fn render(report: &SweepReport<'_>) -> Markup {
+    let Sweep { records, spec, .. } = report.sweep;
+    let values =
+        |text: &dyn Fn(&RunRecord) -> String| distinct(records.iter().map(text)).join(" / ");
+    let began = || {
+        records
+            .iter()
+            .filter_map(|record| record.measured.started_at)
+    };
+    let time = |at: Option<_>| at.map(columns::to_the_second).unwrap_or_default();
+    let took: Option<f64> = records
+        .iter()
+        .map(|record| record.duration().map(columns::seconds))
+        .sum();
+    let mut pairs = vec![
+        ("Node", values(&|record| record.run.node.shown())),
+        ("Series", values(&RunRecord::series)),
+        ("Parameters", parameters(records)),
+        ("Engine", values(&RunRecord::engine)),
+        (
+            "bench-cli",
+            values(&|record| record.measured.bench_version.clone()),
+        ),
+        ("First run began", time(began().min())),
+        ("Last run began", time(began().max())),
+        (
+            "Total run time",
+            took.map(|took| format!("{took:.0} s")).unwrap_or_default(),
+        ),
+    ];
+    pairs.retain(|(_, value)| !value.is_empty());
+    if let Some(sampled) = spec.and_then(SweepSpec::sampled) {
+        pairs.push(("Sample of the configurations", sampled));
+    }
+    let settings = names::settings(records).join(", ");
+    pairs.push((
+        "Settings",
+        if settings.is_empty() {
+            "unknown".to_owned()
+        } else {
+            settings
+        },
+    ));
+    html! { (html::definitions(&pairs)) (repeat_command(report)) }
+}
+
+/// Renders the command that repeats the sweep.
+fn repeat_command(report: &SweepReport<'_>) -> Markup {
+    let location = Location::new(Path::new(report.folder), report.sweep.spec);
+    html! {
+        h3 { "To repeat it" }
+        @if report.sweep.spec.is_some() {
+            (command_block(&location, &format!("{PROGRAM} sweep --spec {}", shell::path(Path::new(&location.folder)))))
+        } @else {
+            p class="note" {
+                "There is no sweep.toml next to the runs, so the command that made them is not known. "
+                "The CSV has the settings of each run."
+            }
+        }
+    }
+}
+
+/// Lists the node's own parameters and the batch timeout, each with the values that were measured.
+fn parameters(records: &[RunRecord]) -> String {
+    let all = Parameter::all(records.iter().map(|record| &record.run));
+    let own = all
+        .iter()
+        .filter(|parameter| matches!(parameter, Parameter::User(_) | Parameter::BatchTimeout));
+    let shown = own.map(|parameter| {
+        let shown = distinct(records.iter().map(|record| parameter.shown(&record.run))).join(", ");
+        format!("{}: {shown}", parameter.words())
+    });
+    shown.collect::<Vec<_>>().join("; ")
+}
+
+/// Renders a command that the reader can paste, with a note on the directory to run it in.
+fn command_block(location: &Location, command: &str) -> Markup {
+    html! {
+        pre { code { (command) } }
+        (where_to_run(location))
+    }
+}

@@ -1,0 +1,39 @@
+//! The blocks of a result as Markdown.
+
+use bench_sweep::analysis::Conclusions;
+
+use super::{escape, table};
+use crate::block::{Ending, Part};
+
+pub(super) fn render(conclusions: &Conclusions<'_>) -> String {
+    let ending = Ending::new(conclusions, usize::MAX);
+    let mut text = String::new();
+    for block in &ending.blocks {
+        text += &format!("## {}\n\n", escape(&block.headline()));
+        text.extend(
+            block
+                .parts
+                .iter()
+                .map(|part| render_part(part, conclusions)),
+        );
+    }
+    text.extend(
+        ending
+            .closing
+            .iter()
+            .map(|part| render_part(part, conclusions)),
+    );
+    text
+}
+
+fn render_part(part: &Part, conclusions: &Conclusions<'_>) -> String {
+    match part {
+        Part::Text(prose) | Part::Cause(prose) => format!("{}\n\n", escape(prose)),
+        Part::Figures(sheet) => format!("{}\n", table(sheet)),
+        Part::Step(step) => format!(
+            "{}:\n\n    {}\n\n",
+            step.label(),
+            step.in_report(conclusions).replace('\n', "\n    ")
+        ),
+    }
+}

@@ -1,0 +1,101 @@
+//! The blocks of a result for a terminal.
+
+use bench_runner::output::sheet::Sheet;
+use bench_runner::output::terminal::plain;
+use bench_runner::output::wrap;
+use bench_sweep::analysis::Conclusions;
+
+use crate::block::{Ending, MAX_BLOCKS, Part, Step};
+
+const INDENT: &str = "  ";
+const COLUMN_GAP: &str = "   ";
+/// The width of the longest label of a step, with its colon.
+const LABEL_WIDTH: usize = 8;
+
+/// What depends on the terminal, and on where its user stands.
+pub struct Style<'a> {
+    pub width: usize,
+    pub command: &'a dyn Fn(&Step) -> String,
+    /// Colours the verdict of a headline.
+    pub highlight: &'a dyn Fn(&str) -> String,
+}
+
+/// Renders the result without colours, for a reader in the node's folder.
+pub fn for_report(conclusions: &Conclusions<'_>, width: usize) -> String {
+    let style = Style {
+        width,
+        command: &|step| step.in_report(conclusions),
+        highlight: &str::to_owned,
+    };
+    render(&Ending::new(conclusions, MAX_BLOCKS), &style)
+}
+
+/// Returns text whose only control characters, apart from line breaks, are those of [`Style::highlight`].
+pub fn render(ending: &Ending, style: &Style<'_>) -> String {
+    let mut text = String::new();
+    let mut follows_step = false;
+
+    for block in &ending.blocks {
+        let headline = wrap::to_width(&plain(&block.headline()), style.width).join("\n");
+        text += &format!(
+            "\n{}\n",
+            headline.replacen(block.verdict, &(style.highlight)(block.verdict), 1)
+        );
+        follows_step = false;
+        add_parts(&mut text, &block.parts, &mut follows_step, style);
+    }
+    add_parts(&mut text, &ending.closing, &mut follows_step, style);
+    text
+}
+
+/// Puts an empty line before each part, except between two steps.
+fn add_parts(text: &mut String, parts: &[Part], follows_step: &mut bool, style: &Style<'_>) {
+    for part in parts {
+        let is_step = matches!(part, Part::Step(_));
+        if !(is_step && *follows_step) {
+            text.push('\n');
+        }
+        *follows_step = is_step;
+
+        let lines = match part {
+            Part::Text(prose) | Part::Cause(prose) => {
+                wrap::to_width(prose, style.width.saturating_sub(INDENT.len()))
+            }
+            Part::Figures(sheet) => aligned(sheet),
+            // A command stays on one line, so that it can be pasted.
+            Part::Step(step) => vec![format!(
+                "{:LABEL_WIDTH$} {}",
+                format!("{}:", step.label()),
+                (style.command)(step)
+            )],
+        };
+        text.extend(
+            lines
+                .iter()
+                .map(|line| format!("{INDENT}{}\n", plain(line))),
+        );
+    }
+}
+
+/// Aligns the first column to the left, and the others to the right.
+fn aligned(sheet: &Sheet) -> Vec<String> {
+    let rows: Vec<&Vec<String>> = [&sheet.header].into_iter().chain(&sheet.rows).collect();
+    let mut lines = vec![String::new(); rows.len()];
+
+    for column in 0..sheet.header.len() {
+        let width = rows
+            .iter()
+            .map(|row| row[column].chars().count())
+            .max()
+            .unwrap_or(0);
+        for (line, row) in lines.iter_mut().zip(&rows) {
+            let cell = &row[column];
+            *line += &if column == 0 {
+                format!("{cell:width$}")
+            } else {
+                format!("{COLUMN_GAP}{cell:>width$}")
+            };
+        }
+    }
+    lines
+}
