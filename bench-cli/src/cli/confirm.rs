@@ -10,10 +10,12 @@ use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
+use bench_sweep::analysis::conclusions::Answer;
 use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::{CSV_FILE, folder};
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use clap::Args;
 
@@ -193,7 +195,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         args.runs.extent(),
     );
     let updated = conclude(&runs, View::new(&limits));
-    answer::print(Ending::from_answers(&updated.answers()), &updated, &folder);
+    let mut answers = updated.answers();
+    // Runs on another engine, or in another folder, can refute a pass without being part of its sweep.
+    answers.retain(|answer| !is_refuted(answer, &records));
+    answer::print(Ending::from_answers(&answers), &updated, &folder);
     outln!();
 
     if !confirmations.iter().all(Confirmation::is_confirmed) {
@@ -214,4 +219,14 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         reservation.unwrap_or(confirmation::verdict(&confirmations))
     );
     Ok(ExitCode::SUCCESS)
+}
+
+fn is_refuted(answer: &Answer<'_, '_>, fresh: &[RunRecord]) -> bool {
+    let Some(best) = answer.outcome.passed() else {
+        return false;
+    };
+    let mut repeated = fresh
+        .iter()
+        .filter(|record| record.run.configuration() == best.run().configuration());
+    repeated.any(|record| !answer.limits.are_met_by(record))
 }

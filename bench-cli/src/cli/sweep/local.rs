@@ -8,6 +8,7 @@ use bench_runner::options::usage::random_seed;
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
+use bench_sweep::campaign::sweep::Futility;
 
 use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult, folder};
@@ -250,7 +251,7 @@ impl LocalSweep {
                 shell::path(&self.whole)
             ));
         } else if self.gets_report(sweep) {
-            let limits = if let End::Futile(_) = end {
+            let limits = if let End::Futile(Futility::Ignored(_)) = end {
                 &LimitArgs::none()
             } else {
                 &args.limits

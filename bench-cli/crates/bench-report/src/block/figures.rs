@@ -60,6 +60,7 @@ fn heading(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
 
     match run.batch_timeout_ms() {
         Some(ms) if run.has_batcher() => format!("batched every {ms} ms"),
+        Some(ms) if sweep.batches == Some(false) && !has_idle_timer => format!("timer at {ms} ms"),
         _ if has_idle_timer || answer.decision.and_then(Decision::as_it_is).is_some() => {
             the_node(answer).to_owned()
         }

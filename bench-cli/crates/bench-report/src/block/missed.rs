@@ -12,6 +12,7 @@ use bench_sweep::record::RunRecord;
 
 use super::figures::table;
 use super::{Part, cause, forecast, rejections, sentence, the_node};
+use crate::sentences::answer::values;
 
 pub(super) fn describe(answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
     let witness = answer
@@ -62,6 +63,8 @@ pub(super) fn remedies(answer: &Answer<'_, '_>) -> Vec<Part> {
     };
 
     let mut parts = Vec::from_iter(cause::of_miss(decision, answer.conclusions).map(Part::Cause));
+    parts.extend(flood_of_own_value(answer.conclusions.runs()).map(Part::Cause));
+
     let mut sentences = on_timeouts(decision, answer.conclusions.runs());
     if let Some(remedy) = decision.remedy()
         && !decision.is_too_short()
@@ -75,6 +78,29 @@ pub(super) fn remedies(answer: &Answer<'_, '_>) -> Vec<Part> {
     parts.extend(rejections::near_misses(decision).map(Part::Text));
     parts.extend(forecast::describe(answer));
     parts
+}
+
+/// Says why the figures lack the value in the user's code, if its run was stopped for its messages.
+pub(super) fn flood_of_own_value(sweep: &SweepRuns) -> Option<String> {
+    let storm = sweep
+        .storm()
+        .filter(|storm| sweep.is_as_written(&storm.run))?;
+    if !sweep.as_written().is_empty() {
+        return None;
+    }
+
+    let finding = format!(
+        "With your {}, the node floods the network, so that run was stopped.",
+        values(&storm.run)
+    );
+    let cause = storm.causes().bug().map(|bug| bug.text.clone());
+    Some(
+        [finding]
+            .into_iter()
+            .chain(cause)
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
 }
 
 /// Says whether another batch timeout could help.

@@ -163,7 +163,9 @@ fn reservations(
 
 /// Says what is wrong with the value in the user's code, where the figures do not show it.
 fn fault_of_own_value(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Option<String> {
-    let own = best.instead_of.as_ref()?;
+    let Some(own) = &best.instead_of else {
+        return missed::flood_of_own_value(answer.conclusions.runs());
+    };
     let cause = cause::of_written(best, &answer.limits.goal(), answer.conclusions);
     let Some(failure) = own.failure else {
         return cause;
