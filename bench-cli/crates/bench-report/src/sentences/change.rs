@@ -21,7 +21,7 @@ pub fn line(changes: &[Change<'_>]) -> Option<String> {
             .into_iter()
             .chain(steps.iter().map(figure))
             .collect();
-        clauses.push(figures.join(", ") + &reservation(last, &steps));
+        clauses.push(subject(last, changes) + &figures.join(", ") + &reservation(last, &steps));
     }
     for change in changes.iter().filter(|change| !change.limits.is_empty()) {
         let [before, after] = [&change.before, &change.after].map(verdict);
@@ -65,6 +65,19 @@ pub fn sentence([first, other]: [&str; 2], changes: &[Change<'_>]) -> Option<Str
         Basis::EqualTimeouts => "At the same timeout",
     };
     Some(format!("{basis}, {finding}: {}.", line(changes)?))
+}
+
+/// Names the limits of the figures that are `shown`, unless all `changes` have the same figures.
+fn subject(shown: &Change<'_>, changes: &[Change<'_>]) -> String {
+    let are_shared = changes.iter().all(|change| {
+        change.before.run().configuration() == shown.before.run().configuration()
+            && change.after.run().configuration() == shown.after.run().configuration()
+    });
+    match shown.limits.goal().challenge {
+        _ if are_shared => String::new(),
+        Some(challenge) => format!("for {challenge}, "),
+        None => format!("for {}, ", shown.limits.short()),
+    }
 }
 
 /// Names the timeouts of both sides, unless neither has one.
@@ -158,6 +171,18 @@ mod tests {
             example(200, repetition).with(|run| run.metrics_mut().msgs_per_op = Some(*messages))
         };
         SweepRuns::from_rows(&Vec::from_iter((1..).zip(messages).map(run)))
+    }
+
+    #[test]
+    fn figures_name_their_challenge_if_another_has_different_ones() {
+        let sweeps = [200, 800].map(|ms| SweepRuns::from_rows(&[example(ms, 1)]));
+        let mut both = Vec::new();
+        for (sweep, limits) in sweeps.iter().zip(bench_sweep::spec::Limits::CHALLENGES) {
+            both.extend(changes(sweep, sweep, &[limits]).unwrap());
+        }
+
+        assert!(line(&both).unwrap().starts_with("for 3e, at 800 ms"));
+        assert!(line(&both[1..]).unwrap().starts_with("at 800 ms"));
     }
 
     #[test]

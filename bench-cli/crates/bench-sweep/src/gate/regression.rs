@@ -37,7 +37,9 @@ pub fn regression(
         let is_abridged = [sweeps.before, sweeps.after]
             .iter()
             .any(|sweep| sweep.runs.gaps.abridged.is_some());
-        if is_abridged && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs) {
+        if adds_batching(sweeps)
+            || is_abridged && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
+        {
             return answers::regression(sweeps.before, sweeps.after, options, limits);
         }
         let mut checks = Checks::default();
@@ -67,6 +69,15 @@ pub fn regression(
         .zip(tests(options, &first.series[0], &later))
         .map(gate)
         .collect()
+}
+
+/// Returns whether only the later source has a batch timeout, so that equal timeouts are no counterparts.
+fn adds_batching(Sweeps { before, after, .. }: &Sweeps<'_>) -> bool {
+    let (Some(old), Some(new)) = (&before.build.source, &after.build.source) else {
+        return false;
+    };
+    let lacks_timeout = old.batcher_timeouts.is_some() || before.runs.batches == Some(false);
+    lacks_timeout && old.vary.is_empty() && !new.vary.is_empty()
 }
 
 /// If the varied constants themselves have changed, gates each source at its own values. Both grids overwrite those.
