@@ -47,7 +47,7 @@ impl Source {
     }
 }
 
-fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
+pub(crate) fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
     let mut git = Command::new("git");
     // `status` would otherwise write the index.
     git.env("GIT_OPTIONAL_LOCKS", "0")

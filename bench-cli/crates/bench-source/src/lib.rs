@@ -11,6 +11,7 @@
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 
+mod blobs;
 mod builds;
 mod cache;
 mod commit;
@@ -18,6 +19,7 @@ mod compat;
 mod constant;
 mod copy;
 mod experiment;
+mod git_log;
 mod kinds;
 pub mod linux;
 mod other_files;
@@ -50,6 +52,8 @@ pub use self::cache::clean_up;
 pub use self::commit::Commit;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
+#[doc(hidden)]
+pub use self::git_log::GitLog;
 use self::other_files::Survey;
 use self::project::Choice;
 use self::project::Project;

@@ -83,6 +83,30 @@ impl Provenance {
         [changed, new_or_gone].concat()
     }
 
+    /// Returns whether there are no [differences](Provenance::differences). It stops at the first edited file.
+    #[doc(hidden)]
+    pub fn is_same_as(&self, now: &Provenance) -> bool {
+        let is_edited = self
+            .files
+            .iter()
+            .any(|(name, before)| now.files.get(name).is_some_and(|after| before != after));
+        !is_edited && self.differences(now).is_empty()
+    }
+
+    /// Iterates over the names and digests of the files that a user would commit.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = (&String, &String)> {
+        let others = self.others.iter().flat_map(|others| &others.inputs);
+        self.files
+            .iter()
+            .chain(others)
+            .filter(|(name, _)| *name != BUILD_COMMAND && !self.ignores(name))
+    }
+
+    /// Iterates over the names of the code, the files that it names, and its build files.
+    pub(crate) fn code_names(&self) -> impl Iterator<Item = &String> {
+        self.files.keys()
+    }
+
     pub fn folder(&self) -> Option<&Path> {
         self.folder.as_deref()
     }
@@ -100,13 +124,7 @@ impl Provenance {
             .keys()
             .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
             .collect();
-        let constants = constant::scan(&code);
-        let varied = varied
-            .iter()
-            .filter_map(|anchor| anchor.find_in(&code, &constants));
-        let edits: Vec<Edit> = varied
-            .flat_map(|varied| neutral(&varied.constant))
-            .collect();
+        let contents = without_values(&code, varied);
         let inputs = self.others.iter().flat_map(|others| &others.inputs);
         let mut differences = Vec::new();
         for (name, stored) in self
@@ -120,9 +138,7 @@ impl Provenance {
                 code.iter().position(|file| file.path == Path::new(name)),
                 path.symlink_metadata(),
             ) {
-                (Some(index), _) => code[index].edited(&Vec::from_iter(
-                    edits.iter().filter(|edit| edit.file == index),
-                )),
+                (Some(index), _) => contents[index].clone(),
                 (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
                     fs::read(path).unwrap_or_default()
                 }
@@ -174,6 +190,25 @@ impl Provenance {
         self.is_complete()
             || now.files.contains_key(name) && (self.is_whole || name.ends_with(".go"))
     }
+}
+
+/// Returns the content of each file of `code` as it is hashed: the same for any values of the `varied` constants.
+pub(crate) fn without_values(code: &[File], varied: &[Anchor]) -> Vec<Vec<u8>> {
+    let constants = constant::scan(code);
+    let varied = varied
+        .iter()
+        .filter_map(|anchor| anchor.find_in(code, &constants));
+    let edits: Vec<Edit> = varied
+        .flat_map(|varied| neutral(&varied.constant))
+        .collect();
+
+    let mut contents = Vec::new();
+    for (index, file) in code.iter().enumerate() {
+        contents.push(file.edited(&Vec::from_iter(
+            edits.iter().filter(|edit| edit.file == index),
+        )));
+    }
+    contents
 }
 
 fn blank(constant: &Constant) -> Edit {

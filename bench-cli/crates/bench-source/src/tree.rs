@@ -104,7 +104,9 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
     let name = folder.file_name().unwrap_or_default().to_string_lossy();
     let has = |file: &str| folder.join(file).symlink_metadata().is_ok();
     [".git", ".hg", ".jj", "node_modules", "__pycache__"].contains(&&*name)
-        || name == "store" && (has("latest") || has("current"))
+        // Git may have removed the `sweep.csv` and `sweep.toml` of a sweep.
+|| has(".measured") || has("origin.toml") && has("latencies.csv")
+|| name == "store" && (has("latest") || has("current"))
         || name == "target" && folder.with_file_name("Cargo.toml").exists()
         || [
             "CACHEDIR.TAG",

@@ -118,9 +118,9 @@ impl fmt::Display for Vary {
 pub struct Anchor {
     pub parameter: String,
     /// Relative to the source's folder.
-    file: PathBuf,
+    pub(crate) file: PathBuf,
     /// The constant's line, with `{}` in its place.
-    code: String,
+    pub(crate) code: String,
     /// Which of how many equal lines in the file it is, if there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     occurrence: Option<[usize; 2]>,

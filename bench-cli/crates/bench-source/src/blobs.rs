@@ -1,0 +1,57 @@
+//! Reads committed files through one `git cat-file` process.
+
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+#[derive(Debug)]
+pub(crate) struct Blobs {
+    git: Child,
+    replies: BufReader<ChildStdout>,
+}
+
+impl Blobs {
+    pub fn open(repository: &Path) -> Option<Blobs> {
+        let mut git = Command::new("git")
+            .args(["cat-file", "--batch"])
+            // A partial clone would otherwise download old files.
+            .env("GIT_NO_LAZY_FETCH", "1")
+            .current_dir(repository)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()
+            .ok()?;
+        let replies = BufReader::new(git.stdout.take()?);
+        Some(Blobs { git, replies })
+    }
+
+    /// Returns `None` if `commit` lacks the file. Its `path` starts at the top of the repository.
+    pub fn read(&mut self, commit: &str, path: &str) -> Option<Vec<u8>> {
+        if path.contains('\n') {
+            return None;
+        }
+        let request = format!("{commit}:{path}\n");
+        self.git
+            .stdin
+            .as_mut()?
+            .write_all(request.as_bytes())
+            .ok()?;
+
+        // The header ends with the size, or with "missing". A line break follows the content.
+        let mut header = String::new();
+        self.replies.read_line(&mut header).ok()?;
+        let size: usize = header.split_whitespace().next_back()?.parse().ok()?;
+        let mut content = vec![0; size + 1];
+        self.replies.read_exact(&mut content).ok()?;
+        content.pop();
+        Some(content)
+    }
+}
+
+impl Drop for Blobs {
+    fn drop(&mut self) {
+        let _ = self.git.kill();
+        let _ = self.git.wait();
+    }
+}
