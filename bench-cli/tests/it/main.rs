@@ -56,6 +56,8 @@ mod typed_tables;
 mod under_maelstrom;
 #[cfg(simulated)]
 mod versions;
+#[cfg(simulated)]
+mod versions_in_git;
 
 /// As in the program, since some tests sweep thousands of runs in this process.
 #[global_allocator]

@@ -11,10 +11,10 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, copy_folder, fixtures, records};
 use crate::source::says;
 
-const SWEEP: &str = "sweep --source . --vary WAIT_MS --engine simulated --node-count 2 --rate 20 --time-limit 2 --recovery 2 \
+pub const SWEEP: &str = "sweep --source . --vary WAIT_MS --engine simulated --node-count 2 --rate 20 --time-limit 2 --recovery 2 \
                      --batch-timeout 300 --runs 2 --max-latency 2s --seed 1";
 
-fn write_node(place: &Place, lines: &str) {
+pub fn write_node(place: &Place, lines: &str) {
     write_shell_node(
         &place.path("node"),
         &format!("WAIT_MS=100\n{lines}"),
@@ -30,7 +30,7 @@ fn swept(flags: &str) -> Place {
     place
 }
 
-fn git(place: &Place, arguments: &str) {
+pub fn git(place: &Place, arguments: &str) {
     let mut git = Command::new("git");
     git.args(["-c", "user.name=A", "-c", "user.email=a@example.org"])
         .args(arguments.split(' '));
@@ -245,14 +245,11 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
     let place = saved("storm");
     copy_folder(&place.path("out"), &place.path("out.v1"));
     // Equal code would be one version.
-    let digests = place.path("out.v1/source.toml");
-    fs::write(
-        &digests,
-        fs::read_to_string(&digests)
-            .unwrap()
-            .replace("main.go", "first.go"),
-    )
-    .unwrap();
+    for part in ["out.v1", "out.v1/answer/probes"] {
+        let digests = place.path(part).join("source.toml");
+        let text = fs::read_to_string(&digests).unwrap();
+        fs::write(digests, text.replace("main.go", "first.go")).unwrap();
+    }
     says(
         &place,
         "plot out --versions --format json -o all.svg",
@@ -273,7 +270,7 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
 #[test]
 fn a_row_that_was_cut_short_still_proves_its_miss() {
     let place = saved("cut-short");
-    says(&place, "plot out -o fit.svg", 0, "at least 21 msgs/op");
+    says(&place, "plot out -o fit.svg", 0, ": missed, because");
     says(
         &place,
         "plot out -o fit.svg --fail-if unmet",
@@ -295,7 +292,7 @@ fn a_row_that_was_cut_short_still_proves_its_miss() {
 /// `sweeps/tallies` and `sweeps/storm` were written by b1f6f35f.
 #[test]
 fn slow_a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
-    const FORECAST: &str = "Send each peer one message every";
+    const FORECAST: &str = "send each peer one message every";
     let [naive, storm] = ["tallies", "storm"].map(saved);
     assert!(!says(&naive, "plot out -o fit.svg", 0, FORECAST).contains("unfinished"));
     says(&storm, "plot out", 1, "far too many messages: at least");

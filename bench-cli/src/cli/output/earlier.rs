@@ -8,8 +8,8 @@ use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::compare::answers::{Answer, Basis, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
-use bench_sweep::campaign::sweep::versions::{History, Member};
-use bench_sweep::spec::{Limits, SweepSpec};
+use bench_sweep::campaign::sweep::versions::{Flaw, History, Member, Request};
+use bench_sweep::spec::Limits;
 
 use super::invocation;
 
@@ -26,29 +26,40 @@ struct Version {
     runs: SweepRuns,
     /// Whether it has the engine and the settings of the new sweep.
     is_alike: bool,
+    /// Whether it also has the same code, so that it is no other version.
+    is_repeated: bool,
     /// Whether the new sweep may start its search where this one has ended.
     lends_answer: bool,
 }
 
 impl Earlier {
-    /// Leaves out what cannot be read, since the new sweep of `spec` does not need it. If that sweep `replaces` the last
+    /// Leaves out what cannot be read, since the new sweep does not need it. If that sweep `replaces` the last
     /// version, no other is called so.
-    pub fn read(history: &History, spec: &SweepSpec, replaces: bool) -> Earlier {
+    pub fn read(history: &History, request: Request<'_>, replaces: bool) -> Earlier {
         /// Each takes time to read, and few want to compare with a much older one.
         const MAX_VERSIONS: usize = 8;
         let mut versions = Vec::new();
-        for (index, member) in history.earlier.iter().rev().take(MAX_VERSIONS).enumerate() {
+        let mut has_later_version = replaces;
+        for member in history.earlier.iter().rev().take(MAX_VERSIONS) {
+            let is_repeated = request.repeats(member);
+            let is_last = !has_later_version;
+            has_later_version |= !is_repeated;
+
+            if Flaw::find_replaced(&member.folder).is_some() {
+                continue;
+            }
             let Ok(runs) = SweepRuns::read_so_far(&member.folder) else {
                 continue;
             };
             versions.push(Version {
-                name: if index == 0 && !replaces {
+                name: if is_last {
                     LAST_VERSION.to_owned()
                 } else {
                     folder_name(member)
                 },
                 runs,
-                is_alike: member.is_like(spec),
+                is_alike: member.is_like(request.spec),
+                is_repeated,
                 lends_answer: member.is_moved_aside || history.series.is_none(),
             });
         }
@@ -83,8 +94,9 @@ impl Earlier {
 
     /// Prints the figures of the source as it was written, so that they stand beside the first ones of the new code.
     pub fn announce(&self) {
-        let Some(Version { name, runs, .. }) =
-            self.alike().find(|version| !version.runs.grid().is_empty())
+        let Some(Version { name, runs, .. }) = self
+            .alike()
+            .find(|version| !version.is_repeated && !version.runs.grid().is_empty())
         else {
             return;
         };
@@ -106,7 +118,7 @@ impl Earlier {
     }
 
     pub(super) fn print_change(&self, now: &Conclusions<'_>, directory: &Path) {
-        if self.versions.is_empty() {
+        if self.versions.iter().all(|version| version.is_repeated) {
             return;
         }
         self.change(now).iter().for_each(|line| out!("{line}"));
@@ -117,7 +129,7 @@ impl Earlier {
     /// Words the change from the latest version that has an answer to the same question, or else the same timeout.
     pub fn change(&self, now: &Conclusions<'_>) -> Option<String> {
         let mut pairs = Vec::new();
-        for version in &self.versions {
+        for version in self.versions.iter().filter(|version| !version.is_repeated) {
             let changes = changes(&version.runs, now.runs(), now.limits());
             let is_best = changes
                 .as_ref()

@@ -164,10 +164,11 @@ impl PlotArgs {
 /// Redraws the plots and the report of one sweep, or compares several sweeps.
 pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
     let named = args.named_sweeps()?;
-    let mut versions = Versions::default();
-    if args.versions {
-        named.iter().for_each(|sweep| versions.add(sweep));
-    }
+    let versions = if args.versions {
+        Versions::read(&named)
+    } else {
+        Versions::default()
+    };
     let figure = versions.draw(args)?;
     let sweeps = if versions.with_rows.is_empty() {
         &named
@@ -175,7 +176,7 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         &versions.with_rows
     };
     let [sweep] = sweeps.as_slice() else {
-        return compare_all(args, sweeps, figure);
+        return compare_all(args, sweeps, &versions, figure);
     };
     ensure_flags_suit_one_sweep(args)?;
     let Some(figure) = figure else {
@@ -348,6 +349,7 @@ fn redraw(
 fn compare_all(
     args: &PlotArgs,
     csvs: &[PathBuf],
+    versions: &Versions,
     of_versions: Option<Figure>,
 ) -> anyhow::Result<ExitCode> {
     ensure!(
@@ -367,7 +369,8 @@ fn compare_all(
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
     let page = args.paper.page()?;
-    let sweeps = Sweeps::read(csvs, args.limits.given())?;
+    let mut sweeps = Sweeps::read(csvs, args.limits.given())?;
+    versions.label(&mut sweeps, csvs, args);
     // A sweep that lacks the parameter keeps its own axis.
     let axis = args
         .axis

@@ -4,12 +4,15 @@ use std::path::{Path, PathBuf};
 
 use bench_report::plot;
 use bench_runner::errln;
+use bench_runner::options::shell;
 use bench_sweep::analysis::Goal;
+use bench_sweep::analysis::compare::versions::NamedVersion;
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
-use bench_sweep::campaign::sweep::versions::{History, read_named};
+use bench_sweep::campaign::sweep::versions::{Flaw, History, read_named_with_paths};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::names::first_names;
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};
@@ -18,6 +21,8 @@ use crate::cli::sweeps::{Sweeps, labels};
 #[derive(Default)]
 pub(super) struct Versions {
     all: Vec<PathBuf>,
+    /// One for each of `all`.
+    named: Vec<NamedVersion>,
     /// Those that tables and curves can show.
     pub with_rows: Vec<PathBuf>,
     /// Those that were stopped between the simulated answer and Maelstrom's first row.
@@ -31,14 +36,46 @@ pub(super) struct Figure {
 }
 
 impl Versions {
+    pub fn read(sweeps: &[PathBuf]) -> Versions {
+        let mut versions = Versions::default();
+        for sweep in sweeps {
+            versions.add(sweep);
+        }
+        (versions.all, versions.named) = read_named_with_paths(&versions.all).into_iter().unzip();
+        versions
+    }
+
+    /// Gives `sweeps`, which were read from `folders`, the names that they have in the figure.
+    pub fn label(&self, sweeps: &mut Sweeps, folders: &[PathBuf], args: &PlotArgs) {
+        for (label, folder) in sweeps.labels.iter_mut().zip(folders) {
+            let Some(index) = self.all.iter().position(|known| known == folder) else {
+                continue;
+            };
+            let version = &self.named[index];
+            let is_renamed = args
+                .paper
+                .rename
+                .iter()
+                .any(|rename| rename.mentions(label));
+            let is_unique = self
+                .named
+                .iter()
+                .filter(|other| other.name == version.name)
+                .count()
+                == 1;
+            if is_unique && !is_renamed {
+                label.clone_from(&version.name);
+            }
+        }
+    }
+
     /// Adds the versions of `sweep`, and says what those without rows lack.
-    pub fn add(&mut self, sweep: &Path) {
-        let folders = History::read(&csv_of(sweep).with_file_name(""), true, None).distinct();
-        if folders.len() == 1 {
-            errln!(
-                "note: {} has no other version; edit the node, and repeat its sweep",
-                sweep.display()
-            );
+    fn add(&mut self, sweep: &Path) {
+        let history = History::read(&csv_of(sweep).with_file_name(""), true, None);
+        let folders = history.distinct();
+        note_omissions(&history, &folders, sweep);
+
+        if folders.iter().all(|folder| *folder == history.latest) {
             self.with_rows.push(sweep.to_owned());
         } else {
             for folder in &folders {
@@ -63,14 +100,14 @@ impl Versions {
         let ([_, .., latest], None) = (self.all.as_slice(), &args.plot) else {
             return Ok(None);
         };
-        let named = read_named(&self.all);
+        let named = &self.named;
         let stored = named.last().and_then(|latest| latest.runs.spec.as_ref());
         let given = args.limits.given();
         let limits = match stored {
             Some(spec) if !given.is_empty() => Goal::overlaid(&spec.limits, &given),
             _ => given,
         };
-        let svg = plot::versions::draw(&named, &limits, &args.paper.rename, args.paper.page()?);
+        let svg = plot::versions::draw(named, &limits, &args.paper.rename, args.paper.page()?);
         Ok(Some(Figure {
             svg,
             latest: latest.clone(),
@@ -95,7 +132,37 @@ impl Versions {
             .collect();
         let mut sweeps = Sweeps::read(&parts, args.limits.given())?;
         sweeps.labels = labels(&csvs);
+        self.label(&mut sweeps, &self.only_simulated, args);
         let has_passed = sweeps.records().any(RunRecord::is_ok);
         Ok(has_passed.then_some(sweeps))
+    }
+}
+
+/// Says which versions of `sweep` are not `shown`, and why.
+fn note_omissions(history: &History, shown: &[PathBuf], sweep: &Path) {
+    let earlier = history.earlier.iter().map(|member| &member.folder);
+    let mixed: Vec<String> = earlier
+        .chain([&history.latest])
+        .filter(|folder| !shown.contains(folder) && Flaw::find_replaced(folder).is_some())
+        .map(|folder| folder.display().to_string())
+        .collect();
+    if !mixed.is_empty() {
+        errln!(
+            "note: folders that mix the files of two sweeps are left out: {}",
+            first_names(&mixed, 3)
+        );
+    }
+
+    if let Some(successor) = &history.successor {
+        errln!(
+            "note: {} is an earlier version; to draw all versions: bench-cli plot {} --versions",
+            sweep.display(),
+            shell::path(successor)
+        );
+    } else if shown.len() == 1 && mixed.is_empty() {
+        errln!(
+            "note: {} has no other version; edit the node, and repeat its sweep",
+            sweep.display()
+        );
     }
 }

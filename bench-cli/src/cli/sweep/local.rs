@@ -118,8 +118,13 @@ impl LocalSweep {
         let version = history
             .as_ref()
             .map(|history| versions::version(history, args, &options));
-        let earlier =
-            history.map(|history| Earlier::read(&history, &spec, existing == Existing::Replace));
+        let earlier = history.map(|history| {
+            Earlier::read(
+                &history,
+                versions::request(args, &spec, &options),
+                existing == Existing::Replace,
+            )
+        });
         let commands = Commands::new(std::env::args_os(), &whole);
         Ok(LocalSweep {
             spec,

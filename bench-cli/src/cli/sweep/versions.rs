@@ -1,5 +1,7 @@
 //! Gives a sweep's folder to the node as it is now, and says what has moved.
 
+use std::path::Path;
+
 use bench_runner::errln;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::versions::{History, Reason, Request, Succession, Version};
@@ -21,6 +23,19 @@ pub(super) fn version(history: &History, args: &SweepArgs, options: &Options) ->
     }
 }
 
+pub(super) fn request<'a>(
+    args: &'a SweepArgs,
+    spec: &'a SweepSpec,
+    options: &'a Options,
+) -> Request<'a> {
+    Request {
+        spec,
+        options,
+        challenge: args.description.challenge(),
+        has_seed: args.description.has_seed(),
+    }
+}
+
 /// Moves a sweep of other code aside, and brings back one of the node as it is now. `spec` gets the seed of that one.
 pub(super) fn make_way(
     history: &History,
@@ -29,17 +44,13 @@ pub(super) fn make_way(
     options: &mut Options,
 ) -> anyhow::Result<()> {
     let description = &args.description;
-    let request = Request {
-        spec,
-        options,
-        challenge: description.challenge(),
-        has_seed: description.has_seed(),
-    };
-    let succession = Succession::new(history, request)?;
+    let succession = Succession::new(history, request(args, spec, options))?;
     if succession.is_empty() {
         return Ok(());
     }
-    if let Some(member) = succession.back {
+    if let Some(member) = succession.back
+        && succession.kept.is_empty()
+    {
         spec.seed = member.spec.seed;
         if description.label().is_none() {
             spec.label.clone_from(&member.spec.label);
@@ -56,12 +67,10 @@ pub(super) fn make_way(
         .map_or(Ok(()), |source| source.build(&[]))?;
     succession.execute(artifacts::is_own)?;
     if let Some((reason, aside)) = &succession.aside {
-        errln!(
-            "{}; its earlier sweep is now {}",
-            describe(reason),
-            aside.display()
-        );
-        if let Err(error) = files::rewrite_reports(aside) {
+        errln!("{}", describe(reason, aside));
+        if !matches!(reason, Reason::Flaw(_))
+            && let Err(error) = files::rewrite_reports(aside)
+        {
             errln!(
                 "warning: the report in {} still names {}: {error:#}",
                 aside.display(),
@@ -71,7 +80,7 @@ pub(super) fn make_way(
     }
     if let Some(member) = succession.back {
         errln!(
-            "This code was measured before; reusing its results ({} is now {}).",
+            "This code was measured before; reusing its results ({} is copied to {}).",
             member.folder.display(),
             options.directory.display()
         );
@@ -93,23 +102,26 @@ fn pretend(succession: &Succession<'_>, options: &mut Options) {
         );
     }
     match succession.back {
-        Some(member) => {
+        Some(member) if succession.kept.is_empty() => {
             errln!(
-                "{} would move to {}",
+                "{} would be copied to {}",
                 member.folder.display(),
                 options.directory.display()
             );
             options.directory.clone_from(&member.folder);
         }
-        None => options.existing = Existing::Replace,
+        _ => options.existing = Existing::Replace,
     }
 }
 
-fn describe(reason: &Reason) -> String {
-    match reason {
+fn describe(reason: &Reason, aside: &Path) -> String {
+    let aside = aside.display();
+    let change = match reason {
+        Reason::Flaw(flaw) => return format!("{flaw}; the files of that sweep are now in {aside}"),
         Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
         Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
         Reason::Engine => "the node now runs on another engine".to_owned(),
         Reason::Challenge => "the node is now measured for another challenge".to_owned(),
-    }
+    };
+    format!("{change}; its earlier sweep is now {aside}")
 }

@@ -1,6 +1,6 @@
 //! A user's folder, the model of what is in it, and the checks after each step.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::symlink;
@@ -9,11 +9,12 @@ use std::process::Command;
 
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::versions::History;
+use bench_sweep::campaign::sweep::versions::{Flaw, History, read_named_with_paths};
 
 use super::screen::{Advice, Screen, claims_change};
-use super::steps::{Engine, Step, Sweep};
+use super::steps::{Engine, Git, Step, Sweep};
 use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
+use crate::versions::git;
 
 /// The settings of the fixtures `sweeps/day-…` too.
 const FLAGS: &str =
@@ -28,6 +29,8 @@ pub enum Morning {
     OfF8b020d3,
     /// Versions of [`Design::Direct`], of [`Design::Hub`], and of that with a comment.
     OfB1f6f35f,
+    /// The same three versions.
+    OfC2a63c0a,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -76,10 +79,29 @@ pub struct Desk {
     /// The content of each file that no sweep of the node has written.
     own_files: BTreeMap<PathBuf, Vec<u8>>,
     latest: PathBuf,
-    screen: Screen,
+    pub screen: Screen,
+    /// The designs that have made each row. Two can make equal rows within one second.
+    makers: HashSet<(String, Design)>,
+    /// The code of each commit, by its subject.
+    commits: HashMap<String, Code>,
+    has_second_branch: bool,
 }
 
 impl Code {
+    fn parse(text: &str) -> Code {
+        let designs = [
+            Design::Direct,
+            Design::Hub,
+            Design::TooPatient,
+            Design::Silent,
+        ];
+        let comments = text.matches("# A comment.").count();
+        let mut codes = designs.into_iter().map(|design| Code { design, comments });
+        codes
+            .find(|code| code.text().lines().last() == text.lines().last())
+            .unwrap()
+    }
+
     fn text(self) -> String {
         let (ms, strategy, timeout) = match self.design {
             Design::Direct => (100, "direct", "${BATCH_MS}ms"),
@@ -107,27 +129,39 @@ impl Desk {
             .unwrap();
         }
         let mut desk = Desk::with(Place::new(), outside);
+        let series = [
+            ("mine.v1", Design::Direct, 0),
+            ("mine.v2", Design::Hub, 0),
+            ("mine", Design::Hub, 1),
+        ];
+        let sweeps = fixtures().join("sweeps");
         let (fixture, versions): (_, &[_]) = match morning {
-            Morning::Empty => ("", &[]),
-            Morning::OfF8b020d3 => ("day-f8b020d3", &[("mine", Design::Direct, 0)]),
-            Morning::OfB1f6f35f => (
-                "day-b1f6f35f",
-                &[
-                    ("mine.v1", Design::Direct, 0),
-                    ("mine.v2", Design::Hub, 0),
-                    ("mine", Design::Hub, 1),
-                ],
-            ),
+            Morning::Empty => (sweeps, &[]),
+            Morning::OfF8b020d3 => (sweeps.join("day-f8b020d3"), &[("mine", Design::Direct, 0)]),
+            Morning::OfB1f6f35f => (sweeps.join("day-b1f6f35f"), &series),
+            Morning::OfC2a63c0a => {
+                let mut tar = Command::new("tar");
+                tar.arg("-xzf").arg(sweeps.join("day-c2a63c0a.tar.gz"));
+                assert!(
+                    tar.current_dir(desk.outside.0.path())
+                        .status()
+                        .unwrap()
+                        .success()
+                );
+                (desk.outside.path("results"), &series)
+            }
         };
         for &(name, design, comments) in versions {
+            let rows = desk.rows();
             desk.write(Code { design, comments });
             desk.latest = Path::new("results").join(name);
-            copy_folder(
-                &fixtures().join("sweeps").join(fixture).join(name),
-                &desk.place.0.path().join(&desk.latest),
-            );
+            copy_folder(&fixture.join(name), &desk.place.0.path().join(&desk.latest));
             desk.note_swept();
+            desk.note_makers(&rows);
         }
+
+        git(&desk.place, "init");
+        desk.commit("node");
         desk
     }
 
@@ -149,6 +183,9 @@ impl Desk {
             own_files: BTreeMap::new(),
             latest: PathBuf::from("results/mine"),
             screen: Screen::default(),
+            makers: HashSet::new(),
+            commits: HashMap::new(),
+            has_second_branch: false,
         }
     }
 
@@ -175,7 +212,13 @@ impl Desk {
             Step::PlotVersions => self.plot_versions(),
             Step::Compare => self.compare(),
             Step::Paste => self.paste(&screen, ""),
+            Step::Git(command) => return self.use_git(command),
         }
+        self.note_makers(&rows);
+        if let Step::Sweep(_) = step {
+            self.assert_made_by(&self.latest, self.code);
+        }
+
         let now = self.rows();
         for (row, count) in rows {
             assert!(now.get(&row) >= Some(&count), "a run is gone: {row}");
@@ -189,10 +232,70 @@ impl Desk {
         }
     }
 
+    fn use_git(&mut self, command: Git) {
+        let has_rows = self.has_rows(Path::new("results/mine"));
+        match command {
+            Git::CommitRows if has_rows => {
+                self.commit("node results/mine/sweep.toml results/mine/sweep.csv")
+            }
+            Git::CommitNode | Git::CommitRows => self.commit("node"),
+            Git::CommitAll => self.commit("."),
+            Git::Switch if self.has_second_branch => git(&self.place, "switch -f -"),
+            Git::Switch => {
+                git(&self.place, "switch -c second");
+                self.has_second_branch = true;
+            }
+            Git::Stash => git(&self.place, "stash -u"),
+            // This fails unless results were committed.
+            Git::RestoreResults => {
+                self.run_in(&self.place, "git restore results");
+            }
+            Git::Clean => git(&self.place, "clean -fd"),
+        }
+
+        self.code = Code::parse(&self.text());
+        self.own_files
+            .retain(|file, content| fs::read(file).is_ok_and(|now| now == *content));
+    }
+
+    fn commit(&mut self, paths: &str) {
+        let subject = format!("Commit-{}", self.commits.len());
+        git(&self.place, &format!("add {paths}"));
+        git(&self.place, &format!("commit --allow-empty -m {subject}"));
+        self.commits.insert(subject, self.code);
+    }
+
+    /// Credits the present design with the rows that were not there `before`.
+    fn note_makers(&mut self, before: &BTreeMap<String, usize>) {
+        let has_run = self.screen.text.contains("\n[");
+        for (row, count) in self.rows() {
+            if before
+                .get(&row)
+                .is_none_or(|earlier| has_run && count > *earlier)
+            {
+                self.makers.insert((row, self.code.design));
+            }
+        }
+    }
+
+    fn assert_made_by(&self, folder: &Path, code: Code) {
+        for row in self.rows_in(folder).into_keys() {
+            assert!(
+                self.makers.contains(&(row.clone(), code.design)),
+                "{} is shown for {code:?}, but other code made {row}",
+                folder.display()
+            );
+        }
+    }
+
     /// Counts the rows of every table, whatever its folder.
     fn rows(&self) -> BTreeMap<String, usize> {
+        self.rows_in(Path::new("results"))
+    }
+
+    fn rows_in(&self, folder: &Path) -> BTreeMap<String, usize> {
         let mut rows = BTreeMap::new();
-        let mut folders = vec![self.place.path("results")];
+        let mut folders = vec![self.place.0.path().join(folder)];
         while let Some(folder) = folders.pop() {
             for row in fs::read_to_string(folder.join("sweep.csv"))
                 .unwrap_or_default()
@@ -292,9 +395,17 @@ impl Desk {
         if let Some((version, line)) = self.screen.change() {
             let history = History::read(&self.place.0.path().join(&self.latest), true, None);
             let earlier = match version {
-                "the last version" => history.earlier.last().map(|member| member.folder.clone()),
+                "the last version" => {
+                    let mut folders = history.earlier.iter().map(|member| member.folder.clone());
+                    folders.rfind(|folder| self.code_of(folder) != Some(self.code))
+                }
                 name => Some(self.place.path("results").join(name)),
             };
+            if let Some(folder) = &earlier
+                && let Some(code) = self.code_of(folder)
+            {
+                self.assert_made_by(folder, code);
+            }
             let is_same =
                 earlier.is_some_and(|earlier| self.behaves_alike(&earlier, &history.latest));
             assert!(
@@ -363,6 +474,10 @@ impl Desk {
     }
 
     fn note_swept(&mut self) {
+        // Git may have left only the committed files.
+        if self.origin(&self.latest).is_empty() {
+            return;
+        }
         let earlier = self.swept.insert(self.origin(&self.latest), self.code);
         assert!(
             earlier.is_none_or(|earlier| earlier == self.code),
@@ -497,10 +612,29 @@ impl Desk {
         let cells: Vec<Vec<&str>> = rows
             .map(|row| row.split('|').map(str::trim).collect())
             .collect();
-        let folders: Vec<PathBuf> = cells
-            .iter()
-            .map(|row| Path::new("results").join(row[1]))
-            .collect();
+        let history = History::read(&self.place.0.path().join(&self.latest), true, None);
+        let versions = read_named_with_paths(&history.distinct());
+        let mut folders = Vec::new();
+        for row in &cells {
+            let Some((folder, _)) = versions.iter().find(|(_, version)| version.name == row[1])
+            else {
+                assert!(
+                    versions
+                        .iter()
+                        .filter(|(folder, _)| self.has_rows(folder))
+                        .count()
+                        < 2,
+                    "no version is named {}",
+                    row[1]
+                );
+                return;
+            };
+            let named = self.commits.get(row[1]).copied();
+            for code in named.into_iter().chain(self.code_of(folder)) {
+                self.assert_made_by(folder, code);
+            }
+            folders.push(folder.clone());
+        }
         // The last cells have the limits with their settings, and the verdict.
         let questions = folders.iter().zip(&cells);
         let questions: Vec<(Code, &str)> = questions
@@ -537,6 +671,13 @@ impl Desk {
             name.display(),
             self.latest.display()
         ));
+        if Flaw::find_replaced(&earlier).is_some() {
+            return assert_ne!(
+                self.screen.status,
+                Some(0),
+                "the gate passes rows of unknown code"
+            );
+        }
         let is_same = self.behaves_alike(&earlier, &self.latest);
         assert!(
             !(is_same && self.screen.status == Some(3)),

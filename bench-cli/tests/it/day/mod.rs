@@ -9,7 +9,7 @@ mod steps;
 use proptest::prelude::*;
 
 use self::desk::{Design, Desk, Morning};
-use self::steps::{Engine, Step, Sweep};
+use self::steps::{Engine, Git, Step, Sweep};
 
 const SWEEP: Sweep = Sweep {
     is_named: true,
@@ -95,13 +95,46 @@ fn slow_ctrl_c_after_each_simulated_answer_is_a_way_to_work() {
 }
 
 #[test]
-fn slow_an_undone_edit_brings_back_a_version_of_the_last_release() {
-    let mut desk = Desk::new(Morning::OfB1f6f35f);
-    for step in [Step::Undo, Step::Undo, Step::Sweep(SWEEP)] {
-        desk.take(step);
+fn slow_an_undone_edit_brings_back_a_version_of_an_earlier_release() {
+    for morning in [Morning::OfB1f6f35f, Morning::OfC2a63c0a] {
+        let mut desk = Desk::new(morning);
+        for step in [Step::Undo, Step::Undo, Step::Sweep(SWEEP)] {
+            desk.take(step);
+        }
+        assert!(desk.screen.text.contains("results/mine.v1 is copied"));
+        assert_eq!(desk.folders().len(), 4);
+        // b1f6f35f made no run with a long partition.
+        assert!(matches!(morning, Morning::OfB1f6f35f) || !desk.screen.text.contains("\n["));
     }
-    assert_eq!(
-        desk.folders(),
-        ["results/mine", "results/mine.v2", "results/mine.v3"].map(std::path::PathBuf::from)
+}
+
+#[test]
+fn slow_git_replaces_and_removes_the_results() {
+    let sweep = Step::Sweep(SWEEP);
+    live(
+        Morning::OfC2a63c0a,
+        &[
+            sweep,
+            Step::Git(Git::CommitRows),
+            Step::Git(Git::Switch),
+            Step::Edit(Design::Direct),
+            Step::Git(Git::CommitNode),
+            sweep,
+            Step::Git(Git::CommitRows),
+            Step::Git(Git::Switch),
+            sweep,
+            Step::PlotVersions,
+            Step::Edit(Design::Direct),
+            sweep,
+            Step::Git(Git::RestoreResults),
+            sweep,
+            Step::Compare,
+            Step::Git(Git::Stash),
+            sweep,
+            Step::Git(Git::Clean),
+            sweep,
+            Step::Git(Git::CommitAll),
+            Step::PlotVersions,
+        ],
     );
 }

@@ -55,7 +55,7 @@ impl Screen {
 
     pub fn is_refusal(&self) -> bool {
         matches!(self.status, Some(2 | 254))
-            || self.text.contains("cannot be resumed")
+            || self.text.contains("cannot be resumed:")
             || self.text.contains("has changed since its first run")
     }
 }

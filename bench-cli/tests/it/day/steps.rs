@@ -41,16 +41,49 @@ pub enum Step {
     Compare,
     /// Runs each command that the last screen has printed.
     Paste,
+    Git(Git),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Git {
+    CommitNode,
+    /// Commits the node with `sweep.toml` and `sweep.csv`, as the manual advises.
+    CommitRows,
+    CommitAll,
+    /// Goes to the other of two branches.
+    Switch,
+    Stash,
+    RestoreResults,
+    Clean,
+}
+
+impl Git {
+    const COMMITS: [Git; 3] = [Git::CommitNode, Git::CommitRows, Git::CommitAll];
+    const BEFORE_SWEEP: [Git; 5] = [
+        Git::CommitNode,
+        Git::Switch,
+        Git::Stash,
+        Git::RestoreResults,
+        Git::Clean,
+    ];
 }
 
 pub fn morning() -> impl Strategy<Value = Morning> {
-    prop_oneof![2 => Just(Morning::Empty), 1 => Just(Morning::OfF8b020d3), 1 => Just(Morning::OfB1f6f35f)]
+    prop_oneof![2 => Just(Morning::Empty), 1 => Just(Morning::OfF8b020d3), 1 => Just(Morning::OfB1f6f35f), 1 => Just(Morning::OfC2a63c0a)]
 }
 
 /// A day is a few rounds, each of some changes, a sweep, and a look at its results.
 pub fn day() -> impl Strategy<Value = Vec<Step>> {
-    let round = (prop::collection::vec(change(), 1..=2), sweep(), look())
-        .prop_map(|(changes, sweep, look)| [changes, vec![sweep], look].concat());
+    let commit = prop::option::of(prop::sample::select(&Git::COMMITS[..]).prop_map(Step::Git));
+    let round = (
+        prop::collection::vec(change(), 1..=2),
+        sweep(),
+        look(),
+        commit,
+    )
+        .prop_map(|(changes, sweep, look, commit)| {
+            [changes, vec![sweep], look, Vec::from_iter(commit)].concat()
+        });
     prop::collection::vec(round, 3..=4).prop_map(|rounds| rounds.concat())
 }
 
@@ -67,6 +100,7 @@ fn change() -> impl Strategy<Value = Step> {
         4 => design.prop_map(Step::Edit),
         3 => Just(Step::Comment),
         3 => Just(Step::Undo),
+        8 => prop::sample::select(&Git::BEFORE_SWEEP[..]).prop_map(Step::Git),
         2 => Just(Step::ApplyPatch),
         2 => Just(Step::ChangeChallenge),
         2 => prop::sample::select(&Engine::ALL[..]).prop_map(Step::ChangeEngine),

@@ -63,7 +63,7 @@ fn slow_a_kill_between_any_two_renames_loses_no_sweep() {
         project.edit("");
         let was_killed = make_way(&project, &folder, files_before_kill);
         assert_eq!(before_edit + sweep(&project, &folder, Mishap::None), whole);
-        let [earlier] = History::read(&folder, true, None)
+        let [_, earlier] = History::read(&folder, true, None)
             .earlier
             .try_into()
             .unwrap();

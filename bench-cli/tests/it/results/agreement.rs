@@ -193,3 +193,23 @@ fn slow_a_folder_that_an_early_ctrl_c_has_left_without_its_manifest_resumes() {
     assert_eq!(status, 0);
     assert!(place.path("out/best.patch").exists());
 }
+
+#[test]
+fn slow_a_sweep_that_was_stopped_after_its_simulated_result_resumes() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = unpack("stopped-before-maelstrom");
+    let simulated = place.path("out/answer/simulated/sweep.csv");
+    let rows = fs::read(&simulated).unwrap();
+
+    let (status, _) = run(
+        &place,
+        "sweep --spec out --out out --answer-only --skip-preflight",
+    );
+    assert_eq!(status, 0);
+    assert_eq!(fs::read(&simulated).unwrap(), rows);
+
+    let answer = fs::read_to_string(place.path("out/answer.json")).unwrap();
+    assert!(answer.contains(r#""engine": "maelstrom""#), "{answer}");
+}

@@ -14,6 +14,14 @@ pub struct Rename {
     new: String,
 }
 
+impl Rename {
+    /// Returns whether this renames the sweep with the label `sweep`, or one of its series.
+    #[doc(hidden)]
+    pub fn mentions(&self, sweep: &str) -> bool {
+        self.old == sweep || self.old.ends_with(&format!(" ({sweep})"))
+    }
+}
+
 impl FromStr for Rename {
     type Err = &'static str;
 

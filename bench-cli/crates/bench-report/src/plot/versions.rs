@@ -171,7 +171,7 @@ impl Caption {
         }
         Caption {
             name: if renamed == *folder {
-                name.clone()
+                rename::name(renames, name)
             } else {
                 renamed
             },

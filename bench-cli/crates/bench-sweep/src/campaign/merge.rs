@@ -183,6 +183,7 @@ pub fn merge_reporting(
         &build,
         true,
         Some(&earlier_ledger.unwrap_or_default()),
+        None,
     )?;
     let origins: Vec<&Origin> = parts
         .iter()

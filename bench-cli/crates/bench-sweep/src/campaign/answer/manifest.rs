@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::analysis::plan::{Freedom, Revision};
 use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
+use crate::campaign::sweep::integrity::has_run_logs_in_answer;
 use crate::spec::Limits;
 use crate::spec::file::SPEC_FILE;
 
@@ -133,4 +134,5 @@ pub(crate) fn is_claimed(sweep: &Path) -> bool {
             .join(Design::SIMULATED_FOLDER)
             .join(SPEC_FILE)
             .exists()
+        || has_run_logs_in_answer(sweep)
 }

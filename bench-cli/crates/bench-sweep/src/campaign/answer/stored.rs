@@ -29,6 +29,7 @@ use crate::analysis::runs::{
     Check, Confirmation, Design, Length, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
 use crate::campaign::confirm::{self, CONFIRM_FOLDER};
+use crate::campaign::sweep::integrity::Flaw;
 use crate::campaign::sweep::ledger::Ledger;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder, origin};
@@ -46,6 +47,9 @@ impl SweepRuns {
             return SweepRuns::from_rows(&sweep.records);
         }
         let directory = Path::new(".").join(sweep.csv.with_file_name(""));
+        if let Some(flaw) = Flaw::find_replaced(&directory) {
+            return Reader::read_only_rows(&directory, sweep, &flaw);
+        }
         SweepRuns::read_folder(&directory, sweep.spec.as_ref(), &sweep.records)
             .with_changed_files(&directory)
     }
@@ -136,6 +140,23 @@ impl Reader<'_> {
             reader.add_manifest(spec);
             reader.runs.gaps.grid = reader.unfinished_grid(spec);
         }
+        reader.runs
+    }
+
+    /// Leaves out the runs that may be those of other code than the rows, and notes why.
+    fn read_only_rows(directory: &Path, sweep: &StoredSweep, flaw: &Flaw) -> SweepRuns {
+        let mut reader = Reader {
+            directory,
+            spec: sweep.spec.as_ref(),
+            runs: SweepRuns::from_rows(&sweep.records),
+        };
+        reader.runs.spec.clone_from(&sweep.spec);
+        reader.add_ledger();
+        reader
+            .runs
+            .gaps
+            .unreadable
+            .push(format!("{flaw}; repeat the sweep"));
         reader.runs
     }
 

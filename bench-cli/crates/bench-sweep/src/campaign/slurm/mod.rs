@@ -143,7 +143,14 @@ impl<'a> ClusterSweep<'a> {
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
         let ledger = Ledger::read(self.folder).ok().flatten();
-        folder::write_spec(self.folder, self.spec, &self.build, true, ledger.as_ref())?;
+        folder::write_spec(
+            self.folder,
+            self.spec,
+            &self.build,
+            true,
+            ledger.as_ref(),
+            None,
+        )?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;
         replace_file(&layout.merge_script(), &scripts.merge())?;
         let array = client::submit(&layout.array_script(), None)

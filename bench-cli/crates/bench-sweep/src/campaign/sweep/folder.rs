@@ -15,7 +15,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
-use super::versions::VERSION_FILE;
+use super::receipts::RECEIPTS_FILE;
+use super::versions::{IsReport, VERSION_FILE};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{Check, Design};
@@ -75,7 +76,11 @@ pub fn csv_of(path: &Path) -> PathBuf {
 pub(crate) fn check_folders(directory: &Path) -> Vec<PathBuf> {
     (1..)
         .map(|number| directory.join(Check::folder_name(number)))
-        .take_while(|check| check.join(SPEC_FILE).exists() || check.join(CSV_FILE).exists())
+        .take_while(|check| {
+            [SPEC_FILE, CSV_FILE, RUNS_FOLDER]
+                .iter()
+                .any(|name| check.join(name).exists())
+        })
         .collect()
 }
 
@@ -206,8 +211,19 @@ impl StoredSweep {
 /// # Errors
 /// If the folder has files that no sweep wrote. The message names up to five of them.
 pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result<()> {
+    ensure_owned_with_reports(folder, parts, |_| false)
+}
+
+/// Like [`ensure_owned_by_sweep`], but accepts the reports that `plot` has written for a part of the answer.
+pub(super) fn ensure_owned_with_reports(
+    folder: &Path,
+    parts: &[PathBuf],
+    is_report: IsReport,
+) -> anyhow::Result<()> {
     let mut others = foreign_files(folder);
     others.extend(answer::removal::foreign_files(folder));
+    others.retain(|file| !(is_report(file) && file.with_file_name(CSV_FILE).exists()));
+
     for part in parts {
         if [CSV_FILE, SPEC_FILE, ORIGIN_FILE]
             .iter()
@@ -250,7 +266,8 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 }
 
 pub(super) fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 15] = [
+    const NAMES: [&str; 16] = [
+        RECEIPTS_FILE,
         VERSION_FILE,
         CSV_FILE,
         ATTEMPTS_FILE,
@@ -277,6 +294,13 @@ pub fn files_in(folder: &Path) -> Vec<PathBuf> {
     listing::paths(folder)
 }
 
+/// Returns whether `folder` has one of the files that describe a sweep.
+pub(super) fn is_described(folder: &Path) -> bool {
+    [SPEC_FILE, ORIGIN_FILE, RECEIPTS_FILE]
+        .iter()
+        .any(|name| folder.join(name).exists())
+}
+
 /// Lists the files that replacing the sweep in `folder` would destroy, but that no sweep wrote.
 fn foreign_files(folder: &Path) -> Vec<PathBuf> {
     let mut others: Vec<PathBuf> = Vec::new();
@@ -291,7 +315,7 @@ fn foreign_files(folder: &Path) -> Vec<PathBuf> {
             Err(_) => others.push(run),
         }
     }
-    if !folder.join(SPEC_FILE).exists() && !csv_file::may_be_one(&folder.join(CSV_FILE)) {
+    if !is_described(folder) && !csv_file::may_be_one(&folder.join(CSV_FILE)) {
         let tables = [CSV_FILE, distribution::LATENCIES_FILE].map(|name| folder.join(name));
         others.extend(tables.into_iter().filter(|file| file.exists()));
     }
@@ -495,6 +519,7 @@ pub(crate) fn write_spec(
     build: &Build,
     is_whole: bool,
     ledger: Option<&Ledger>,
+    node_digest: Option<&str>,
 ) -> anyhow::Result<()> {
     remove_extension(folder)?;
     let path = folder.join(SPEC_FILE);
@@ -510,9 +535,12 @@ pub(crate) fn write_spec(
         StartDate::UNDATED => String::new(),
         date => format!("start_date = \"{date}\"\n"),
     };
+    let node = node_digest
+        .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
+        .unwrap_or_default();
     let ledger = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
     let text = format!(
-        "{heading}\n{date}{}{}{ledger}",
+        "{heading}\n{date}{node}{}{}{ledger}",
         SpecFile::from(spec).to_toml()?,
         build.to_toml()?
     );

@@ -8,12 +8,14 @@
 mod checks;
 pub mod extension;
 pub mod folder;
+pub(crate) mod integrity;
 mod kept_node;
 pub(crate) mod ledger;
 mod options;
 pub mod origin;
 pub(crate) mod parts;
 mod prepared;
+pub(crate) mod receipts;
 mod recorder;
 pub(crate) mod replaced;
 mod resume;

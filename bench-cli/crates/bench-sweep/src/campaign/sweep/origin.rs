@@ -4,7 +4,7 @@
 use std::fs;
 use std::hash::Hasher as _;
 use std::io::Read as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context as _, bail};
@@ -18,6 +18,7 @@ use super::folder::{
 };
 use super::versions::Version;
 use crate::record::csv_file;
+use crate::spec::file::SPEC_FILE;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{Node, SweepSpec};
@@ -117,6 +118,30 @@ impl Origin {
         read_toml(&folder.join(ORIGIN_FILE))
     }
 
+    /// Like [`Origin::read`], but falls back on `sweep.toml`, which users commit without `origin.toml`.
+    pub(super) fn claimed(folder: &Path) -> anyhow::Result<Option<Origin>> {
+        Ok(Origin::read(folder)?.or_else(|| digest_in_spec(folder).map(Origin::from_node_digest)))
+    }
+
+    /// Identifies the node and its script in one word. Returns `None` for shards and merged sweeps.
+    pub(super) fn node_digest(&self) -> Option<String> {
+        let node = self.node.as_ref().unwrap_or(&self.build);
+        self.is_whole.then(|| match &self.script {
+            Some(script) => format!("{node}+{script}"),
+            None => node.clone(),
+        })
+    }
+
+    fn from_node_digest(digest: String) -> Origin {
+        match digest.split_once('+') {
+            Some((node, script)) => Origin {
+                script: Some(script.to_owned()),
+                ..Origin::of_digest(node.to_owned())
+            },
+            None => Origin::of_digest(digest),
+        }
+    }
+
     /// Writes `origin.toml` in `folder`, atomically.
     pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
         replace_file(&folder.join(ORIGIN_FILE), &toml::to_string(self)?)
@@ -200,6 +225,18 @@ impl Origin {
     }
 }
 
+/// Reads the [`Origin::node_digest`] in the `sweep.toml` of `folder`. Earlier releases stored none.
+pub(super) fn digest_in_spec(folder: &Path) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Keys {
+        node_digest: Option<String>,
+    }
+
+    read_toml::<Keys>(&folder.join(SPEC_FILE))
+        .ok()??
+        .node_digest
+}
+
 /// Reads the `source.toml` of `folder`. A merged sweep has that of its shards.
 pub(super) fn stored_provenance(folder: &Path) -> Option<Provenance> {
     let read = |folder: &Path| read_toml(&folder.join(SOURCE_FILE)).ok().flatten();
@@ -231,15 +268,52 @@ pub(super) fn store_provenance(
         }
         now.keep_ignoring(&stored_provenance(folder).unwrap_or_default());
     }
+    super::receipts::add(folder, std::iter::once(now.digest()))?;
     replace_file(&folder.join(SOURCE_FILE), &toml::to_string(&now)?)
 }
 
-/// Returns whether the sweeps in two folders are known to have measured the same code.
-pub(super) fn have_same_code(a: &Path, b: &Path) -> bool {
-    if let [Some(a), Some(b)] = [a, b].map(stored_provenance) {
-        return a.differences(&b).is_empty();
+/// What a folder says about the code that it has measured.
+pub(super) struct Code {
+    provenance: Option<Provenance>,
+    origin: Option<Origin>,
+}
+
+impl Code {
+    pub fn read(folder: &Path) -> Code {
+        Code {
+            provenance: stored_provenance(folder),
+            origin: Origin::claimed(folder).ok().flatten(),
+        }
     }
-    matches!([a, b].map(Origin::read), [Ok(Some(a)), Ok(Some(b))] if a.has_same_node(&b) == Some(true))
+
+    /// Returns `None` if the two folders do not tell.
+    pub fn is_same_as(&self, later: &Code) -> Option<bool> {
+        if let (Some(before), Some(after)) = (&self.provenance, &later.provenance) {
+            return Some(before.is_same_as(after));
+        }
+
+        let is_same = self
+            .origin
+            .as_ref()?
+            .has_same_node(later.origin.as_ref()?)?;
+        // Releases without `source.toml` computed the digest of a source in another way.
+        let is_comparable = self.provenance.is_none() && later.provenance.is_none();
+        (is_same || is_comparable).then_some(is_same)
+    }
+}
+
+/// Lists the places where the source of the sweep in `folder` may be, the most likely first.
+pub(super) fn source_places(folder: &Path, program: &Path, stored: &Provenance) -> Vec<PathBuf> {
+    let absolute = std::path::absolute(folder).unwrap_or_default();
+    let paths = match stored.folder() {
+        Some(path) => vec![path],
+        None => vec![program, program.parent().unwrap_or(program)],
+    };
+
+    let starts = std::iter::once(Path::new(".")).chain(absolute.ancestors());
+    starts
+        .flat_map(|start| paths.iter().map(|path| start.join(path)))
+        .collect()
 }
 
 /// Lists the files of the node that are no longer those which the sweep of `spec` in `folder` has measured. It lists none
@@ -254,18 +328,12 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
     let Some(stored) = stored_provenance(folder) else {
         return Vec::new();
     };
-    let absolute = std::path::absolute(folder).unwrap_or_default();
-    let of_release = [program.as_path(), program.parent().unwrap_or(program)];
-    let paths = stored
-        .folder()
-        .map_or(of_release.to_vec(), |path| vec![path]);
-    let starts = std::iter::once(Path::new(".")).chain(absolute.ancestors());
-    let mut places = starts.flat_map(|start| paths.iter().map(|path| start.join(path)));
-    match places.find(|place| stored.has_code_in(place)) {
-        Some(place) => stored.differences_in(&place, &source.vary),
+    let places = source_places(folder, program, &stored);
+    match places.iter().find(|place| stored.has_code_in(place)) {
+        Some(place) => stored.differences_in(place, &source.vary),
         // An earlier version is known to be of a node on this machine, whose files have since been renamed.
         None if Version::read(folder).is_some_and(|version| version.number.is_some()) => {
-            stored.differences_in(paths[0], &source.vary)
+            stored.differences_in(&places[0], &source.vary)
         }
         None => Vec::new(),
     }

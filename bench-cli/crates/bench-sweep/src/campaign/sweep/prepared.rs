@@ -9,12 +9,13 @@ use bench_runner::process::orphans;
 use bench_source::Source;
 
 use super::folder::IGNORE_FILE;
+use super::integrity::Flaw;
 use super::ledger::Ledger;
 use super::origin::{Origin, store_provenance, stored_provenance};
 use super::resume::Remaining;
 use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder,
-    kept_node, resume,
+    kept_node, receipts, resume,
 };
 use crate::campaign::answer::{batches, manifest, removal};
 use crate::engine::Backend;
@@ -91,6 +92,7 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
             file.display()
         );
     }
+    ensure_no_namesakes(options)?;
     if *existing == Existing::Replace {
         return folder::ensure_owned_by_sweep(directory, &[]);
     }
@@ -114,6 +116,28 @@ fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Fails if a new sweep would overwrite a file of the user's that is named like one of its own.
+fn ensure_no_namesakes(options: &Options) -> anyhow::Result<()> {
+    let directory = &options.directory;
+    if folder::is_described(directory) || directory.join(CSV_FILE).exists() {
+        return Ok(());
+    }
+
+    for (name, is_needed) in [
+        (folder::EXTENSION_FILE, true),
+        (folder::SOURCE_FILE, options.kept_node.source().is_some()),
+        (folder::MAELSTROM_FILE, options.programs.maelstrom.is_some()),
+    ] {
+        let file = directory.join(name);
+        ensure!(
+            !(is_needed && file.exists()),
+            "{} is in the way, and no sweep wrote it; move it, or give another --out or --name",
+            file.display()
+        );
+    }
+    Ok(())
+}
+
 impl Work {
     /// Determines which runs are still pending, given the existing `records`. The planned runs are `chosen`
     /// if it is given, and otherwise all runs of the spec.
@@ -132,6 +156,13 @@ impl Work {
             .map(|there| there.filter(|_| *existing != Existing::Replace));
         let work = || {
             let before = there?;
+            if *existing != Existing::Replace
+                && let Some(flaw) = Flaw::find_replaced(directory)
+            {
+                bail!(
+                    "{flaw}, so its runs may be those of other code\nGive another --out or --name"
+                );
+            }
             let source = options
                 .kept_node
                 .source()
@@ -171,7 +202,7 @@ impl Work {
                 Node::Program(_) => Some(Origin::of_node(&program, script.as_deref())?),
                 Node::Bundled => None,
             };
-            let there = Origin::read(directory)?;
+            let there = Origin::claimed(directory)?;
             let mut upgraded = None;
             match (&users, &there) {
                 _ if source.is_some() => {}
@@ -316,7 +347,32 @@ impl Prepared {
         if let Some(ms) = former_timeout_ms(directory, &build, &records) {
             ledger.get_or_insert_default().former_timeouts_ms.insert(ms);
         }
-        folder::write_spec(directory, &work.spec, &build, is_whole, ledger.as_ref())?;
+
+        let node_digest = match &work.origin {
+            Some(origin) => origin.node_digest(),
+            None if spec.node == Node::Bundled => None,
+            None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),
+        };
+        folder::write_spec(
+            directory,
+            &work.spec,
+            &build,
+            is_whole,
+            ledger.as_ref(),
+            node_digest.as_deref(),
+        )?;
+        if let Some(origin) = &work.origin {
+            origin.write(directory)?;
+        }
+        // A folder of an earlier release gets its receipts here.
+        let of_source = stored_provenance(directory).map(|stored| stored.digest());
+        if has_measured(directory, &records) {
+            receipts::add(
+                directory,
+                records.iter().map(receipts::fingerprint).chain(of_source),
+            )?;
+        }
+
         if let Some(source) = options.kept_node.source() {
             store_provenance(source, directory, has_measured(directory, &records))?;
         }
@@ -332,9 +388,7 @@ impl Prepared {
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;
         }
-        if let Some(origin) = &work.origin {
-            origin.write(directory)?;
-        }
+
         warnings.extend(
             work.upgraded
                 .iter()
@@ -388,7 +442,7 @@ fn origin_of_source(
     records: &[RunRecord],
 ) -> anyhow::Result<Origin> {
     let now = source.provenance();
-    let own = Origin::read(&options.directory)
+    let own = Origin::claimed(&options.directory)
         .ok()
         .flatten()
         .filter(|_| has_measured(&options.directory, records));

@@ -13,7 +13,9 @@ use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{Futility, StoppingRule};
-use super::{Event, Observer, Options, VERSION, ensure_not_rebuilt, kept_node, replaced, space};
+use super::{
+    Event, Observer, Options, VERSION, ensure_not_rebuilt, kept_node, receipts, replaced, space,
+};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::{Replaced, RetryReason};
@@ -140,6 +142,9 @@ impl<O: Observer> Recorder<'_, O> {
         // This comes before the row: a run that has its row is not repeated, and its latencies would be lost.
         if let Some(file) = &mut self.latencies {
             file.append(std::slice::from_ref(&record))?;
+        }
+        if job.run.node != Node::Bundled {
+            receipts::add_rows(&self.options.directory, std::slice::from_ref(&record))?;
         }
         let is_repeated = !self.saved.insert(index);
         let replaces = is_repeated || self.tried[index] > 0;

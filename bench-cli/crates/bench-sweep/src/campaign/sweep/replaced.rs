@@ -25,8 +25,11 @@ pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()
     replace_file(&folder.join(ATTEMPTS_FILE), &attempts::to_csv(&stored))
 }
 
-/// Forgets the attempts of a sweep whose runs are replaced.
+/// Forgets the attempts and the receipts of a sweep whose runs are replaced.
 pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
+    // Most folders have none.
+    let _ = fs::remove_file(folder.join(super::receipts::RECEIPTS_FILE));
+
     let file = folder.join(ATTEMPTS_FILE);
     if is_ours(&file) {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;

@@ -9,6 +9,7 @@ use super::Tuner;
 use super::space::Configuration;
 use crate::analysis::SweepRuns;
 use crate::campaign::merge::relocate_log;
+use crate::campaign::sweep::integrity::Flaw;
 use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::record::RunRecord;
@@ -34,7 +35,7 @@ impl Tuner<'_> {
         let preflight = std::mem::replace(&mut self.options.preflight, false);
         self.execute(self.round(Vec::new()), None)?;
         self.options.preflight = preflight;
-        if !self.is_same_build(&folder, &records)? {
+        if Flaw::find_replaced(&folder).is_some() || !self.is_same_build(&folder, &records)? {
             let why = format!(
                 "warning: no run of {name} is reused: the node may have been built again since"
             );
@@ -44,6 +45,7 @@ impl Tuner<'_> {
         for record in &mut records {
             relocate_log(record, &folder, &self.options.directory);
         }
+        sweep::receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
         sweep::ledger::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
         self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);

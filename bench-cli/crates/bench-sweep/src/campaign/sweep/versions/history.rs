@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
-use super::Version;
-use crate::campaign::sweep::origin::{Origin, have_same_code};
+use super::{Flaw, Version};
+use crate::campaign::sweep::origin::{Code, Origin};
 use crate::campaign::sweep::prepared::has_runs;
 use crate::campaign::sweep::{differences, folder};
 use crate::compat::versions as released;
@@ -22,6 +22,8 @@ pub struct History {
     pub series: Option<String>,
     /// Oldest first.
     pub earlier: Vec<Member>,
+    /// The last sweep of the series, if the user has named an earlier one.
+    pub successor: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug)]
@@ -62,6 +64,7 @@ impl History {
             latest,
             series,
             earlier: Vec::new(),
+            successor: None,
         };
         let siblings = history.siblings();
         history.earlier = siblings
@@ -74,6 +77,7 @@ impl History {
                 .filter_map(|sibling| history.released_member(sibling, spec.as_ref())),
         );
         history.earlier.append(&mut released);
+        history.align_times_with_numbers();
         history.earlier.sort_by(|a, b| {
             order(&a.version)
                 .cmp(&order(&b.version))
@@ -83,11 +87,33 @@ impl History {
         if let Some(version) = version.filter(|version| {
             is_numbered(&file_name(&history.latest), version.number) || version.series.is_none()
         }) {
+            history.successor = history.last_after(&version);
             history
                 .earlier
                 .retain(|member| order(&member.version) < order(&version));
         }
         history
+    }
+
+    /// Makes no version older than one with a lower number. Its `version.toml` may be damaged, or restored by git.
+    fn align_times_with_numbers(&mut self) {
+        self.earlier.sort_by_key(|member| member.version.number);
+
+        let mut time = None;
+        for Member { version, .. } in &mut self.earlier {
+            if version.number.is_some() {
+                time = time.max(version.latest_since_us);
+                version.latest_since_us = time;
+            }
+        }
+    }
+
+    fn last_after(&self, version: &Version) -> Option<PathBuf> {
+        if version.number.is_some() {
+            return Some(self.latest.with_extension("")).filter(|folder| has_runs(folder));
+        }
+        let last = self.earlier.last()?;
+        (order(&last.version) > order(version)).then(|| last.folder.clone())
     }
 
     fn siblings(&self) -> Vec<PathBuf> {
@@ -198,31 +224,69 @@ impl History {
             .find_map(|sweep| {
                 let table = folder::build_in(sweep).source?;
                 source.select(&[], &table.vary).ok()?;
-                // Two committed files do not say what was measured.
-                Origin::read(sweep)
-                    .ok()
-                    .flatten()
-                    .is_none_or(|origin| origin.is_of(source, sweep))
+                let origin = Origin::claimed(sweep).ok()??;
+                (origin.is_of(source, sweep) && Flaw::find_replaced(sweep).is_none())
                     .then_some(table)
             })
     }
 
-    /// Lists the folders of all versions that have runs, oldest first. Of those that put the same question to the same
-    /// code, it has only the last.
+    /// Lists the folders of all versions that have runs of known code, in the order of their first sweeps. Of those that
+    /// put the same question to the same code, it has only the last.
     pub fn distinct(&self) -> Vec<PathBuf> {
-        let mut folders: Vec<&PathBuf> = self.earlier.iter().map(|member| &member.folder).collect();
-        folders.retain(|folder| has_runs(folder));
-        folders.push(&self.latest);
-        let mut distinct = Vec::new();
-        for (index, folder) in folders.iter().enumerate() {
-            if !folders[index + 1..]
-                .iter()
-                .any(|later| repeats(folder, later))
-            {
-                distinct.push(folder.to_path_buf());
-            }
+        let earlier = self
+            .earlier
+            .iter()
+            .filter(|member| has_runs(&member.folder));
+        let earlier =
+            earlier.map(|member| Measurement::read(&member.folder, Some(member.spec.clone())));
+        let latest = Measurement::read(&self.latest, folder::spec_in(&self.latest).ok().flatten());
+
+        let mut distinct: Vec<Measurement<'_>> = Vec::new();
+        for later in earlier.chain([latest]).flatten() {
+            let first = distinct.iter().position(|earlier| later.repeats(earlier));
+            distinct.retain(|earlier| !later.repeats(earlier));
+            distinct.insert(first.unwrap_or(distinct.len()), later);
         }
         distinct
+            .iter()
+            .map(|measurement| measurement.folder.to_owned())
+            .collect()
+    }
+}
+
+/// What tells one version from another. It is read once for each folder.
+struct Measurement<'a> {
+    folder: &'a Path,
+    spec: Option<SweepSpec>,
+    code: Code,
+    has_rows: bool,
+}
+
+impl<'a> Measurement<'a> {
+    /// Returns `None` if the rows may be those of other code.
+    fn read(folder: &'a Path, spec: Option<SweepSpec>) -> Option<Measurement<'a>> {
+        Flaw::find_replaced(folder).is_none().then(|| Measurement {
+            folder,
+            spec,
+            code: Code::read(folder),
+            has_rows: folder::has_rows(folder),
+        })
+    }
+
+    /// Returns whether this makes `earlier` needless in a table of versions.
+    fn repeats(&self, earlier: &Measurement<'_>) -> bool {
+        let (Some(before), Some(after)) = (&earlier.spec, &self.spec) else {
+            return false;
+        };
+        (self.has_rows || !earlier.has_rows)
+            && earlier.code.is_same_as(&self.code) == Some(true)
+            && before
+                .limits
+                .iter()
+                .all(|limits| after.limits.contains(limits))
+            && settings_that_differ(before, after)
+                .iter()
+                .all(|name| name == "engine")
     }
 }
 
@@ -252,23 +316,6 @@ fn order(version: &Version) -> (Option<i64>, Option<u64>) {
 
 fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
     a.node == b.node && a.has_source() == b.has_source()
-}
-
-/// Returns whether the sweep in `later` makes that in `earlier` needless in a table of versions.
-fn repeats(earlier: &Path, later: &Path) -> bool {
-    let [Ok(Some(before)), Ok(Some(after))] = [earlier, later].map(folder::spec_in) else {
-        return false;
-    };
-    let has_rows = folder::has_rows(later) || !folder::has_rows(earlier);
-    has_rows
-        && have_same_code(earlier, later)
-        && before
-            .limits
-            .iter()
-            .all(|limits| after.limits.contains(limits))
-        && settings_that_differ(&before, &after)
-            .iter()
-            .all(|name| name == "engine")
 }
 
 /// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
@@ -315,11 +362,13 @@ mod tests {
             &Build::default(),
             true,
             None,
+            None,
         )
         .unwrap();
         if let Some((series, number)) = version {
             Version {
                 series: Some(series.to_owned()),
+                latest_since_us: Some(1),
                 number,
                 ..Version::default()
             }
@@ -353,6 +402,15 @@ mod tests {
         );
         assert_eq!(History::read(&directory, true, None).next_number(), 12);
         assert_eq!(members(&results.path().join("a.b.v10")), []);
+    }
+
+    #[test]
+    fn a_version_without_its_file_keeps_its_place() {
+        let results = tempfile::tempdir().unwrap();
+        add(results.path(), "mine.v1", 1, Some(("mine", Some(1))));
+        add(results.path(), "mine.v2", 1, None);
+
+        assert_eq!(members(&results.path().join("mine"))[1].0, "mine.v2");
     }
 
     #[test]

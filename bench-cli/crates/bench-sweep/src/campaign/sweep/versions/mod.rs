@@ -9,7 +9,7 @@
 //! | `history` | finds the earlier versions of a sweep |
 //! | `names` | reads the versions for a figure, and names each after its code |
 //! | `succession` | decides which version a command's folder must hold |
-//! | `relocation` | moves a sweep's own files, and no others |
+//! | `relocation` | moves or copies a sweep's own files, and no others |
 //! | `lock` | keeps other commands out of the folder meanwhile |
 
 mod history;
@@ -21,7 +21,8 @@ mod version;
 
 pub use self::history::{History, Member};
 pub use self::lock::Lock;
-pub use self::names::read_named;
+pub use self::names::{read_named, read_named_with_paths};
 pub use self::relocation::{IsReport, Relocation};
 pub use self::succession::{Reason, Request, Succession};
 pub use self::version::{VERSION_FILE, Version};
+pub use super::integrity::Flaw;

@@ -1,102 +1,175 @@
-//! Names versions as their author knows them: by a label, or by a commit's subject.
+//! Names versions as their author knows them: by a label, or by the subject of the commit that introduced their code.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use bench_source::{GitLog, Provenance};
 
 use super::Version;
 use crate::analysis::SweepRuns;
 use crate::analysis::compare::versions::NamedVersion;
+use crate::campaign::sweep::folder::build_in;
+use crate::campaign::sweep::origin::{source_places, stored_provenance};
+use crate::spec::Node;
+
+/// The names that a version could have, the best first.
+struct Choices {
+    label: Option<String>,
+    in_git: Option<String>,
+    folder: String,
+}
 
 /// Reads the versions in `folders`. Leaves out those that cannot be read.
 pub fn read_named(folders: &[PathBuf]) -> Vec<NamedVersion> {
-    let mut all_runs = Vec::new();
-    let mut stored = Vec::new();
-    for folder in folders {
-        let Ok(runs) = SweepRuns::read_so_far(folder) else {
-            continue;
+    read_named_with_paths(folders)
+        .into_iter()
+        .map(|(_, version)| version)
+        .collect()
+}
+
+/// Like [`read_named`], and says which of `folders` each version is in.
+pub fn read_named_with_paths(folders: &[PathBuf]) -> Vec<(PathBuf, NamedVersion)> {
+    let sweeps: Vec<(&Path, SweepRuns)> = folders
+        .iter()
+        .filter_map(|folder| Some((folder.as_path(), SweepRuns::read_so_far(folder).ok()?)))
+        .collect();
+    let mut subjects = look_up_subjects(&sweeps);
+
+    let mut choices = Vec::new();
+    for (folder, runs) in &sweeps {
+        let stored = Version::read(folder).unwrap_or_default();
+        let in_git = match (subjects.remove(folder), stored.git) {
+            (Some(Some(subject)), _) => Some(subject),
+            // The repository is elsewhere, or has lost the commit.
+            (_, Some(head)) if !head.modified && !head.subject.is_empty() => Some(head.subject),
+            (None, None) => None,
+            _ => Some(uncommitted(runs)),
         };
-        let name = folder
+        let folder = folder
             .file_name()
             .unwrap_or_default()
             .to_string_lossy()
             .into_owned();
-        all_runs.push(runs);
-        stored.push((name, Version::read(folder).unwrap_or_default()));
+        choices.push(Choices {
+            label: stored.label,
+            in_git,
+            folder,
+        });
     }
-    let named = names(&stored).into_iter().zip(stored).zip(all_runs);
+
+    let named = names(&choices).into_iter().zip(choices).zip(sweeps);
     named
-        .map(|((name, (folder, _)), runs)| NamedVersion { name, folder, runs })
+        .map(|((name, Choices { folder, .. }), (path, runs))| {
+            (path.to_owned(), NamedVersion { name, folder, runs })
+        })
         .collect()
 }
 
-/// Takes each version with the name of its folder, which tells apart those that nothing else does.
-fn names(versions: &[(String, Version)]) -> Vec<String> {
-    let labels: Vec<Option<String>> = versions
-        .iter()
-        .map(|(_, version)| version.label.clone())
-        .collect();
-    let mut preferred = Vec::new();
-    for (_, version) in versions {
-        // A repeated command gives all versions one label.
-        let own_label = version
-            .label
-            .clone()
-            .filter(|_| is_unique(&version.label, &labels));
-        preferred.push(own_label.or_else(|| commit_name(version)));
+/// Returns an entry for each sweep whose source is in a repository. It is `None` if no commit has the code.
+fn look_up_subjects<'a>(sweeps: &[(&'a Path, SweepRuns)]) -> BTreeMap<&'a Path, Option<String>> {
+    let mut by_source: BTreeMap<PathBuf, Vec<(&Path, Provenance)>> = BTreeMap::new();
+    for (folder, runs) in sweeps {
+        if let Some((source, provenance)) = locate_source(folder, runs) {
+            by_source
+                .entry(source)
+                .or_default()
+                .push((folder, provenance));
+        }
     }
-    let name = |((folder, _), name): (&(String, Version), &Option<String>)| match name {
-        Some(text) if is_unique(name, &preferred) => text.clone(),
-        Some(text) => format!("{text} ({folder})"),
-        None => folder.clone(),
+
+    let mut subjects = BTreeMap::new();
+    for (source, versions) in by_source {
+        let provenances = Vec::from_iter(versions.iter().map(|(_, provenance)| provenance));
+        let Some(mut log) = GitLog::read(&source, &provenances) else {
+            continue;
+        };
+        for (folder, provenance) in &versions {
+            let varied = build_in(folder).source.unwrap_or_default().vary;
+            subjects.insert(*folder, log.subject_of(provenance, &varied));
+        }
+    }
+    subjects
+}
+
+fn locate_source(folder: &Path, runs: &SweepRuns) -> Option<(PathBuf, Provenance)> {
+    let Node::Program(program) = &runs.spec.as_ref()?.node else {
+        return None;
     };
-    versions.iter().zip(&preferred).map(name).collect()
+    let provenance = stored_provenance(folder)?;
+
+    let places = source_places(folder, program, &provenance);
+    let place = match places.iter().find(|place| provenance.has_code_in(place)) {
+        Some(place) => place,
+        // Its files may have been renamed since.
+        None if Version::read(folder)?.git.is_some() => places.first()?,
+        None => return None,
+    };
+    Some((place.clone(), provenance))
 }
 
-fn commit_name(version: &Version) -> Option<String> {
-    let commit = version
-        .git
-        .as_ref()
-        .filter(|commit| !commit.subject.is_empty())?;
-    Some(if commit.modified {
-        format!("edited after “{}”", commit.subject)
-    } else {
-        commit.subject.clone()
-    })
+fn uncommitted(runs: &SweepRuns) -> String {
+    let attempts = runs.or_simulated().attempts();
+    match attempts
+        .iter()
+        .filter_map(|attempt| attempt.record.measured.started_at)
+        .min()
+    {
+        Some(time) => format!(
+            "uncommitted, {:.16} UTC",
+            time.to_string().replace('T', " ")
+        ),
+        None => "uncommitted".to_owned(),
+    }
 }
 
-fn is_unique(name: &Option<String>, all: &[Option<String>]) -> bool {
-    all.iter().filter(|other| *other == name).count() == 1
+/// Gives each version a name of its own. The folder tells apart those that nothing else does.
+fn names(versions: &[Choices]) -> Vec<String> {
+    let labels = Vec::from_iter(versions.iter().map(|version| version.label.as_deref()));
+    let mut preferred = Vec::new();
+    for version in versions {
+        // A repeated command gives all versions one label.
+        let label = version
+            .label
+            .as_deref()
+            .filter(|label| is_unique(label, &labels));
+        preferred.push(label.or(version.in_git.as_deref()));
+    }
+
+    let named = versions.iter().zip(&preferred);
+    named
+        .map(|(version, name)| match *name {
+            Some(name) if is_unique(name, &preferred) => name.to_owned(),
+            Some(name) => format!("{name} ({})", version.folder),
+            None => version.folder.clone(),
+        })
+        .collect()
+}
+
+fn is_unique(name: &str, names: &[Option<&str>]) -> bool {
+    names.iter().filter(|other| **other == Some(name)).count() == 1
 }
 
 #[cfg(test)]
 mod tests {
-    use bench_source::Commit;
-
     use super::*;
 
     #[test]
     fn a_version_has_its_own_label_or_its_subject_or_its_folder() {
         let cases = [
             (None, None, "v0"),
-            (Some("star"), Some(("Use a star", false)), "star"),
-            (Some("mine"), Some(("Batch", false)), "Batch"),
+            (Some("star"), Some("Use a star"), "star"),
+            (Some("mine"), Some("Batch"), "Batch"),
             (Some("mine"), None, "v3"),
-            (None, Some(("Batch", true)), "edited after “Batch”"),
-            (None, Some(("wip", false)), "wip (v5)"),
-            (None, Some(("wip", false)), "wip (v6)"),
+            (None, Some("wip"), "wip (v4)"),
+            (None, Some("wip"), "wip (v5)"),
         ];
         let mut versions = Vec::new();
-        for (number, (label, git, _)) in cases.into_iter().enumerate() {
-            let git = git.map(|(subject, modified)| Commit {
-                subject: subject.to_owned(),
-                modified,
-                ..Commit::default()
-            });
-            let version = Version {
+        for (number, (label, subject, _)) in cases.into_iter().enumerate() {
+            versions.push(Choices {
                 label: label.map(str::to_owned),
-                git,
-                ..Version::default()
-            };
-            versions.push((format!("v{number}"), version));
+                in_git: subject.map(str::to_owned),
+                folder: format!("v{number}"),
+            });
         }
         assert_eq!(names(&versions), cases.map(|(.., name)| name));
     }

@@ -1,21 +1,26 @@
 //! Moves a sweep to a folder beside its own. Only the files that bench-cli has written move, so the user's files and
 //! other sweeps stay where they are, and the locked folder stays the same.
 //!
+//! An earlier version comes back as a copy, since scripts and links may name its folder.
+//!
 //! The move is first written down in the locked folder. If it is killed halfway, the next command completes it.
 
-use std::fs;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::Context as _;
+use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
 use crate::campaign::answer::manifest;
 use crate::campaign::confirm::CONFIRM_FOLDER;
-use crate::campaign::sweep::folder::{self, IGNORE_FILE, read_toml, replace_file};
+use crate::campaign::sweep::folder::{self, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file};
 use crate::spec::file::SPEC_FILE;
 
 const JOURNAL_FILE: &str = ".moving";
+/// Holds an entry until its copy is complete.
+const STAGING_FOLDER: &str = ".copying";
 
 /// Tells whether an entry of a sweep's folder is one of its reports, plots or patches.
 pub type IsReport = fn(&Path) -> bool;
@@ -26,6 +31,8 @@ pub struct Relocation {
     from: PathBuf,
     to: PathBuf,
     entries: Vec<PathBuf>,
+    #[serde(default)]
+    is_copy: bool,
     /// What the sweep is after the move.
     version: Version,
 }
@@ -41,7 +48,19 @@ impl Relocation {
             from: name(from),
             to: name(to),
             entries,
+            is_copy: false,
             version,
+        }
+    }
+
+    pub(super) fn with_entries(self, entries: Vec<PathBuf>) -> Relocation {
+        Relocation { entries, ..self }
+    }
+
+    pub(super) fn into_copy(self) -> Relocation {
+        Relocation {
+            is_copy: true,
+            ..self
         }
     }
 
@@ -66,6 +85,7 @@ impl Relocation {
                 to.display()
             )
         })?;
+        let _ = fs::remove_dir(to.join(STAGING_FOLDER));
         fs::remove_file(locked.join(JOURNAL_FILE))?;
         if from != locked.canonicalize()? {
             // The user's files keep it.
@@ -83,6 +103,10 @@ impl Relocation {
             if from.join(entry).symlink_metadata().is_err()
                 || to.join(entry).symlink_metadata().is_ok()
             {
+                continue;
+            }
+            if self.is_copy {
+                copy_atomically(&from, &to, entry)?;
                 continue;
             }
             fs::rename(from.join(entry), to.join(entry)).inspect_err(|_| {
@@ -106,6 +130,45 @@ impl Relocation {
         Ok([&self.from, &self.to]
             .map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
     }
+}
+
+fn copy_atomically(from: &Path, to: &Path, entry: &Path) -> io::Result<()> {
+    let staging = to.join(STAGING_FOLDER);
+    if staging.exists() {
+        fs::remove_dir_all(&staging)?;
+    }
+    fs::create_dir(&staging)?;
+
+    copy_tree(&from.join(entry), &staging.join(entry), false)?;
+    fs::rename(staging.join(entry), to.join(entry))
+}
+
+/// Copies a file, a link or a folder. The files of runs are large and never change, so they become hard links.
+fn copy_tree(from: &Path, to: &Path, is_of_run: bool) -> io::Result<()> {
+    let metadata = from.symlink_metadata()?;
+    if metadata.is_symlink() {
+        return std::os::unix::fs::symlink(fs::read_link(from)?, to);
+    }
+
+    if metadata.is_dir() {
+        fs::create_dir(to)?;
+        for entry in fs::read_dir(from)? {
+            let name = entry?.file_name();
+            copy_tree(
+                &from.join(&name),
+                &to.join(&name),
+                is_of_run || from.ends_with(RUNS_FOLDER),
+            )?;
+        }
+        return Ok(());
+    }
+
+    let is_linked = is_of_run && fs::hard_link(from, to).is_ok();
+    if metadata.is_file() && !is_linked {
+        fs::copy(from, to)?;
+        fs::File::open(to)?.set_modified(metadata.modified()?)?;
+    }
+    Ok(())
 }
 
 /// Removes the files of a sweep that has no finished run.
@@ -132,10 +195,12 @@ fn own_entries(directory: &Path, is_report: IsReport) -> Vec<PathBuf> {
             .to_string_lossy()
             .as_ref()
         {
-            IGNORE_FILE => fs::read_to_string(entry).is_ok_and(|text| text == folder::ignored()),
+            IGNORE_FILE => {
+                text::read(entry).is_ok_and(|text| text.trim() == folder::ignored().trim())
+            }
             manifest::FOLDER => manifest::is_claimed(directory),
-            CONFIRM_FOLDER => entry.join(SPEC_FILE).exists(),
-            VERSION_FILE => Version::read(directory).is_some(),
+            CONFIRM_FOLDER => entry.join(SPEC_FILE).exists() || entry.join(RUNS_FOLDER).exists(),
+            VERSION_FILE => Version::is_stored_in(directory),
             _ => folder::is_named_like_ours(entry) || checks.contains(entry) || is_report(entry),
         }
     });

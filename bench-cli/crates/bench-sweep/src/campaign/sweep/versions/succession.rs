@@ -9,8 +9,9 @@ use anyhow::ensure;
 
 use super::history::settings_that_differ;
 use super::relocation::discard;
-use super::{History, IsReport, Lock, Member, Relocation, Version};
+use super::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::sweep::integrity::entries_that_complete;
 use crate::campaign::sweep::origin::{Origin, stored_provenance};
 use crate::campaign::sweep::prepared::has_runs;
 use crate::campaign::sweep::{CSV_FILE, Options, folder, kept_node};
@@ -35,6 +36,8 @@ pub enum Reason {
     Node(Vec<String>),
     Engine,
     Challenge,
+    /// The folder does not show which code has made its runs.
+    Flaw(Flaw),
 }
 
 /// The moves after which a command can resume its folder, or begin there.
@@ -43,8 +46,10 @@ pub struct Succession<'h> {
     history: &'h History,
     /// Present if the sweep in the folder moves aside, with the folder that it gets.
     pub aside: Option<(Reason, PathBuf)>,
-    /// The earlier version that the command resumes.
+    /// The earlier version of which the command resumes a copy.
     pub back: Option<&'h Member>,
+    /// The entries that git has brought into the folder, if they are the missing part of `back`.
+    pub kept: Vec<PathBuf>,
     /// Whether the folder has a sweep without a finished run, which is in the way.
     pub discards: bool,
 }
@@ -57,15 +62,23 @@ impl<'h> Succession<'h> {
             history,
             aside: None,
             back: None,
+            kept: Vec::new(),
             discards: false,
         };
         let Ok(stored) = folder::spec_in(latest) else {
             return Ok(succession);
         };
-        if request.works_in(latest) || stored.is_none() && has_runs(latest) {
+        let flaw = Flaw::find(latest);
+        if request.works_in(latest) || flaw.is_none() && stored.is_none() && has_runs(latest) {
             return Ok(succession);
         }
-        if let Some(stored) = &stored {
+
+        if let Some(flaw) = flaw {
+            succession.aside = Some((
+                Reason::Flaw(flaw),
+                history.folder_with(history.next_number()),
+            ));
+        } else if let Some(stored) = &stored {
             let Some(reason) = request.reason_to_leave(latest, stored)? else {
                 return Ok(succession);
             };
@@ -77,12 +90,36 @@ impl<'h> Succession<'h> {
         for member in history.moved_aside() {
             // A folder that does not exist lends nothing, so only the same question comes back to it.
             let has_limits = stored.is_some() || member.spec.limits == request.spec.limits;
-            if has_limits && request.can_resume(member)? {
+            if has_limits && request.can_resume(member) {
                 succession.back = Some(member);
                 break;
             }
         }
+        if let (Some((Reason::Flaw(_), _)), None, Some(stored)) =
+            (&succession.aside, succession.back, &stored)
+        {
+            succession.reunite(request, stored);
+        }
         Ok(succession)
+    }
+
+    /// Looks for the rest of the sweep whose committed files, with the spec `stored`, git has put into the folder.
+    fn reunite(&mut self, request: Request<'_>, stored: &SweepSpec) {
+        if stored.seed != request.spec.seed
+            || !settings_that_differ(stored, request.spec).is_empty()
+        {
+            return;
+        }
+
+        for member in self.history.moved_aside() {
+            if let Ok(Some(true)) = request.has_measured(&member.folder, stored)
+                && let Some(entries) = entries_that_complete(&member.folder, &self.history.latest)
+            {
+                self.back = Some(member);
+                self.kept = entries;
+                return;
+            }
+        }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -110,7 +147,14 @@ impl<'h> Succession<'h> {
                 latest_since_us: Some(now),
                 ..member.version.clone()
             };
-            relocations.push(Relocation::new(&member.folder, latest, version, is_report));
+            if let Some((_, aside)) = &self.aside
+                && !self.kept.is_empty()
+            {
+                let copy = Relocation::new(aside, latest, version.clone(), is_report).into_copy();
+                relocations.push(copy.with_entries(self.kept.clone()));
+            }
+            relocations
+                .push(Relocation::new(&member.folder, latest, version, is_report).into_copy());
         }
         relocations
     }
@@ -130,7 +174,7 @@ impl<'h> Succession<'h> {
             .into_iter()
             .chain(self.back.map(|member| &member.folder))
         {
-            folder::ensure_owned_by_sweep(sweep, &[])?;
+            folder::ensure_owned_with_reports(sweep, &[], is_report)?;
             let tables = [
                 sweep.join(CSV_FILE),
                 sweep.join(CONFIRM_FOLDER).join(CSV_FILE),
@@ -204,11 +248,18 @@ impl Request<'_> {
         })
     }
 
-    fn can_resume(&self, member: &Member) -> anyhow::Result<bool> {
+    fn can_resume(&self, member: &Member) -> bool {
         let has_seed = !self.has_seed || member.spec.seed == self.spec.seed;
-        Ok(has_seed
-            && member.is_like(self.spec)
-            && self.has_measured(&member.folder, &member.spec)? == Some(true))
+        has_seed && self.repeats(member) && Flaw::find(&member.folder).is_none()
+    }
+
+    /// Returns whether `member` claims the same code, engine and settings.
+    pub fn repeats(&self, member: &Member) -> bool {
+        member.is_like(self.spec)
+            && matches!(
+                self.has_measured(&member.folder, &member.spec),
+                Ok(Some(true))
+            )
     }
 
     /// Returns whether the sweep in `directory` has measured the node as it is now. That is unknown of shards and old
@@ -218,7 +269,7 @@ impl Request<'_> {
         directory: &Path,
         stored: &SweepSpec,
     ) -> anyhow::Result<Option<bool>> {
-        let origin = Origin::read(directory)?;
+        let origin = Origin::claimed(directory)?;
         if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
             return Ok((origin.is_none() && stored.node == self.spec.node).then_some(true));
         }

@@ -11,7 +11,7 @@ use crate::campaign::sweep::origin::Origin;
 pub const VERSION_FILE: &str = "version.toml";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
+#[serde(default, deny_unknown_fields)]
 pub struct Version {
     /// The name of the folder that has the latest version. `None` for a sweep without `--name` and `--out`.
     pub series: Option<String>,
@@ -31,10 +31,31 @@ pub struct Version {
 impl Version {
     /// Returns `None` for a folder of an earlier release. So does a damaged file, since no measurement depends on it.
     pub fn read(folder: &Path) -> Option<Version> {
-        read_toml(&folder.join(VERSION_FILE)).ok()?
+        let version: Version = read_toml(&folder.join(VERSION_FILE)).ok()??;
+        let is_complete = version.latest_since_us.is_some()
+            || version.series.is_some() && version.number.is_some();
+        is_complete.then_some(version)
     }
 
+    /// Returns whether `folder` has a `version.toml` that bench-cli wrote, even if it was cut off or merged since.
+    pub fn is_stored_in(folder: &Path) -> bool {
+        let Ok(text) = bench_runner::text::read(&folder.join(VERSION_FILE)) else {
+            return false;
+        };
+
+        let name = folder.file_name().unwrap_or_default().to_string_lossy();
+        let beginning = format!("series = {name:?}\nlatest_since_us");
+        let is_cut_off =
+            folder::is_described(folder) && beginning.starts_with(&text.replace('\r', ""));
+        is_cut_off || text.contains("latest_since_us") || Version::read(folder).is_some()
+    }
+
+    /// Writes nothing if the user has a file of that name. The sweep can do without.
     pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
+        if folder.join(VERSION_FILE).exists() && !Version::is_stored_in(folder) {
+            return Ok(());
+        }
+
         let digest = Origin::read(folder)
             .ok()
             .flatten()
@@ -118,6 +139,22 @@ mod tests {
         Version {
             git: Some(git),
             ..Version::default()
+        }
+    }
+
+    #[test]
+    fn a_damaged_file_is_replaced_but_not_one_of_the_user() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(VERSION_FILE);
+        for (text, is_kept) in [
+            ("version = 1", true),
+            ("label = 'a'", true),
+            ("1.4.2", true),
+            ("latest_since_us = 1\r\n<<<<<<< HEAD", false),
+        ] {
+            std::fs::write(&file, text).unwrap();
+            at("Start", false).store_as_latest(folder.path()).unwrap();
+            assert_eq!(std::fs::read_to_string(&file).unwrap() == text, is_kept);
         }
     }
 
