@@ -73,6 +73,7 @@ fn slow_an_older_folder_resumes_and_names_the_newer_files_that_it_cannot_check()
     let place = swept_node();
     let stored = fs::read_to_string(place.path("out/source.toml")).unwrap();
     let make_older = || {
+        fs::remove_file(place.path("out/.measured"))?;
         fs::write(
             place.path("out/source.toml"),
             stored.split_once("[others").unwrap().0,
