@@ -270,7 +270,7 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
 #[test]
 fn a_row_that_was_cut_short_still_proves_its_miss() {
     let place = saved("cut-short");
-    says(&place, "plot out -o fit.svg", 0, ": missed, because");
+    says(&place, "plot out -o fit.svg", 0, "at least 21 msgs/op");
     says(
         &place,
         "plot out -o fit.svg --fail-if unmet",

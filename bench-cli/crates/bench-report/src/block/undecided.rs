@@ -6,7 +6,7 @@ use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Obs
 use super::figures::{name, table};
 use super::{Part, failed, forecast, missed, rejections, the_node};
 
-pub(super) fn describe(doubt: &Doubt<'_>, answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+pub(super) fn describe<'a>(doubt: &Doubt<'a>, answer: &Answer<'_, 'a>) -> (String, Vec<Part>) {
     let mut parts = Vec::from_iter(table(
         answer.subject().into_iter().chain(forecast::best(answer)),
         answer,
@@ -33,6 +33,11 @@ pub(super) fn describe(doubt: &Doubt<'_>, answer: &Answer<'_, '_>) -> (String, V
             trouble(*runs)
         }
         Doubt::Unproven(candidate, why) => {
+            let columns = [candidate.as_ref()]
+                .into_iter()
+                .chain(answer.subject())
+                .chain(forecast::best(answer));
+            parts = Vec::from_iter(table(columns, answer));
             parts.extend(missed::remedies(answer));
             format!(
                 "{} {}",

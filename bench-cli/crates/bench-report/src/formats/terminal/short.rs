@@ -120,7 +120,7 @@ fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
     let named = conclusions
         .decisions()
         .flat_map(|(_, decision)| match decision.outcome() {
-            Outcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate),
+            Outcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate.as_ref()),
             _ => decision.contender(),
         });
     let named: Vec<_> = named.map(|one| &one.runs[0].run).collect();

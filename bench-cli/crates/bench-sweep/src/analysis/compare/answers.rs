@@ -139,7 +139,10 @@ impl<'a> Answer<'a> {
             .chain(conclusions.with_batcher())
             .flat_map(Conclusions::decisions);
         Ok(Answer {
-            side: Side::new(candidate, decision),
+            side: Side {
+                runs: candidate.runs.clone(),
+                verdict: RowVerdict::of_subject(candidate, decision),
+            },
             timeout_ms: decisions
                 .find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms()),
         })

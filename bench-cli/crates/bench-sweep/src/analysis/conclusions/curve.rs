@@ -100,6 +100,25 @@ impl RowVerdict {
         }
     }
 
+    /// Returns the verdict of the row that stands for a whole sweep in a comparison. It is that sweep's result.
+    pub(crate) fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
+        let mut verdict = RowVerdict::new(subject, decision);
+        match decision.outcome() {
+            Outcome::Passed(_) => verdict.judgement = Judgement::Passed,
+            Outcome::Incorrect { cuts: Some(_), .. } => verdict.has_unfit_design = true,
+            Outcome::Incorrect { cuts: None, .. } => verdict.judgement = Judgement::Failed,
+            Outcome::Missed(_) => verdict.judgement = Judgement::Missed,
+            Outcome::Undecided(_) => {
+                verdict.judgement = match verdict.judgement {
+                    Judgement::Passed => Judgement::WithinSoFar,
+                    Judgement::Missed => Judgement::Mixed,
+                    open => open,
+                }
+            }
+        }
+        verdict
+    }
+
     pub fn verdict(&self) -> Verdict {
         if self.has_unfit_design {
             Verdict::Fail

@@ -46,11 +46,11 @@ pub enum Doubt<'a> {
     /// The sweep was stopped before it had found a configuration.
     Unfinished,
     /// This configuration meets the limits, but lacks the result of a run with partitions.
-    NoPartitions(Recommendation<'a>),
+    NoPartitions(Box<Recommendation<'a>>),
     /// The runs that would decide say nothing about the node.
     Machine(Trouble<'a>),
     /// The most promising configuration, and what keeps it from passing.
-    Unproven(Candidate<'a>, Obstacle),
+    Unproven(Box<Candidate<'a>>, Obstacle),
     /// `tune` has confirmed no configuration of this scenario.
     Unconfirmed,
     /// The runs meet the limits, but the batch timeout changes nothing.
@@ -73,7 +73,7 @@ impl<'a> Pass<'a> {
 
         for run in required_partitions(best.run(), limits, sweep) {
             if !sweep.partitioned(&run).is_some_and(RunRecord::is_ok) {
-                return Outcome::Undecided(Doubt::NoPartitions(best.clone()));
+                return Outcome::Undecided(Doubt::NoPartitions(Box::new(best.clone())));
             }
         }
         Outcome::Passed(Pass(best.clone()))
@@ -204,7 +204,7 @@ impl<'a> Doubt<'a> {
                 Some(trouble) if candidate.judgement == Judgement::NoEvidence => {
                     Doubt::Machine(trouble)
                 }
-                _ => Doubt::Unproven(candidate.clone(), decision.obstacle(candidate)),
+                _ => Doubt::Unproven(Box::new(candidate.clone()), decision.obstacle(candidate)),
             }),
             Choice::None if has_other_values && lacks_rows && lacks_listed_timeouts(sweep) => {
                 Some(Doubt::Unfinished)

@@ -176,7 +176,7 @@ fn answer_entry<'a>(
         sweep: competitor.sweep,
         name: competitor.name(configuration, field),
         runs: candidate.runs.clone(),
-        verdict: Some(RowVerdict::new(candidate, decision)),
+        verdict: Some(RowVerdict::of_subject(candidate, decision)),
         partitioned: failed.or_else(|| recommendation?.partitioned.first().copied()),
         has_failed_elsewhere: candidate.has_unfit_design,
         lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::time::Duration;
-use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
@@ -15,11 +14,11 @@ use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
+use crate::campaign::sweep::copy::copy_atomically;
 use crate::campaign::sweep::{
     End, Ended, Existing, MeasuredJobs, Options, expected_duration, folder,
 };
 use crate::engine::Engine;
-use crate::spec::file::SPEC_FILE;
 use crate::spec::{Node, SweepSpec};
 use crate::supervise::stop::Stop;
 
@@ -182,29 +181,9 @@ fn take_over_partitions(simulated: &Path, sweep: &Path) -> anyhow::Result<()> {
             let to = sweep.join(design.folder()).join(to);
             if folder::has_rows(&from) && !to.exists() {
                 manifest::claim_folders(sweep, &to)?;
-                copy_folder(&from, &to)
+                copy_atomically(&from, &to, sweep)
                     .with_context(|| format!("cannot write {}", to.display()))?;
             }
-        }
-    }
-    Ok(())
-}
-
-/// Copies `sweep.toml` first, so that an interrupted copy is a sweep that can be resumed.
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    fs::create_dir_all(to)?;
-    let mut entries = fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()?;
-    entries.sort_by_key(|entry| entry.file_name() != SPEC_FILE);
-
-    for entry in entries {
-        let copy = to.join(entry.file_name());
-        let kind = entry.file_type()?;
-        if kind.is_symlink() {
-            std::os::unix::fs::symlink(fs::read_link(entry.path())?, copy)?;
-        } else if kind.is_dir() {
-            copy_folder(&entry.path(), &copy)?;
-        } else {
-            fs::copy(entry.path(), copy)?;
         }
     }
     Ok(())

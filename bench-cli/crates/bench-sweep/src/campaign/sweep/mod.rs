@@ -6,6 +6,7 @@
 //! ```
 
 mod checks;
+pub(crate) mod copy;
 pub mod extension;
 pub mod folder;
 pub(crate) mod integrity;

@@ -5,8 +5,8 @@
 //!
 //! The move is first written down in the locked folder. If it is killed halfway, the next command completes it.
 
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anyhow::Context as _;
 use bench_runner::text;
@@ -15,12 +15,11 @@ use serde::{Deserialize, Serialize};
 use super::{VERSION_FILE, Version};
 use crate::campaign::answer::manifest;
 use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::sweep::copy::{STAGING_FOLDER, copy_atomically};
 use crate::campaign::sweep::folder::{self, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file};
 use crate::spec::file::SPEC_FILE;
 
 const JOURNAL_FILE: &str = ".moving";
-/// Holds an entry until its copy is complete.
-const STAGING_FOLDER: &str = ".copying";
 
 /// Tells whether an entry of a sweep's folder is one of its reports, plots or patches.
 pub type IsReport = fn(&Path) -> bool;
@@ -106,7 +105,7 @@ impl Relocation {
                 continue;
             }
             if self.is_copy {
-                copy_atomically(&from, &to, entry)?;
+                copy_atomically(&from.join(entry), &to.join(entry), &to)?;
                 continue;
             }
             fs::rename(from.join(entry), to.join(entry)).inspect_err(|_| {
@@ -130,45 +129,6 @@ impl Relocation {
         Ok([&self.from, &self.to]
             .map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
     }
-}
-
-fn copy_atomically(from: &Path, to: &Path, entry: &Path) -> io::Result<()> {
-    let staging = to.join(STAGING_FOLDER);
-    if staging.exists() {
-        fs::remove_dir_all(&staging)?;
-    }
-    fs::create_dir(&staging)?;
-
-    copy_tree(&from.join(entry), &staging.join(entry), false)?;
-    fs::rename(staging.join(entry), to.join(entry))
-}
-
-/// Copies a file, a link or a folder. The files of runs are large and never change, so they become hard links.
-fn copy_tree(from: &Path, to: &Path, is_of_run: bool) -> io::Result<()> {
-    let metadata = from.symlink_metadata()?;
-    if metadata.is_symlink() {
-        return std::os::unix::fs::symlink(fs::read_link(from)?, to);
-    }
-
-    if metadata.is_dir() {
-        fs::create_dir(to)?;
-        for entry in fs::read_dir(from)? {
-            let name = entry?.file_name();
-            copy_tree(
-                &from.join(&name),
-                &to.join(&name),
-                is_of_run || from.ends_with(RUNS_FOLDER),
-            )?;
-        }
-        return Ok(());
-    }
-
-    let is_linked = is_of_run && fs::hard_link(from, to).is_ok();
-    if metadata.is_file() && !is_linked {
-        fs::copy(from, to)?;
-        fs::File::open(to)?.set_modified(metadata.modified()?)?;
-    }
-    Ok(())
 }
 
 /// Removes the files of a sweep that has no finished run.
