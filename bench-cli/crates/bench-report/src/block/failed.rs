@@ -77,7 +77,7 @@ pub(super) fn explain(failure: &RunRecord) -> String {
 /// Says how the node would stand once it survives partitions.
 fn without_partitions(answer: &Answer<'_, '_>) -> Vec<Part> {
     if let Some(best) = answer.outcome.within_limits() {
-        let mut parts = vec![Part::Text("Without partitions, the node can meet the limits. Repeat the sweep after your fix, which may change these figures:".to_owned())];
+        let mut parts = vec![Part::Text("Without partitions, the node can meet the limits. Measure it again after your fix, which may change these figures:".to_owned())];
         parts.extend(table(
             [&best.best].into_iter().chain(&best.instead_of),
             answer,

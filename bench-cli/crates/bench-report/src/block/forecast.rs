@@ -91,7 +91,7 @@ fn how_to_batch(
             .as_ref()
             .map(|place| format!(" at {place}"));
         text += &format!(
-            " Also set your own timer{} to {ms} ms.",
+            " The forecast also sets your existing timer{} to {ms} ms.",
             place.unwrap_or_default()
         );
     }
@@ -108,7 +108,7 @@ fn how_to_batch(
             ""
         };
         text += &format!(
-            " This forecast puts acknowledgements into the batches. If you send them separately, expect about {doubled:.1} msgs/op{verdict}."
+            " These figures assume that acknowledgements travel inside the batches. If you send them separately, expect about {doubled:.1} msgs/op{verdict}."
         );
     }
     text

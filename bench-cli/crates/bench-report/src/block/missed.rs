@@ -109,7 +109,8 @@ fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
         _ if decision.as_it_is().is_some() => return Vec::new(),
         Some(Abridged::NoBatchTimeout) => {
             return vec![
-                "The node does not batch: it has a timer, but no value waits for it.".to_owned(),
+                "The node does not batch: it sends new values without waiting for its timer."
+                    .to_owned(),
             ];
         }
         Some(Abridged::ClearMiss | Abridged::Fails) => return Vec::new(),
@@ -216,7 +217,7 @@ pub(super) fn describe_storm(storm: &RunRecord, answer: &Answer<'_, '_>) -> (Str
             .filter(|rate| *rate > 1.1 * at_least)
         {
             Some(rate) => format!(
-                " Until then, it had about {rate:.0} msgs/op. A full run would have at least {} msgs/op, and the limit is {limit}.",
+                " Until then, it had about {rate:.0} msgs/op. Even if it had sent nothing more, a full run would have at least {} msgs/op, and the limit is {limit}.",
                 at_least.floor()
             ),
             None => format!(

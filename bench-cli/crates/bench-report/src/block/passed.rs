@@ -27,6 +27,7 @@ pub(super) fn describe<'a>(
     if best.is_as_written {
         sentences.push("Your code needs no change.".to_owned());
     }
+    sentences.extend(own_value_within_limits(best, answer));
     if let Some(decision) = answer.decision {
         sentences.extend(room_to_save(best, decision, answer));
         sentences.extend(reservations(best, decision, answer));
@@ -108,6 +109,22 @@ fn evidence(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Vec<String> {
         sentences.push("The messages were not measured.".to_owned());
     }
     sentences
+}
+
+/// Keeps the user from thinking that the limits require the patch.
+fn own_value_within_limits(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Option<String> {
+    let own = best.instead_of.as_ref()?;
+    let goal = answer.limits.goal();
+    let is_within_limits = !own.runs.is_empty() && own.runs.iter().all(|run| goal.is_met_by(run));
+    if own.failure.is_some() || !is_within_limits || own.messages() <= best.best.messages() {
+        return None;
+    }
+
+    Some(format!(
+        "Your {} also met the limits in {}, but with more messages.",
+        values(own.run()),
+        count(own.runs.len(), "run")
+    ))
 }
 
 /// Says what may save more messages, unless a search has settled that.

@@ -56,8 +56,8 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
         ),
     };
     let advice = match kept().any(RunRecord::is_ok) {
-        true => "--keep failed keeps less",
-        false => "--keep none keeps less",
+        true => "to save space, add --keep failed",
+        false => "to save space, add --keep none",
     };
     Some(format!(
         "{} takes {} MB{of_earlier}; {advice}",
@@ -130,7 +130,7 @@ mod tests {
         assert!(
             size_note(&records, &options)
                 .unwrap()
-                .contains(" takes 25 MB; --keep failed ")
+                .contains(" takes 25 MB; to save space, add --keep failed")
         );
     }
 
