@@ -216,7 +216,7 @@ fn log(
     git(top, &arguments).unwrap_or_default()
 }
 
-/// Returns the path of `file` from `top`. Links and large files have digests of other kinds, and get `None`.
+/// Returns the path of `file` relative to `top`, or `None` for links and large files, which are hashed differently.
 fn comparable_path(file: &Path, top: &Path) -> Option<String> {
     if file
         .symlink_metadata()

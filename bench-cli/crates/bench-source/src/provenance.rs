@@ -142,7 +142,7 @@ impl Provenance {
                 (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
                     fs::read(path).unwrap_or_default()
                 }
-                // Links and large files have digests of other kinds.
+                // Links and large files are hashed differently.
                 (None, Ok(_)) => continue,
                 (None, Err(_)) => {
                     differences.push(format!("{name} is gone"));

@@ -48,7 +48,7 @@ pub struct Ending {
     pub closing: Vec<Part>,
 }
 
-/// The headline is the title, a colon, the verdict and the reason.
+/// The result for one challenge: a headline, and the parts below it.
 #[derive(Clone, Debug)]
 pub struct Block {
     pub title: String,
@@ -105,7 +105,7 @@ impl Ending {
         ending
     }
 
-    /// Has only the blocks of these `answers`, for a command that goes on.
+    /// Builds the blocks of `answers` without the closing advice, for a command that is still running.
     pub fn from_answers(answers: &[Answer<'_, '_>]) -> Ending {
         let mut ending = Ending::default();
         answers.iter().for_each(|answer| ending.add(answer));

@@ -175,7 +175,7 @@ impl<'a> Outcome<'a> {
         }
     }
 
-    /// Returns the word that headlines and `answer.json` have.
+    /// Returns the verdict as one word, for headlines and `answer.json`.
     pub fn name(&self) -> &'static str {
         match self {
             Outcome::Passed(_) => "passed",

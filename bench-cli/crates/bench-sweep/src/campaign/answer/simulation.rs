@@ -69,7 +69,7 @@ impl Simulation {
         }
 
         let obstacle = self.try_cluster();
-        // Ctrl-C also ends the build and the nodes, which says nothing about them.
+        // Ctrl-C also kills the build and the nodes, so their errors are not real failures.
         if self.options.stop.current() == Stop::No {
             obstacle
         } else {
