@@ -5,7 +5,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, called, program, stderr, stdout, tools};
+use crate::common::{Place, bench, called, fixture_node, program, stderr, stdout, tools};
 
 /// Returns the script of a node that answers `init`. At its first request, n1 executes `flood`, and the other
 /// nodes stop reading.
@@ -52,6 +52,50 @@ fn slow_a_flood_ends_the_run_with_the_name_of_its_node() {
             "{flood}: {printed}"
         );
     }
+}
+
+/// Tests two copies of `bursts.py` in 2 GB of address space. Returns the exit status and the output.
+fn test_bursts(arguments: &str) -> (Option<i32>, String) {
+    let place = Place::new();
+    let output = Command::new("sh")
+        .args(["-c", "ulimit -v 2000000; exec \"$0\" \"$@\"", &called()])
+        .args(
+            "test -w echo --node-count 2 --rate 5 --time-limit 1 --seed 1 --no-plots -q --bin"
+                .split(' '),
+        )
+        .arg(fixture_node("workloads/bursts.py"))
+        .args(arguments.split(' '))
+        .current_dir(&place.0)
+        .output()
+        .unwrap();
+    (output.status.code(), stdout(&output) + &stderr(&output))
+}
+
+#[test]
+fn slow_bursts_that_multiply_without_latency_are_stopped_and_single_ones_are_not() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for (arguments, expected) in [
+        ("30000 0 endless", 253),
+        ("80 100000 endless", 253),
+        ("80 100000 once", 0),
+    ] {
+        let (status, printed) = test_bursts(arguments);
+        assert_eq!(status, Some(expected), "{arguments}: {printed}");
+    }
+}
+
+#[test]
+fn a_node_that_copies_its_input_fails_to_start() {
+    let place = Place::new();
+    let output = bench(place.0.path(), "test --challenge 3c --bin /bin/cat -q");
+    let printed = stdout(&output);
+    assert_eq!(output.status.code(), Some(255), "{printed}");
+    assert!(
+        printed.contains("keeps sending a client's request on"),
+        "{printed}"
+    );
 }
 
 /// Reads the capabilities instead of trying to set the clock, which would harm the machine if it worked.

@@ -218,6 +218,39 @@ for line in map(json.loads, sys.stdin):
 }
 
 #[test]
+fn only_an_exclusive_lock_makes_the_nodes_take_turns() {
+    let Some(place) = has(Tool::Python).then(Place::new) else {
+        return;
+    };
+    for (kind, takes_turns) in [("LOCK_SH", false), ("LOCK_EX", true)] {
+        let text = format!(
+            "#!/usr/bin/env python3
+import fcntl, json, sys
+with open(sys.argv[0]) as file:
+    fcntl.flock(file, fcntl.{kind})
+for line in map(json.loads, sys.stdin):
+    body = dict(line['body'], type=line['body']['type'] + '_ok', in_reply_to=line['body']['msg_id'])
+    body.pop('node_id', None), body.pop('node_ids', None)
+    print(json.dumps(dict(src=line['dest'], dest=line['src'], body=body)), flush=True)
+"
+        );
+        program(&place.path("node.py"), &text);
+
+        let output = run(
+            &place,
+            "test -w echo --node-count 2 --time-limit 1 --seed 1 --no-plots --bin node.py",
+        );
+        assert!(output.status.success(), "{}", stdout(&output));
+        let log = fs::read_to_string(place.path("store/latest/jepsen.log")).unwrap();
+        assert_eq!(
+            log.contains("one node running at a time"),
+            takes_turns,
+            "{kind}"
+        );
+    }
+}
+
+#[test]
 fn a_signal_prevents_the_fallback() {
     let Some(place) = place_with_node("compute()") else {
         return;

@@ -457,6 +457,71 @@ fn history_with(folder: &Path, bin: &Path, variables: &[(&str, &str)]) -> String
 }
 
 #[test]
+fn nodes_that_start_ahead_of_the_clock_get_early_messages_on_time() {
+    if !has(Tool::Python) {
+        return;
+    }
+    // Each node starts after its own delay, ticks meanwhile, and greets its peers before it answers `init`.
+    let script = "#!/usr/bin/env -S python3 -S
+import json, os, select, sys, time
+def send(dest, **body):
+    print(json.dumps(dict(src=name, dest=dest, body=body)), flush=True)
+while True:
+    if not select.select([0], [], [], 0.03)[0]:
+        continue
+    for message in map(json.loads, os.read(0, 65536).splitlines()):
+        name, body = message['dest'], message['body']
+        print(time.monotonic(), body['type'], file=sys.stderr, flush=True)
+        if body['type'] == 'init':
+            time.sleep(0.07 * int(name[1:]))
+            for peer in body['node_ids']:
+                send(peer, type='hello')
+        if body['type'] != 'hello':
+            echo = dict(echo=body['echo']) if 'echo' in body else {}
+            send(message['src'], type=body['type'] + '_ok', in_reply_to=body['msg_id'], **echo)
+";
+    assert_lookahead_is_unnoticed(script, 4);
+}
+
+#[test]
+fn a_node_that_answers_init_at_once_does_not_run_past_its_first_request() {
+    let script = r#"#!/usr/bin/env bash
+pattern='"src":"(c[0-9]+)".*"type":"([a-z]+)"(,"echo":"[^"]*")?.*"msg_id":([0-9]+)'
+while true; do
+    read -r -t 0.03 line && [[ $line =~ $pattern ]] || continue
+    echo "$EPOCHREALTIME" >&2
+    printf '{"src":"n0","dest":"%s","body":{"type":"%s_ok"%s,"in_reply_to":%s}}\n' "${BASH_REMATCH[@]:1}"
+done
+"#;
+    assert_lookahead_is_unnoticed(script, 1);
+}
+
+/// Checks that echo nodes write the same logs with and without the lookahead.
+fn assert_lookahead_is_unnoticed(script: &str, nodes: usize) {
+    let flags = format!(
+        "test -w echo --node-count {nodes} --rate 100 --latency 100 --time-limit 1 --seed 1"
+    );
+    let folder = tempfile::tempdir().expect("a folder");
+    program(&folder.path().join("node"), script);
+
+    let [ahead, in_step] = ["", "lookahead"].map(|disabled| {
+        let output = bench_cli()
+            .args(flags.split(' '))
+            .args(["--no-plots", "--bin", "node"])
+            .env("SIMTIME_DISABLE", disabled)
+            .current_dir(folder.path())
+            .output()
+            .expect("a test");
+        assert!(output.status.success(), "{}", stdout(&output));
+        let logs = folder.path().join("store/latest/node-logs");
+        (0..nodes)
+            .map(|index| fs::read_to_string(logs.join(format!("n{index}.log"))).expect("a log"))
+            .collect::<Vec<_>>()
+    });
+    assert_eq!(ahead, in_step);
+}
+
+#[test]
 fn a_trace_shows_the_system_calls_of_each_node_and_does_not_change_the_run() {
     let folder = tempfile::tempdir().expect("a folder");
     let (node, traces) = (folder.path().join("node"), folder.path().join("traces"));

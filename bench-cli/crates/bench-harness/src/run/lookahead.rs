@@ -24,6 +24,13 @@ impl<P: Payload> Run<P> {
         self.network.look_ahead(now, node, horizon)
     }
 
+    /// Like [`Run::look_ahead`], for a node that has been sent `init`, given that some node does not answer `init` before
+    /// `last_answer`. Clients send nothing more until all nodes have answered.
+    #[doc(hidden)]
+    pub fn look_ahead_during_init(&mut self, now: Time, node: NodeId, last_answer: Time) -> Time {
+        self.network.look_ahead(now, node, last_answer.max(now))
+    }
+
     /// Returns the time, ID, sender and payload of the messages that `node` is certain to receive next. There are
     /// none if the run follows a plan, since any message may trigger a fault that changes what is delivered.
     pub fn next_deliveries(&self, node: NodeId) -> impl Iterator<Item = (Time, u64, Address, &P)> {

@@ -1,4 +1,4 @@
-//! Lets a sweep end a short run that sends far too many messages, and learn how far a run got.
+//! Lets a sweep set how many messages and cores a run may use, and learn how far the run got.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,6 +12,9 @@ use crate::process::orphans;
 
 /// If a run's directory has this file, the run ends once the nodes have sent the number of messages in it.
 pub const FILE: &str = "max-messages";
+
+/// If a run's directory has this file, the sweep has no other run to execute, and leaves all cores to this one.
+pub const ALL_CORES_FILE: &str = "all-cores";
 
 /// A run that a signal has ended writes one line on its messages and operations to this file, beside [`FILE`].
 pub const INTERRUPTED_FILE: &str = "interrupted.txt";

@@ -8,6 +8,7 @@ use bench_harness::run::Run;
 
 use crate::error::RunError;
 use crate::options::batcher;
+use crate::process::traced::InTransit;
 use crate::store::journal::OVERHEAD;
 use crate::wire::message::Body;
 use crate::wire::names::AddressBook;
@@ -87,6 +88,11 @@ impl FloodGuard {
         self.batched
     }
 
+    /// Counts output of simulated nodes that the clock has not reached.
+    pub(crate) fn count_held(&mut self, bytes: usize) {
+        self.credit = self.credit.saturating_sub(bytes);
+    }
+
     /// Counts the reply of a service, which may be far longer than the request.
     pub(crate) fn count_served(&mut self, bytes: usize) {
         self.credit = self.credit.saturating_sub(bytes + OVERHEAD);
@@ -159,7 +165,12 @@ impl FloodGuard {
     }
 
     /// Measures the undelivered messages and the services' stores, and fails if they are too large.
-    pub(crate) fn audit(&mut self, names: &AddressBook, run: &Run<Body>) -> Result<(), RunError> {
+    pub(crate) fn audit(
+        &mut self,
+        names: &AddressBook,
+        run: &Run<Body>,
+        in_transit: &[InTransit],
+    ) -> Result<(), RunError> {
         let mut backlogs = vec![0; self.nodes.len()];
         for (src, dest, Body(text)) in run.undelivered() {
             // A service's reply is added to the backlog of the node that sent the request.
@@ -167,13 +178,27 @@ impl FloodGuard {
                 backlogs[node.index()] += text.len() + OVERHEAD;
             }
         }
-        let total: usize = backlogs.iter().sum();
+        for (backlog, bytes) in backlogs.iter_mut().zip(in_transit) {
+            *backlog += bytes.output;
+        }
+        let input: usize = in_transit.iter().map(|bytes| bytes.input).sum();
+        let total = input + backlogs.iter().sum::<usize>();
+
         let node = max_by_key(names, |node| backlogs[node.index()]);
         let backlog = backlogs[node.index()];
-        if backlog > MAX_BACKLOG || total > MAX_TOTAL_BACKLOG {
+        if backlog > MAX_BACKLOG || total - input > MAX_TOTAL_BACKLOG {
             let what = format!("{} MiB of its messages wait for delivery", backlog >> 20);
             return Err(flood(names.of(node), "STDOUT", &what));
         }
+        // The senders of a node's input are no longer known.
+        if total > MAX_TOTAL_BACKLOG {
+            let what = format!(
+                "it has sent the most, and {} MiB of messages wait for delivery",
+                total >> 20
+            );
+            return Err(flood(names.of(self.busiest(names)), "STDOUT", &what));
+        }
+
         let stored = run.stored_bytes();
         if stored > MAX_STORED {
             let node = max_by_key(names, |node| self.nodes[node.index()].service_bytes);
@@ -263,10 +288,13 @@ mod tests {
         };
         names.nodes().for_each(|node| send(&mut run, node, 10));
         guard
-            .audit(&names, &run)
+            .audit(&names, &run, &[])
             .expect("the backlog of a paused node");
         send(&mut run, N1, 120);
-        assert_names_n1(guard.audit(&names, &run), "130 MiB of its messages wait");
+        assert_names_n1(
+            guard.audit(&names, &run, &[]),
+            "130 MiB of its messages wait",
+        );
     }
 
     #[test]
@@ -282,6 +310,6 @@ mod tests {
                 .expect("a service");
             while run.poll_service(Time::from_nanos(u64::MAX / 2)).is_some() {}
         }
-        assert_names_n1(guard.audit(&names, &run), "services hold");
+        assert_names_n1(guard.audit(&names, &run, &[]), "services hold");
     }
 }

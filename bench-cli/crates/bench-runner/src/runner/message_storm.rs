@@ -19,6 +19,11 @@ pub fn flooding(nodes: usize) -> usize {
     nodes * nodes.saturating_sub(1)
 }
 
+/// Returns how many messages the nodes may send in the names of clients, once the history has this many `events`.
+pub(super) fn max_copied_requests(nodes: usize, events: usize) -> u64 {
+    MIN_MESSAGES + (most_per_operation(nodes) * events) as u64
+}
+
 /// Fails if `sent`, the number of messages between nodes, is far too high both for the number of client requests
 /// and for timers in the `elapsed` time.
 /// In real time, the machine's speed limits such a storm. In simulated time, the clock would almost stop.

@@ -12,7 +12,7 @@ use super::clock::Clock;
 use crate::error::RunError;
 use crate::output_tail::OutputTail;
 use crate::process::NodeProcess;
-use crate::process::traced::{SimulatedProcess, Workers};
+use crate::process::traced::{InTransit, SimulatedProcess, Workers};
 use crate::system;
 use crate::wire::names::AddressBook;
 
@@ -27,6 +27,8 @@ pub(crate) struct Nodes {
     /// [`SimulatedProcess::next_deadline`] of each node, or `None` if it may have changed. Most events concern one
     /// node, and visiting the others for each would take longer than handling it.
     deadlines: Vec<Option<Time>>,
+    /// See [`Nodes::take_output_growth`].
+    output_growth: usize,
     /// Declared after `processes`, which must be dropped first: dropping `workers` joins their threads.
     workers: Workers,
 }
@@ -38,6 +40,7 @@ impl Nodes {
         Nodes {
             processes,
             deadlines: vec![None; count],
+            output_growth: 0,
             workers: Workers::default(),
         }
     }
@@ -69,6 +72,24 @@ impl Nodes {
     pub(crate) fn simulated(&mut self, node: NodeId) -> Option<&mut SimulatedProcess> {
         self.deadlines[node.index()] = None;
         self.processes[node.index()].as_mut()?.simulated()
+    }
+
+    /// Returns what is in transit for each node. In real time, pipes hold that, and so limit it.
+    pub(crate) fn in_transit(&mut self) -> Vec<InTransit> {
+        self.processes
+            .iter_mut()
+            .map(|process| process.as_mut().and_then(NodeProcess::simulated))
+            .map(|process| {
+                process
+                    .map(|process| process.in_transit())
+                    .unwrap_or_default()
+            })
+            .collect()
+    }
+
+    /// Returns by how many bytes the output in transit has grown since the last call.
+    pub(crate) fn take_output_growth(&mut self) -> usize {
+        std::mem::take(&mut self.output_growth)
     }
 
     /// Returns the next time at which a simulated node may wake or has output, or [`Time::NEVER`].
@@ -115,12 +136,14 @@ impl Nodes {
                     let Some(process) = self.simulated(node) else {
                         continue;
                     };
+                    let held_before = process.in_transit().output;
                     if process
                         .run(*now)
                         .map_err(|error| RunError::of_node(names.of(node), error))?
                     {
                         ready.push(node);
                     }
+                    self.output_growth += process.in_transit().output.saturating_sub(held_before);
                 }
                 Ok(ready)
             }

@@ -39,6 +39,16 @@ pub struct SimulatedProcess {
     is_stdout_ignored: bool,
     status: Option<ExitStatus>,
     unread: usize,
+    in_transit: InTransit,
+}
+
+/// The bytes that are on their way between a program and the network.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct InTransit {
+    /// The output that the clock has not reached.
+    pub(crate) output: usize,
+    /// The delivered messages that the program has not received yet.
+    pub(crate) input: usize,
 }
 
 impl SimulatedProcess {
@@ -57,6 +67,7 @@ impl SimulatedProcess {
             is_stdout_ignored: false,
             status: None,
             unread: 0,
+            in_transit: InTransit::default(),
         })
     }
 
@@ -72,7 +83,14 @@ impl SimulatedProcess {
         first: Time,
         action: impl FnOnce(&mut TimedProgram) -> Result<(), Error> + Send + 'static,
     ) {
-        self.worker.act(action);
+        // While replies are outstanding, only the program knows how much output they hold.
+        let held_bytes = self.worker.is_idle().then_some(self.in_transit.output);
+        self.worker.act(move |program| {
+            if let Some(bytes) = held_bytes {
+                program.set_held_bytes(bytes);
+            }
+            action(program)
+        });
         self.next_wake = self.next_wake.min(first);
     }
 
@@ -128,6 +146,10 @@ impl SimulatedProcess {
         self.unread
     }
 
+    pub(crate) fn in_transit(&self) -> InTransit {
+        self.in_transit
+    }
+
     /// Returns the next time at which the program may wake or its output becomes readable, or
     /// [`Time::NEVER`].
     pub fn next_deadline(&self) -> Time {
@@ -168,6 +190,7 @@ impl SimulatedProcess {
             Event::Output(output)
                 if output.stream == Stream::Stderr && output.at <= now.as_nanos() =>
             {
+                self.in_transit.output -= output.bytes.len();
                 self.readable[Stream::Stderr as usize].extend(&output.bytes);
                 false
             }
@@ -177,6 +200,7 @@ impl SimulatedProcess {
 
     fn apply_events(&mut self, count: usize) {
         for (_, event) in self.events.drain(..count) {
+            self.in_transit.output -= event.output_bytes();
             match event {
                 Event::Output(output)
                     if output.stream == Stream::Stdout && self.is_stdout_ignored => {}
@@ -190,7 +214,16 @@ impl SimulatedProcess {
     /// Blocks until the worker thread has finished all queued actions, and records their results.
     fn collect(&mut self) -> Result<(), Error> {
         while let Some(reply) = self.worker.next_reply() {
-            let Activity { events, next_wake } = reply?;
+            let Activity {
+                events,
+                next_wake,
+                inbox_bytes,
+            } = reply?;
+            self.in_transit.input = inbox_bytes;
+            self.in_transit.output += events
+                .iter()
+                .map(|(_, event)| event.output_bytes())
+                .sum::<usize>();
             self.events.extend(events);
             self.next_wake = next_wake;
         }

@@ -32,6 +32,9 @@ const BACKLOG_AGE: Duration = Duration::from_millis(10);
 /// A program stops running ahead of the clock after this many bytes of output, so that a flood is noticed in time.
 const MAX_BYTES_AHEAD: usize = 1 << 20;
 
+/// The same limit for all of a program's output that the clock has not reached, however many actions have produced it.
+const MAX_BYTES_HELD: usize = 4 << 20;
+
 /// How many timer delays are drawn in advance, and so how many timers can expire in one call of the tracer.
 const TIMER_DELAYS: usize = 8;
 
@@ -55,6 +58,10 @@ pub(super) struct TimedProgram {
     events: Vec<(Time, Event)>,
     /// The bytes of output in `events`.
     output_bytes: usize,
+    /// The bytes of earlier output that the driver still holds.
+    held_bytes: usize,
+    /// The bytes of the messages in `inbox`.
+    inbox_bytes: usize,
     reported_unread: usize,
     delays: &'static HostDelays,
     stages: &'static StageDelays,
@@ -115,6 +122,15 @@ pub(super) enum Event {
     Exit(Time, ExitStatus),
 }
 
+impl Event {
+    pub(super) fn output_bytes(&self) -> usize {
+        match self {
+            Event::Output(output) => output.bytes.len(),
+            Event::Unread(_) | Event::Exit(..) => 0,
+        }
+    }
+}
+
 /// What a program has done.
 #[derive(Debug)]
 pub(super) struct Activity {
@@ -122,6 +138,8 @@ pub(super) struct Activity {
     pub(super) events: Vec<(Time, Event)>,
     /// When the program next wakes without further input, or [`Time::NEVER`].
     pub(super) next_wake: Time,
+    /// The size of the delivered messages that the program has not received yet.
+    pub(super) inbox_bytes: usize,
 }
 
 impl TimedProgram {
@@ -167,6 +185,8 @@ impl TimedProgram {
             last_event: at,
             events: Vec::new(),
             output_bytes: 0,
+            held_bytes: 0,
+            inbox_bytes: 0,
             reported_unread: 0,
             delays,
             stages: delays.stages(Time::ZERO, &RecentDeliveries::default()),
@@ -190,14 +210,15 @@ impl TimedProgram {
             .wakeup
             .after(readable_at, &mut self.input_rng)
             .max(self.next_input);
+        self.inbox_bytes += text.len();
         self.inbox.push_back((wakes_at, text));
         self.next_input = wakes_at + HANDLING_TIME;
         self.report_unread(at);
     }
 
-    /// Runs the program through all messages and timers that are due by `until`, in order.
+    /// Runs the program through all messages and timers that are due by `until`, in order. Stops early if it writes much.
     pub(super) fn advance(&mut self, until: Time) -> Result<(), Error> {
-        while self.next_wake() <= until {
+        while self.next_wake() <= until && self.output_bytes < MAX_BYTES_HELD {
             self.wake(until)?;
         }
         Ok(())
@@ -207,17 +228,25 @@ impl TimedProgram {
     /// it writes much.
     pub(super) fn run_ahead(&mut self, until: Time) -> Result<(), Error> {
         let until = self.inbox.back().map_or(until, |(at, _)| until.max(*at));
-        while self.next_wake() <= until && self.output_bytes < MAX_BYTES_AHEAD {
+        while self.next_wake() <= until
+            && self.output_bytes < MAX_BYTES_AHEAD
+            && self.held_bytes < MAX_BYTES_HELD
+        {
             self.wake(until)?;
         }
         Ok(())
     }
 
+    pub(super) fn set_held_bytes(&mut self, bytes: usize) {
+        self.held_bytes = bytes;
+    }
+
     pub(super) fn take_activity(&mut self) -> Activity {
-        self.output_bytes = 0;
+        self.held_bytes += std::mem::take(&mut self.output_bytes);
         Activity {
             events: std::mem::take(&mut self.events),
             next_wake: self.next_wake(),
+            inbox_bytes: self.inbox_bytes,
         }
     }
 
@@ -230,9 +259,10 @@ impl TimedProgram {
             .is_some_and(|(at, _)| *at + BACKLOG_AGE < self.now);
         if has_waited {
             let due = self.inbox.partition_point(|(at, _)| *at <= self.now);
-            self.inbox
-                .drain(..due)
-                .for_each(|(_, text)| self.program.write(&text));
+            for (_, text) in self.inbox.drain(..due) {
+                self.inbox_bytes -= text.len();
+                self.program.write(&text);
+            }
         }
         has_waited
     }
@@ -311,11 +341,11 @@ impl TimedProgram {
         } = self.program.run_ahead(now.as_nanos(), ahead)?;
         self.now = now.max(Time::from_nanos(last_wake));
         self.use_timer_delays(timers);
-        let last_input = self
-            .inbox
-            .drain(..inputs.min(self.inbox.len()))
-            .next_back()
-            .map(|(at, _)| at.max(now));
+        let mut last_input = None;
+        for (at, text) in self.inbox.drain(..inputs.min(self.inbox.len())) {
+            self.inbox_bytes -= text.len();
+            last_input = Some(at.max(now));
+        }
         for output in outputs {
             let at = self
                 .stages

@@ -1,7 +1,7 @@
 //! The threads that execute simulated programs. With ptrace, only the thread that started a program can trace
 //! it.
 //!
-//! The driver's own thread is always one of these threads. In a sweep or a search, it is the only one. It
+//! The driver's own thread is always one of these threads. Beside other runs, it is the only one. It
 //! executes the queued actions of its programs when it needs their results, or when it would otherwise be
 //! waiting for another thread.
 
@@ -93,15 +93,23 @@ pub struct Workers {
     spare_cores: Vec<Core>,
     /// Pins the driver's thread to one core. It is `None` until the first program starts.
     pinned: Option<Pinned>,
+    /// Whether the sweep that started this run has no other run to execute meanwhile.
+    is_alone: bool,
     /// How many programs have been started.
     started: usize,
 }
 
 impl Workers {
+    /// Lets the run of a sweep use all cores. Call this before the first program starts.
+    pub(crate) fn use_all_cores(&mut self) {
+        self.is_alone = true;
+    }
+
     /// Starts a program on one of the threads.
     pub(super) fn start(&mut self, command: Command, start: Start) -> Result<Worker, Error> {
         if self.pinned.is_none() {
-            let has_siblings = orphans::is_marked() || parallel::is_worker_thread();
+            let has_siblings =
+                orphans::is_marked() && !self.is_alone || parallel::is_worker_thread();
             let is_serial = has_siblings || start.machine.schedule() == Schedule::Lockstep;
             let max_threads = if is_serial {
                 1
@@ -134,10 +142,16 @@ impl Workers {
     /// Chooses the thread that will execute program `id`. Returns `None` for the driver's own thread.
     fn assign(&mut self, id: usize) -> Result<Option<Remote>, Error> {
         let others = self.remotes.len() + self.spare_cores.len();
-        // Assign programs round-robin. The driver's thread has a smaller share, so it is skipped in the last
+        // A sweep's lone runs are mostly short ones, in which starting the programs costs far more than the harness.
+        let driver_share = if self.is_alone {
+            THREAD_SHARE
+        } else {
+            DRIVER_SHARE
+        };
+        // Assign programs round-robin. The driver's thread may have a smaller share, and is then skipped in the last
         // rounds of each cycle.
-        let slot = id % (DRIVER_SHARE + THREAD_SHARE * others);
-        let index = match slot.checked_sub(DRIVER_SHARE * (others + 1)) {
+        let slot = id % (driver_share + THREAD_SHARE * others);
+        let index = match slot.checked_sub(driver_share * (others + 1)) {
             Some(rest) => rest % others,
             None if slot.is_multiple_of(others + 1) => return Ok(None),
             None => slot % (others + 1) - 1,

@@ -4,6 +4,7 @@
 //! little earlier if other threads can do that meanwhile.
 
 use bench_harness::address::NodeId;
+use bench_harness::run::RunPhase;
 use bench_harness::settings::Fault;
 use node::Time;
 use simtime::Shortcut;
@@ -30,7 +31,9 @@ impl Driver<'_> {
                 .nodes()
                 .filter_map(|node| Some((self.next_work(node)?, node)))
                 .collect();
-            due.retain(|(at, _)| *at <= next + 2 * interval);
+            // A runtime needs far longer to start than to handle a message, so it should begin as early as it can.
+            let intervals = if self.is_starting() { HEAD_STARTS } else { 2 };
+            due.retain(|(at, _)| *at <= next + intervals * interval);
             due.sort_unstable();
             due.into_iter()
                 .for_each(|(_, node)| self.start_batch(node, None));
@@ -76,6 +79,34 @@ impl Driver<'_> {
             && self.testbed.machine.allows(Shortcut::Lookahead)
     }
 
+    /// Returns whether all nodes have been sent `init`, and some have yet to answer it.
+    fn is_starting(&self) -> bool {
+        self.launched == self.spec.names.len() && matches!(self.run.phase(), RunPhase::Init(_))
+    }
+
+    /// Returns a time before which some node will not answer `init`, if the nodes are starting.
+    fn earliest_end_of_init(&mut self) -> Option<Time> {
+        if !self.is_starting() {
+            return None;
+        }
+        let silent: Vec<NodeId> = self
+            .names
+            .nodes()
+            .filter(|node| self.initialised[node.index()].is_none())
+            .collect();
+        // The counts differ if the harness has accepted an answer other than `init_ok`.
+        if *self.run.phase() != RunPhase::Init(silent.len()) {
+            return None;
+        }
+
+        let last_wake = silent
+            .into_iter()
+            .filter_map(|node| Some(self.nodes.simulated(node)?.next_deadline()))
+            .max()?;
+        // A message in flight may wake that node sooner. Later messages arrive beyond the reach of any lookahead.
+        Some(last_wake.min(self.run.next_deadline()))
+    }
+
     /// Returns the time of an idle node's next timer or message.
     fn next_work(&mut self, node: NodeId) -> Option<Time> {
         let process = self.nodes.simulated(node)?;
@@ -91,10 +122,20 @@ impl Driver<'_> {
     }
 
     fn start_batch(&mut self, node: NodeId, first: Option<(Time, Vec<u8>)>) {
+        // The message in `first` may be the last `init`, which is neither in flight nor with its node yet.
+        let last_init_answer = if first.is_none() {
+            self.earliest_end_of_init()
+        } else {
+            None
+        };
         let Some(process) = self.nodes.simulated(node) else {
             return;
         };
-        let until = self.run.look_ahead(self.clock.now(), node);
+        let now = self.clock.now();
+        let until = match last_init_answer {
+            Some(at) => self.run.look_ahead_during_init(now, node, at),
+            None => self.run.look_ahead(now, node),
+        };
         let later = self
             .run
             .next_deliveries(node)

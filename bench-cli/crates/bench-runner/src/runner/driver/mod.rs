@@ -96,6 +96,9 @@ pub(super) fn drive(
         driver.run.set_plan(Plan::clone(plan));
     }
     driver.max_messages = budget::max_messages(&spec.directory, control);
+    if spec.directory.join(budget::ALL_CORES_FILE).exists() {
+        driver.nodes.workers().use_all_cores();
+    }
     driver.prepare_data_folder()?;
     testbed.machine.include(control.dependencies());
     testbed.machine.disable(
@@ -233,6 +236,8 @@ struct Driver<'a> {
     nodes: Nodes,
     /// The launch time of each node, relative to the start of the run.
     launches: Vec<(Duration, NodeId)>,
+    /// The number of nodes whose launch time has come.
+    launched: usize,
     /// The number of processes started so far, including restarts.
     starts: u64,
     /// How often each node has been restarted.
@@ -252,6 +257,8 @@ struct Driver<'a> {
     /// The number of messages between nodes at which a sweep wants the run to end.
     max_messages: Option<u64>,
     tally: Tally,
+    /// The number of messages that nodes have sent in the names of clients.
+    copied_requests: u64,
     log: &'a mut Log,
     /// When each node last answered `init`.
     initialised: Vec<Option<Time>>,
@@ -292,6 +299,7 @@ impl<'a> Driver<'a> {
             names: AddressBook::new(&spec.names),
             nodes: Nodes::new(count),
             launches: launch::schedule(count, spec.seed),
+            launched: 0,
             starts: 0,
             restarts: vec![0; count],
             wall_clock_offsets: vec![None; count],
@@ -306,6 +314,7 @@ impl<'a> Driver<'a> {
             forwarding: ForwardingGuard::new(spec),
             max_messages: None,
             tally: Tally::default(),
+            copied_requests: 0,
             log,
             initialised: vec![None; count],
             repeated_inits: BTreeSet::new(),
@@ -349,6 +358,7 @@ impl<'a> Driver<'a> {
         loop {
             if let Some((_, node)) = launches.next_if(|(after, _)| start + *after <= self.now()) {
                 self.launch(node)?;
+                self.launched += 1;
             }
             let now = self.now();
             if let Some(set_up) = set_up {
@@ -450,6 +460,8 @@ impl<'a> Driver<'a> {
         }
         self.ensure_no_storm()
             .inspect_err(|_| self.tally.ending = Ending::Storm)?;
+        self.flood.count_held(self.nodes.take_output_growth());
+        self.check_memory()?;
         for &node in &ready {
             if self.nodes.process(node).flush() == 0 {
                 self.run.resume(self.now(), node);
@@ -480,7 +492,8 @@ impl<'a> Driver<'a> {
         }
         // The network's list of lost messages can grow without limit, so move them to the bounded journal.
         self.journal.lose(self.run.drain_lost(), |Body(text)| text);
-        self.flood.audit(&self.names, &self.run)
+        self.flood
+            .audit(&self.names, &self.run, &self.nodes.in_transit())
     }
 
     fn log_events(&mut self) -> Result<(), RunError> {

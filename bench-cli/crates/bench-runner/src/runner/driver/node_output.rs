@@ -12,6 +12,8 @@ use crate::error::RunError;
 use crate::explain::failures::was_stopped;
 use crate::process::MAX_LINE_BYTES;
 use crate::process::node_log::{LogWrite, MAX_LOG_BYTES};
+use crate::runner::clock::Clock;
+use crate::runner::message_storm;
 use crate::wire::breach::Breach;
 use crate::wire::message;
 use crate::wire::protocol_error::{ProtocolError, shortened};
@@ -19,6 +21,9 @@ use crate::wire::protocol_error::{ProtocolError, shortened};
 /// Under Maelstrom, a second `init_ok` races with the closing of its client. One that follows within this time is
 /// taken to win.
 const INIT_CLIENT_LINGERS: Duration = Duration::from_millis(20);
+
+/// How many messages each node may send in a client's name before all nodes have started.
+const MAX_COPIES_OF_INIT: u64 = 100;
 
 impl Driver<'_> {
     /// Logs all that `nodes` have written to stderr by now, including what is still in their pipes. Call this before
@@ -88,6 +93,36 @@ impl Driver<'_> {
         [self.shared_lines.clone(), unmatched].concat()
     }
 
+    /// Counts a message that a node has sent in a client's name. Such messages have no latency, so a node that copies its
+    /// input to its output would almost stop the simulated clock.
+    fn count_copied_request(
+        &mut self,
+        node: NodeId,
+        line: &str,
+    ) -> Result<Option<ProtocolError>, RunError> {
+        const FAULT: &str = "keeps sending a client's request on, instead of answering it";
+
+        self.copied_requests += 1;
+        let nodes = self.spec.names.len();
+
+        // A node that does this with `init` fails to start, as it does under Maelstrom.
+        if let RunPhase::Init(_) = self.run.phase()
+            && self.copied_requests > MAX_COPIES_OF_INIT * nodes as u64
+        {
+            return Ok(Some(ProtocolError::Malformed(
+                format!("it {FAULT}"),
+                shortened(line),
+            )));
+        }
+        let events = self.run.history().events().len();
+        if self.copied_requests < message_storm::max_copied_requests(nodes, events) {
+            return Ok(None);
+        }
+        Err(RunError::Limit {
+            what: format!("node {} {FAULT}", self.names.of(node)),
+        })
+    }
+
     /// Parses a line of a node's stdout, and sends the message over the network.
     ///
     /// Returns a [`ProtocolError`] if the line is invalid or undeliverable. The caller then stops reading the
@@ -119,6 +154,11 @@ impl Driver<'_> {
                 shortened(line),
             )));
         };
+        if let (Address::Client(_), Clock::Simulated(_)) = (src, &self.clock)
+            && let Some(refusal) = self.count_copied_request(id, line)?
+        {
+            return Ok(Some(refusal));
+        }
         self.flood.count_batched(id, &message.body);
         self.flood.count_sent(&self.names, id, dest, line.len())?;
         if let Address::Client(_) = dest {

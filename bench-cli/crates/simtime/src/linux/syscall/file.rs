@@ -490,7 +490,18 @@ fn lock(call: &mut Call, fd: i32, attempt: i32, waits: bool) -> SyscallResult {
         return Ok(Action::Native);
     };
     let file = (metadata.dev(), metadata.ino());
-    ensure_exclusive(call, file, Access::Write)?;
+    // Shared locks never exclude each other, and .NET takes one on each file that it reads.
+    let is_shared = call.number() == Sysno::flock && attempt & libc::LOCK_EX == 0;
+    ensure_exclusive(
+        call,
+        file,
+        if is_shared {
+            Access::Read
+        } else {
+            Access::Write
+        },
+    )?;
+
     let result = call.execute_with(&[(1, attempt as u64)]);
     let has_been_locked = call.kernel.options.machine.lock_file(file, result.is_ok());
     if !matches!(result, Err(SyscallError::Failed(Errno::EAGAIN))) {

@@ -6,6 +6,7 @@ use std::{fs, io};
 use anyhow::Context as _;
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{NodeCommand, node_names};
+use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::{PLAN_FILE, budget, hold};
 
 use super::{Job, Schedule};
@@ -60,6 +61,15 @@ pub(super) fn prepare(
             .deadline
             .unwrap_or_else(|| engine.default_deadline(run)),
     })
+}
+
+/// Lets a simulated run spread its nodes over all cores, which does not change its result.
+pub(super) fn grant_all_cores(job: &Job) -> anyhow::Result<()> {
+    if job.run.backend() != Backend::Runner(ClockKind::Simulated) {
+        return Ok(());
+    }
+    let file = job.directory.join(budget::ALL_CORES_FILE);
+    fs::write(&file, "").with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// Creates or empties a directory, so that old result files are not mistaken for those of the new run.

@@ -352,6 +352,10 @@ impl<E: Execute> Scheduler<'_, E> {
         events.keep_failed_files(index, job)?;
         let node = events.node(index, job)?;
         let request = prepare(job, node, self.schedule, self.engine.as_ref())?;
+        let is_only_job = self.attempts.len() == 1;
+        if is_only_job && self.pacing.jobs.most.get() >= self.cores {
+            launch::grant_all_cores(job)?;
+        }
         let is_held = self.pacing.has_waves && self.pacing.size().get() > 1;
         let hold = is_held.then(|| Hold::new(&job.directory)).transpose()?;
         log::info!("run {} starts", job.name);
