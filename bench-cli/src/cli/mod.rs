@@ -152,6 +152,7 @@ pub fn run() -> ExitCode {
     match result {
         Ok(status) => with_output(terminal::finish_stdout(), status, ExitCode::FAILURE),
         Err(error) => {
+            let error = bench_source::NeedsBuild::explain(error, &invocation::command_line());
             errln!("error: {}", invocation::within(&format!("{error:#}")));
             usage::exit_status(&error)
         }

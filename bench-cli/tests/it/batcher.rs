@@ -38,7 +38,12 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
     let limits = "--max-msgs-per-op 2 --max-latency 2s --batch-timeout 200,300";
     let sweep =
         format!("sweep --source . {SMALL} --node-count 4 {limits} --out out --fail-if unmet");
-    let said = says(&place, &sweep, 3, "No batch timeout found");
+    let said = says(
+        &place,
+        &sweep,
+        3,
+        "No constant in your code looks like a timer",
+    );
     let forecast = "Batching would meet the limits: collect new values, and send each peer one message every 300 ms";
     assert_says(
         &said,

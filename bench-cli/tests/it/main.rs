@@ -42,10 +42,12 @@ mod soak;
 #[cfg(simulated)]
 mod source;
 mod source_choice;
+mod source_repository;
 #[cfg(simulated)]
 mod source_resume;
 mod source_rule;
 mod source_signals;
+mod source_timer;
 mod statistical;
 mod sweep;
 mod test;

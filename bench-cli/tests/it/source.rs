@@ -193,7 +193,7 @@ fn slow_a_constant_that_cannot_be_varied_is_refused_before_any_run() {
         &place,
         &format!("sweep --source node.py {SMALL} --out out"),
         0,
-        "no duration in your code affects",
+        "but the constant that causes this was not found",
     );
 }
 

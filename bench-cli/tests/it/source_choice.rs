@@ -5,12 +5,13 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, stderr, stdout};
+use crate::source::says;
 
 const PYTHON: &str = "import time  # init_ok\ntime.sleep(0.2)\n";
 const GO: &str =
     "package main\nimport \"time\"\nfunc main() { time.Sleep(200 * time.Millisecond) }\n";
 
-fn with_files(files: &[(&str, &str)]) -> Place {
+pub fn with_files(files: &[(&str, &str)]) -> Place {
     let place = Place::new();
     for (name, text) in files {
         let file = place.path(name);
@@ -78,7 +79,7 @@ fn the_users_own_script_is_taken_and_named() {
     );
     assert_choice(
         &[("Main.kt", "")],
-        "sweep --bin PROGRAM --batcher --challenge 3e",
+        "--source . --challenge 3e --runs 1 --dry-run --build COMMAND --bin PROGRAM",
     );
     let jitter = "import random, time  # init_ok\ntime.sleep(random.uniform(0.1, 0.3))\n";
     assert_choice(&[("node.py", jitter)], "--vary node.py:2:27  time.sleep(");
@@ -108,6 +109,35 @@ fn go_says_which_files_are_programs() {
         &[module, ("main.go", GO), ("tools/main.go", GO)],
         "--vary main.go",
     );
+}
+
+#[test]
+fn a_project_of_another_language_gets_the_users_command_with_its_build() {
+    let mix = "[app: :gossip, escript: [main_module: G]]";
+    let place = with_files(&[("echo/mix.exs", mix), ("broadcast/mix.exs", mix)]);
+    for (command, status) in [("sweep", 2), ("test", 254)] {
+        let expected = " --source broadcast --challenge 3e --build 'cd broadcast && mix escript.build' --bin broadcast/gossip -- -v\n";
+        says(
+            &place,
+            &format!("{command} --source . --challenge 3e -- -v"),
+            status,
+            expected,
+        );
+    }
+}
+
+#[test]
+fn a_sweep_of_two_challenges_names_the_program_that_it_leaves_out() {
+    let sweep = "sweep --source . --challenge 3e,3d --dry-run";
+    let two = with_files(&[("3d.py", PYTHON), ("3e.py", PYTHON)]);
+    let printed = says(&two, sweep, 0, "measures and patches only 3e.py");
+    assert!(
+        printed.contains("sweep --source 3d.py --challenge 3d\n"),
+        "{printed}"
+    );
+
+    let one = with_files(&[("echo.py", PYTHON), ("3e.py", PYTHON)]);
+    assert!(!says(&one, sweep, 0, "node: 3e.py").contains("warning"));
 }
 
 #[test]

@@ -158,6 +158,14 @@ impl Source {
         bar.enable_steady_tick(Duration::from_millis(200));
         bar
     }
+
+    /// Names the current step beside the spinner. A pipe has no spinner, and gets a line instead.
+    pub(crate) fn show_step(&self, spinner: &ProgressBar, step: String) {
+        if spinner.is_hidden() && !self.is_quiet {
+            errln!("{step}");
+        }
+        spinner.set_message(step);
+    }
 }
 
 pub(crate) fn unreached(places: &str) -> String {

@@ -21,6 +21,8 @@ pub(crate) struct Constant {
     /// The name to which its line assigns it.
     pub name: Option<String>,
     pub form: Form,
+    /// Whether it is an argument of an annotation, a decorator or an attribute.
+    pub is_in_annotation: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -72,6 +74,7 @@ pub(crate) fn scan(files: &[File]) -> Vec<Constant> {
                     line: first.line,
                     name,
                     form,
+                    is_in_annotation: code.is_in_annotation(index),
                 });
             }
             index = end;
@@ -191,6 +194,16 @@ impl Constant {
             Form::Duration { ms, .. } => Some(*ms),
             Form::Number { value, unit, .. } => Some(value * unit.as_ref()?.ms),
             Form::Word(_) => None,
+        }
+    }
+
+    /// Returns the value of a positive number whose unit is unknown.
+    pub fn bare_number(&self) -> Option<f64> {
+        match self.form {
+            Form::Number {
+                value, unit: None, ..
+            } if value > 0.0 => Some(value),
+            _ => None,
         }
     }
 
@@ -471,6 +484,67 @@ mod tests {
         ] {
             assert_eq!(rewritten(name, code), [expected], "{code}");
         }
+    }
+
+    #[test]
+    fn the_timers_of_java_dotnet_and_elixir_count_milliseconds() {
+        for (name, code) in [
+            (
+                "A.java",
+                "pool.scheduleAtFixedRate(A::tick, 50, 300, TimeUnit.MILLISECONDS);",
+            ),
+            (
+                "A.java",
+                "long T = 300L;\npool.schedule(() -> { f(a, b); }, T, MILLISECONDS);",
+            ),
+            (
+                "A.java",
+                "java.util.concurrent.TimeUnit.MILLISECONDS.sleep(300);",
+            ),
+            ("A.java", "Duration.of(300, ChronoUnit.MILLIS)"),
+            ("A.java", "timer.schedule(task, 50, 300);"),
+            (
+                "A.java",
+                "new B(4, 300);\nclass B {\nB(int size, final long pause) {\nThread.sleep(pause); } }",
+            ),
+            ("A.cs", "new Timer(Tick, null, 50, 300);"),
+            (
+                "A.cs",
+                "[Job(300)]\nclass JobAttribute {\npublic JobAttribute(long intervalMillis)\n{ } }",
+            ),
+            (
+                "a.ex",
+                "@gossip 300\nProcess.send_after(self(), :tick, @gossip)",
+            ),
+            ("a.ex", "receive do\nafter\n300 -> flush()\nend"),
+        ] {
+            assert_eq!(rewritten(name, code), [code.replace("300", "250")]);
+        }
+    }
+
+    #[test]
+    fn whole_seconds_become_milliseconds_and_the_first_delay_keeps_its_length() {
+        for (code, expected) in [
+            (
+                "scheduleAtFixedRate(f, 2, 1, TimeUnit.SECONDS)",
+                "scheduleAtFixedRate(f, 2000, 250, TimeUnit.MILLISECONDS)",
+            ),
+            (
+                "int T = 1;\nscheduleAtFixedRate(f, T, T, TimeUnit.SECONDS)",
+                "int T = 250;\nscheduleAtFixedRate(f, T, T, TimeUnit.MILLISECONDS)",
+            ),
+            (
+                "SECONDS.sleep(1)",
+                "java.util.concurrent.TimeUnit.MILLISECONDS.sleep(250)",
+            ),
+            ("Duration.ofSeconds(1)", "Duration.ofMillis(250)"),
+            ("TimeSpan.FromSeconds(1)", "TimeSpan.FromMilliseconds(250)"),
+        ] {
+            assert_eq!(rewritten("A.java", code), [expected]);
+        }
+
+        let unknown_delay = "scheduleAtFixedRate(f, jitter(), 1, TimeUnit.SECONDS)";
+        assert!(rewritten("A.java", unknown_delay)[0].contains("would be rounded"));
     }
 
     #[test]

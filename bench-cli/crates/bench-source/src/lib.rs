@@ -25,10 +25,13 @@ pub mod linux;
 mod other_files;
 mod project;
 mod provenance;
+mod purpose;
 pub mod rebuild;
 mod references;
+mod repository;
 mod rest;
 mod snapshot;
+mod suggestion;
 mod tokens;
 mod toolchain;
 mod tree;
@@ -57,8 +60,12 @@ pub use self::git_log::GitLog;
 use self::other_files::Survey;
 use self::project::Choice;
 use self::project::Project;
-pub use self::project::Purpose;
 pub use self::provenance::Provenance;
+pub use self::purpose::Purpose;
+#[doc(hidden)]
+pub use self::repository::Repository;
+#[doc(hidden)]
+pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
@@ -313,19 +320,6 @@ impl Source {
             .find(|varied| varied.parameter == BATCH_TIMEOUT)?
             .constant
             .ms()
-    }
-
-    fn candidates(&self) -> Vec<&Constant> {
-        self.constants
-            .iter()
-            .filter(|constant| constant.is_candidate() && !self.varies_constant(constant))
-            .collect()
-    }
-
-    fn varies_constant(&self, constant: &Constant) -> bool {
-        self.varied.iter().any(|varied| {
-            varied.constant.file == constant.file && varied.constant.span == constant.span
-        })
     }
 
     /// Returns the edits for a configuration. A constant whose parameter has no value stays as it is.

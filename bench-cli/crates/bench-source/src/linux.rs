@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::Recipe;
-use super::project::{Project, Purpose};
-use super::tree::parent;
+use super::project::Project;
+use super::tree::{parent, surroundings};
+use super::{Purpose, Recipe};
 
 /// What a container needs to build or run a node.
 #[derive(Debug, Default, PartialEq)]
@@ -25,13 +25,17 @@ impl Needs {
     pub fn of(recipe: Recipe<'_>) -> anyhow::Result<Needs> {
         let (
             Project {
+                folder,
                 toolchain,
                 snapshot,
                 ..
             },
             _,
         ) = Project::open(recipe, Purpose::default())?;
-        let all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
+        let mut all: BTreeSet<&Path> = snapshot.files().map(|(file, _)| parent(file)).collect();
+        // Versions are named after their commits.
+        all.extend(surroundings(&folder).find(|above| above.join(".git").exists()));
+
         let outermost = all
             .iter()
             .filter(|folder| !folder.ancestors().skip(1).any(|above| all.contains(above)));

@@ -34,6 +34,9 @@ pub struct Provenance {
     files: BTreeMap<String, String>,
     /// The rest of the node's copy. `None` in folders of releases that did not store it.
     others: Option<OtherFiles>,
+    /// The other digests that the edited files can have. A release that could not set a constant to 1 ms has blanked it.
+    #[serde(skip)]
+    blanked: BTreeSet<String>,
 }
 
 impl Provenance {
@@ -71,7 +74,9 @@ impl Provenance {
             .filter(|name| !self.ignores(name) && !now.ignores(name))
         {
             match (self.digest_of(name), now.digest_of(name)) {
-                (Some(before), Some(after)) if before != after => changed.push(name.clone()),
+                (Some(before), Some(after)) if before != after && !now.blanked.contains(before) => {
+                    changed.push(name.clone())
+                }
                 _ if self.is_derived(name) || now.is_derived(name) => {}
                 (Some(_), None) => new_or_gone.push(format!("{name} is gone")),
                 (None, Some(_)) if self.would_have(name, now) => {
@@ -86,10 +91,10 @@ impl Provenance {
     /// Returns whether there are no [differences](Provenance::differences). It stops at the first edited file.
     #[doc(hidden)]
     pub fn is_same_as(&self, now: &Provenance) -> bool {
-        let is_edited = self
-            .files
-            .iter()
-            .any(|(name, before)| now.files.get(name).is_some_and(|after| before != after));
+        let is_edited = self.files.iter().any(|(name, before)| {
+            now.files.get(name).is_some_and(|after| before != after)
+                && !now.blanked.contains(before)
+        });
         !is_edited && self.differences(now).is_empty()
     }
 
@@ -125,6 +130,7 @@ impl Provenance {
             .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
             .collect();
         let contents = without_values(&code, varied);
+        let blanked = with_edits(&code, varied, |constant| vec![blank(constant)]);
         let inputs = self.others.iter().flat_map(|others| &others.inputs);
         let mut differences = Vec::new();
         for (name, stored) in self
@@ -138,6 +144,7 @@ impl Provenance {
                 code.iter().position(|file| file.path == Path::new(name)),
                 path.symlink_metadata(),
             ) {
+                (Some(index), _) if digest([&blanked[index]]) == *stored => continue,
                 (Some(index), _) => contents[index].clone(),
                 (None, Ok(file)) if file.is_file() && file.len() <= MAX_FILE_BYTES => {
                     fs::read(path).unwrap_or_default()
@@ -194,13 +201,15 @@ impl Provenance {
 
 /// Returns the content of each file of `code` as it is hashed: the same for any values of the `varied` constants.
 pub(crate) fn without_values(code: &[File], varied: &[Anchor]) -> Vec<Vec<u8>> {
+    with_edits(code, varied, neutral)
+}
+
+fn with_edits(code: &[File], varied: &[Anchor], edit: fn(&Constant) -> Vec<Edit>) -> Vec<Vec<u8>> {
     let constants = constant::scan(code);
     let varied = varied
         .iter()
         .filter_map(|anchor| anchor.find_in(code, &constants));
-    let edits: Vec<Edit> = varied
-        .flat_map(|varied| neutral(&varied.constant))
-        .collect();
+    let edits: Vec<Edit> = varied.flat_map(|varied| edit(&varied.constant)).collect();
 
     let mut contents = Vec::new();
     for (index, file) in code.iter().enumerate() {
@@ -249,7 +258,22 @@ impl Source {
             folder,
             files,
             others: Some(survey.files.clone()),
+            blanked: self.blanked_digests(),
         }
+    }
+
+    fn blanks(&self) -> Vec<Edit> {
+        self.varied
+            .iter()
+            .map(|varied| blank(&varied.constant))
+            .collect()
+    }
+
+    fn blanked_digests(&self) -> BTreeSet<String> {
+        self.contents(&self.blanks())
+            .filter(|(file, bytes)| file.bytes != *bytes)
+            .map(|(_, bytes)| digest([bytes]))
+            .collect()
     }
 
     /// Lists the files that were modified after `time`, among those that earlier releases did not cover.
@@ -344,11 +368,7 @@ impl Source {
             .map(fs::read)
             .chain(self.command.clone().map(|command| Ok(command.into())));
         let others = digest(others.collect::<Result<Vec<_>, _>>()?);
-        let edits: Vec<Edit> = self
-            .varied
-            .iter()
-            .map(|varied| blank(&varied.constant))
-            .collect();
+        let edits = self.blanks();
         let blanked: BTreeMap<_, _> = self
             .contents(&edits)
             .map(|(file, bytes)| (&file.path, bytes))
@@ -363,5 +383,36 @@ impl Source {
             code.chain([Ok(others.into())])
                 .collect::<Result<Vec<_>, _>>()?,
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_constant_whose_unit_an_earlier_release_did_not_know_is_no_edit() {
+        let code = "poll({}, TimeUnit.MILLISECONDS);";
+        let stored = Provenance {
+            files: [("A.java".to_owned(), digest([code]))].into(),
+            ..Provenance::default()
+        };
+        let anchors: [Anchor; 1] = [toml::from_str(&format!(
+            "parameter = 'k'\nfile = 'A.java'\ncode = '{code}'"
+        ))
+        .unwrap()];
+
+        let folder = tempfile::tempdir().unwrap();
+        for (addition, is_same) in [("", true), ("\nflush();", false)] {
+            fs::write(
+                folder.path().join("A.java"),
+                code.replace("{}", "300") + addition,
+            )
+            .unwrap();
+            assert_eq!(
+                stored.differences_in(folder.path(), &anchors).is_empty(),
+                is_same
+            );
+        }
     }
 }

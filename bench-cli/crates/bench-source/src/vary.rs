@@ -161,6 +161,10 @@ fn shape(code: &str) -> String {
         .collect::<String>()
         .replace("from_secs(", "from_millis(")
         .replace("time.Second", "time.Millisecond")
+        .replace("ofSeconds(", "ofMillis(")
+        .replace("FromSeconds(", "FromMilliseconds(")
+        .replace("java.util.concurrent.TimeUnit.", "")
+        .replace("MILLISECONDS", "SECONDS")
 }
 
 impl Anchor {

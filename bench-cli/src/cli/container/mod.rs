@@ -5,6 +5,7 @@ mod linux_node;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
+use bench_runner::options::command_line::{with_flags, with_value, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::node_flags;
 use bench_runner::process::orphans;
@@ -13,6 +14,7 @@ use bench_runner::system::IS_LINUX;
 use bench_source::Recipe;
 use bench_source::linux::Needs;
 use bench_source::rebuild::Rebuild;
+use bench_sweep::spec::{Node, SweepSpec};
 
 use self::linux_node::{Build, LinuxNode};
 use super::output::invocation;
@@ -24,6 +26,24 @@ const IMAGE: &str = "localhost/bench-cli";
 ///
 /// Print it with `out!`, since `outln!` would wrap the command.
 pub(super) fn advice(bin: &Path, env: &[(String, String)]) -> Option<String> {
+    advice_for(&invocation::command_line(), bin, env)
+}
+
+/// Like [`advice`], for a sweep. The container has no Maelstrom, and must not resume the folder's runs in real time.
+pub(super) fn advice_for_sweep(spec: &SweepSpec) -> Option<String> {
+    let Node::Program(program) = &spec.node else {
+        return None;
+    };
+    let words = without_options(invocation::command_line(), &["--engine", "--maelstrom"]);
+    let words = with_flags(words, ["--engine", "simulated"].map(str::to_owned));
+
+    let advice = advice_for(&words, program, &spec.first_run().ok()?.env)?;
+    Some(format!(
+        "In simulated time, this sweep would be much faster. {advice}"
+    ))
+}
+
+fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<String> {
     if IS_LINUX || orphans::is_marked() {
         return None;
     }
@@ -56,7 +76,7 @@ pub(super) fn advice(bin: &Path, env: &[(String, String)]) -> Option<String> {
         ),
         None => is_executable(bin).then(|| LinuxNode::new(bin, &host.here))?,
     };
-    host.advice(&invocation::command_line(), &node)
+    host.advice(words, &node)
 }
 
 struct Host<'a> {
@@ -116,7 +136,11 @@ impl Host<'_> {
                 &node
                     .bin
                     .as_ref()
-                    .map_or(Some(words.to_vec()), |bin| with_bin(words, bin))?
+                    .map_or(Some(words.to_vec()), |bin| with_value(
+                        words,
+                        "--bin",
+                        &bin.to_string_lossy()
+                    ))?
             )
         ));
         let first = if by_hand.is_empty() {
@@ -149,23 +173,6 @@ impl Host<'_> {
             self.engine
         )
     }
-}
-
-/// Replaces the value of `--bin` in a command line. Returns `None` if there is no such flag.
-fn with_bin(words: &[String], bin: &Path) -> Option<Vec<String>> {
-    let (mut words, bin) = (words.to_vec(), bin.display().to_string());
-    let is_bin = |&index: &usize| {
-        (words[index] == "--bin" || words[index].starts_with("--bin="))
-            && words[index - 1] != "--node-args"
-    };
-    // If the flag is repeated, the last one counts.
-    let index = (1..invocation::end_of_flags(&words)).rfind(is_bin)?;
-    if words[index] == "--bin" {
-        *words.get_mut(index + 1)? = bin;
-    } else {
-        words[index] = format!("--bin={bin}");
-    }
-    Some(words)
 }
 
 #[cfg(test)]
@@ -247,7 +254,8 @@ mod tests {
             )
             .unwrap();
         assert!(
-            text.contains("/src image-dev ||") && text.contains(" -v /me:/me -v a:/b "),
+            text.contains("/src image-dev ||")
+                && text.contains(" -v /me:/me -v a:/b -v bench-cli-cache:/root/.cache/bench-cli "),
             "{text}"
         );
         assert!(
@@ -293,21 +301,6 @@ mod tests {
                 .output()
                 .unwrap();
             assert_eq!(String::from_utf8(output.stdout).unwrap(), expected);
-        }
-    }
-
-    #[test]
-    fn only_the_flag_that_counts_is_replaced() {
-        for (line, expected) in [
-            ("b test --bin=a", Some("b test --bin=new")),
-            (
-                "b test --bin a --bin a --node-args --bin=x",
-                Some("b test --bin a --bin new --node-args --bin=x"),
-            ),
-            ("b doctor -- --bin a", None),
-        ] {
-            let words = with_bin(&shlex::split(line).unwrap(), Path::new("new"));
-            assert_eq!(words.map(|words| words.join(" ")).as_deref(), expected);
         }
     }
 }

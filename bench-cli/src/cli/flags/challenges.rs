@@ -43,13 +43,14 @@ fn settings(challenge: &Challenge) -> BTreeMap<String, ValueList> {
         .collect()
 }
 
-/// Returns the last of the challenges in `names`, whose program a repository is searched for.
-pub(crate) fn last(names: &str) -> String {
-    names
+/// Returns the challenges in `names`, in the order of the series.
+pub(crate) fn sorted(names: &str) -> Vec<String> {
+    let mut names: Vec<String> = names
         .split(',')
         .map(|name| name.trim().to_lowercase())
-        .max()
-        .unwrap_or_default()
+        .collect();
+    names.sort();
+    names
 }
 
 #[cfg(test)]

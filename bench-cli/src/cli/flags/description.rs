@@ -43,8 +43,8 @@ pub struct DescriptionArgs {
     ///
     /// A challenge sets the number of nodes, the workload and the faults. These settings override --spec, and other
     /// flags override them. `sweep` also accepts 3d,3e, and then reports a result for each challenge.
-    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::last(name), file)))]
-    challenge: Option<(String, SpecFile)>,
+    #[arg(long, alias = "preset", value_name = "NAME", value_parser = |name: &str| challenges::description(name).map(|file| (challenges::sorted(name), file)))]
+    challenge: Option<(Vec<String>, SpecFile)>,
     /// Batch timeouts, such as 50,100..=400:50 or 0.5s
     #[arg(long, aliases = ["batch-timeouts", "timeouts"], value_name = "LIST", value_parser = timeouts)]
     #[arg(long_help = timeouts_help(DEFAULT_BATCH_TIMEOUTS))]
@@ -357,7 +357,7 @@ impl DescriptionArgs {
             description,
             &source::Given {
                 vary: &self.node.program.source.vary,
-                challenge: self.challenge(),
+                challenges: self.challenges(),
                 has_command: build.command.is_some(),
                 is_resumed,
                 has_timeouts: self.batch_timeout.is_some(),
@@ -485,7 +485,11 @@ impl DescriptionArgs {
 
     /// Returns the value of `--challenge`, or the last of several.
     pub(crate) fn challenge(&self) -> Option<&str> {
-        self.challenge.as_ref().map(|(name, _)| name.as_str())
+        self.challenges().last().map(String::as_str)
+    }
+
+    fn challenges(&self) -> &[String] {
+        self.challenge.as_ref().map_or(&[], |(names, _)| names)
     }
 
     pub(crate) fn label(&self) -> Option<&str> {

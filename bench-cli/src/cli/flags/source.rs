@@ -5,16 +5,23 @@ use std::path::Path;
 use anyhow::{bail, ensure};
 use bench_harness::settings::{NodeCommand, WorkloadKind};
 use bench_runner::options::engine::EngineKind;
-use bench_runner::options::usage::{SOURCE_VARIABLE, UsageError};
+use bench_runner::options::shell;
+use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
-use bench_source::{Conditions, Effort, Found, Profile, Purpose, Recipe, Source, Timer, Vary};
+use bench_source::{
+    Conditions, Effort, Found, Profile, Purpose, Recipe, Repository, Source, Timer, Vary,
+};
+use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::campaign::sweep::versions::History;
 use bench_sweep::spec::description::{Build, Description};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_sweep::spec::{Parameter, SweepSpec};
+
+use super::limits::LimitArgs;
+use crate::cli::output::provisional;
 
 /// How a command prepares its node.
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +34,8 @@ pub(crate) struct Mode {
 /// What the command line says about the source, beyond the description.
 pub(super) struct Given<'a> {
     pub vary: &'a [Vary],
-    pub challenge: Option<&'a str>,
+    /// The sweep measures the program of the last one.
+    pub challenges: &'a [String],
     pub has_command: bool,
     pub is_resumed: bool,
     /// Whether `--batch-timeout` is on the command line.
@@ -66,7 +74,9 @@ pub(super) fn open(
     }
     let purpose = Purpose {
         challenge: given
-            .challenge
+            .challenges
+            .last()
+            .map(String::as_str)
             .or_else(|| file.limits.last()?.goal().challenge),
         workload: file
             .parameters
@@ -76,6 +86,9 @@ pub(super) fn open(
     // The runs that find the batch timeout catch signals, after which this could not be told.
     signals::is_hup_ignored();
     let mut source = Source::open(recipe, purpose, Profile::Release, mode.is_quiet)?;
+    if recipe.bin.is_none() {
+        warn_of_other_programs(&path, given.challenges, purpose);
+    }
     source.set_description(given.spec);
     let path = source.chosen().unwrap_or(&path).to_owned();
     let recipe = Recipe {
@@ -118,7 +131,7 @@ pub(super) fn open(
         if is_resumed && lacked_timeout {
             found.timer = Timer::None;
         } else {
-            found = find_timeout(&mut source, &spec, &path, effort)?;
+            found = find_timeout(&mut source, &spec, &path, effort, mode)?;
         }
     }
     if run.batch_timeout.is_none() && !file.parameters.contains_key(BATCH_TIMEOUT) {
@@ -140,6 +153,36 @@ pub(super) fn open(
         }
     }
     Ok(KeptNode::new(build.clone(), Some(source)))
+}
+
+/// Names the programs in `folder` that belong to other `challenges` than the one whose program is `measured`.
+fn warn_of_other_programs(folder: &Path, challenges: &[String], measured: Purpose<'_>) {
+    if challenges.len() < 2 {
+        return;
+    }
+    let Some(repository) = Repository::open(folder) else {
+        return;
+    };
+    let [measured_program] = &repository.programs_for(measured)[..] else {
+        return;
+    };
+
+    for challenge in challenges {
+        let programs = repository.programs_for(Purpose {
+            challenge: Some(challenge),
+            ..measured
+        });
+        if let [program] = &programs[..]
+            && program != measured_program
+        {
+            errln!(
+                "warning: this sweep measures and patches only {}, also for {challenge}. To measure {}, run:\n  {PROGRAM} sweep --source {} --challenge {challenge}",
+                measured_program.display(),
+                program.display(),
+                shell::path(program)
+            );
+        }
+    }
 }
 
 /// Undoes what an earlier sweep did on finding no batch timeout, since the node may have one by now, or a batcher.
@@ -169,6 +212,7 @@ fn find_timeout(
     spec: &SweepSpec,
     path: &Path,
     effort: Effort,
+    mode: Mode,
 ) -> anyhow::Result<Found> {
     let run = spec.first_run()?;
     let node = NodeCommand {
@@ -176,14 +220,21 @@ fn find_timeout(
         args: run.args.clone(),
         env: run.env.clone(),
     };
-    source.find_timeout(
-        &Conditions {
-            settings: &run.settings,
-            node: &node,
-            values: &run.values(),
-        },
-        effort,
-    )
+
+    // A trial has no faults, and only the first value of each parameter.
+    let is_typical = varies_only_timeout(spec) && run.settings.nemesis.faults.is_empty();
+    let limits = LimitArgs::default().for_spec(spec)?;
+
+    let conditions = Conditions {
+        settings: &run.settings,
+        node: &node,
+        values: &run.values(),
+    };
+    source.find_timeout_and_estimate(&conditions, effort, &|estimate| {
+        if is_typical && !mode.is_quiet {
+            provisional::announce(estimate, &limits);
+        }
+    })
 }
 
 /// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.

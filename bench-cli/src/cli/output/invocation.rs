@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use bench_runner::options::command_line::{end_of_flags, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::campaign::sweep::folder::free_folder_beside;
@@ -96,7 +97,10 @@ impl Commands {
             .into_iter()
             .map(|word| word.to_string_lossy().into_owned())
             .collect::<Vec<_>>();
-        let restart = without_output_dir(without_flags(&words, &["--force", "--retry-failed"]));
+        let restart = without_options(
+            without_flags(&words, &["--force", "--retry-failed"]),
+            &["--out", "--name"],
+        );
         Commands {
             resume: resume(&words, directory),
             restart: shell::join(&with_output_dir(restart, &free_folder_beside(directory))),
@@ -115,7 +119,8 @@ pub(crate) fn resume(words: &[String], directory: &Path) -> String {
 
 /// Returns this process's command line, with `bench-cli` in place of the program's path.
 pub(crate) fn command_line() -> Vec<String> {
-    let words = std::env::args_os()
+    let words = crate::cli::usage::arguments()
+        .into_iter()
         .skip(1)
         .map(|word| word.to_string_lossy().into_owned());
     std::iter::once(PROGRAM.to_owned()).chain(words).collect()
@@ -132,36 +137,12 @@ fn without_flags(words: &[String], flags: &[&str]) -> Vec<String> {
     indices.map(|index| words[index].clone()).collect()
 }
 
-/// Returns the index of the `--` that precedes the node's arguments, or else the number of words.
-pub(crate) fn end_of_flags(words: &[String]) -> usize {
-    let is_separator = |&index: &usize| words[index] == "--" && words[index - 1] != "--node-args";
-    (1..words.len()).find(is_separator).unwrap_or(words.len())
-}
-
-/// Adds `flags` to a command line, before the node's arguments.
-fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -> Vec<String> {
-    let end = end_of_flags(&words);
-    words.splice(end..end, flags);
-    words
-}
-
 /// Returns this process's command line, changed to resume the sweep in `directory` and with `flag` added.
 pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
     let words = std::env::args_os()
         .map(|word| word.to_string_lossy().into_owned())
         .collect();
     resume(&with_flags(words, [flag.to_owned()]), directory)
-}
-
-fn without_output_dir(mut words: Vec<String>) -> Vec<String> {
-    for index in (1..end_of_flags(&words)).rev() {
-        let flag = words[index].split('=').next().unwrap_or_default();
-        if ["--out", "--name"].contains(&flag) && words[index - 1] != "--node-args" {
-            let length = if words[index] == flag { 2 } else { 1 };
-            words.drain(index..words.len().min(index + length));
-        }
-    }
-    words
 }
 
 fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {

@@ -9,6 +9,7 @@ pub mod files;
 pub mod invocation;
 pub mod live;
 pub mod progress;
+pub(crate) mod provisional;
 pub(crate) mod results;
 mod ticker;
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
+use bench_runner::output::terminal;
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
@@ -26,7 +27,7 @@ use crate::cli::output::invocation::Commands;
 use crate::cli::output::live::LiveReport;
 use crate::cli::output::progress::Screen;
 use crate::cli::output::{self, Reports};
-use crate::cli::signals;
+use crate::cli::{container, signals};
 
 /// The default seed of a sharded sweep. All shards need the same seed, but cannot communicate.
 const SHARD_SEED: u64 = 1;
@@ -158,6 +159,15 @@ impl LocalSweep {
             "engine: {} ({})",
             self.spec.engine, self.engine_reason
         ));
+
+        if !args.runs.verbosity.quiet
+            && !args.description.engine.clock.real_time
+            && self.options.shard.is_none()
+            && let Some(advice) = container::advice_for_sweep(&self.spec)
+        {
+            // `errln!` would wrap the command.
+            terminal::to_stderr(format_args!("{advice}\n"));
+        }
 
         if let Some(sampled) = self.spec.sampled() {
             screen.note(&format!("sample: {sampled}"));

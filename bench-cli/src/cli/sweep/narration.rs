@@ -4,6 +4,7 @@ use bench_harness::plural::count;
 use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
 use bench_sweep::analysis::conclusions::{Answer, Basis, Outcome};
+use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::analysis::runs::Length;
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
@@ -17,7 +18,7 @@ use super::local::LocalSweep;
 use crate::cli::output::files::Outputs;
 use crate::cli::output::progress::{Screen, rounded};
 use crate::cli::output::results::Results;
-use crate::cli::output::{answer, answer_files, artifacts};
+use crate::cli::output::{answer, answer_files, artifacts, provisional};
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
@@ -32,6 +33,7 @@ pub(super) struct Narration<'a> {
     is_simulated_part: bool,
     has_offered_to_stop: bool,
     has_told_failure: bool,
+    has_told_of_timer: bool,
 }
 
 /// A value that the user has been told.
@@ -81,6 +83,7 @@ impl<'a> Narration<'a> {
             is_simulated_part: false,
             has_offered_to_stop: false,
             has_told_failure: false,
+            has_told_of_timer: false,
         }
     }
 
@@ -137,6 +140,19 @@ impl<'a> Narration<'a> {
                 ));
             }
         }
+    }
+
+    /// Says once that values wait in the nodes, although the source has no constant that looks like a timer.
+    fn note_on_missed_timer(&mut self, record: &RunRecord) -> Option<String> {
+        let node = &self.sweep.options.kept_node;
+
+        if self.has_told_of_timer || node.batcher_timeouts().is_none() {
+            return None;
+        }
+
+        let wait_ms = wait_in_each_node_ms(record)?;
+        self.has_told_of_timer = true;
+        node.source()?.note_on_untried_wait(wait_ms)
     }
 
     /// Says how the answers have changed since they were last told.
@@ -261,6 +277,7 @@ impl Observer for Narration<'_> {
             Event::Completed(_, record) => {
                 self.reconsider_after(record)?;
                 lines.extend(self.results.add(record, &self.goals()));
+                lines.extend(self.note_on_missed_timer(record));
             }
             Event::Ended => lines = self.results.finish(&self.goals()),
             _ => {}
@@ -306,6 +323,14 @@ impl Narrator for Narration<'_> {
     }
 
     fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+        if plan.wave.is_some()
+            && !self.args.runs.verbosity.quiet
+            && let Some(estimate) =
+                attempts.and_then(|attempts| first_estimate(self.question, attempts))
+        {
+            provisional::announce(estimate, &self.question.limits);
+        }
+
         if let Some(attempts) = attempts
             && plan.has_follow_up
             && !attempts.grid().is_empty()

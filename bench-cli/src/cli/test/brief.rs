@@ -7,7 +7,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::runner::ExecutedRun;
 use bench_runner::{out, outln};
-use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
+use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
 use indicatif::ProgressBar;
 
 use super::text::{self, CHECKING_REPETITION, spinner};
@@ -18,8 +18,8 @@ use crate::cli::output::invocation;
 /// The maximum number of terminal rows that the output of a passing test should take up.
 const MAX_ROWS: usize = 12;
 
-/// Runs the suite, printing one verdict per challenge. Returns the exit status.
-pub(super) fn run(mut suite: TestSuite, is_quiet: bool) -> u8 {
+/// Runs the suite, printing one verdict per challenge.
+pub(super) fn run(mut suite: TestSuite, is_quiet: bool) -> TestReport {
     suite
         .cases
         .iter_mut()
@@ -34,7 +34,7 @@ pub(super) fn run(mut suite: TestSuite, is_quiet: bool) -> u8 {
         notes: Vec::new(),
         spinner: ProgressBar::hidden(),
     };
-    suite.run(&mut printer).exit_status()
+    suite.run(&mut printer)
 }
 
 struct Printer {

@@ -5,23 +5,28 @@ use bench_runner::options::usage::PROGRAM;
 use bench_runner::output::terminal;
 use bench_runner::runner::Repetition;
 use bench_runner::{errln, out};
-use bench_test::suite::{Observer, RunReport, TestSuite, Verdict};
+use bench_test::suite::roster::{Obstacle, Roster};
+use bench_test::suite::{Observer, RunReport, TestReport, TestSuite, Verdict};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus};
 use serde_json::{Value as Json, json};
 
 use super::with_address_notice;
 
-/// Runs the suite silently, then prints all runs in one format. Returns the exit status.
-pub(super) fn run(mut suite: TestSuite, format: fn(&[RunReport]) -> String) -> u8 {
+/// Runs the suite silently, then prints all runs in one format.
+pub(super) fn run(
+    mut suite: TestSuite,
+    roster: &Roster,
+    format: fn(&[RunReport], &Roster) -> String,
+) -> TestReport {
     suite
         .cases
         .iter_mut()
         .for_each(|case| case.config.verbosity.silent = true);
     let report = suite.run(&mut Warnings);
     if report.runs.iter().all(|run| run.signal.is_none()) {
-        out!("{}", format(&report.runs));
+        out!("{}", format(&report.runs, roster));
     }
-    report.exit_status()
+    report
 }
 
 /// An observer that prints warnings on stderr, since stdout is reserved for the machine-readable report.
@@ -41,16 +46,29 @@ impl Observer for Warnings {
     }
 }
 
-pub(super) fn json_lines(runs: &[RunReport]) -> String {
+pub(super) fn json_lines(runs: &[RunReport], roster: &Roster) -> String {
+    let tested = runs
+        .iter()
+        .map(|run| json_line(&run.sentence(), &json(run)));
+    let untested = roster.obstacles().map(|(challenge, obstacle)| {
+        let fields = json!({
+            "passed": false,
+            "challenge": challenge,
+            "exit_status": obstacle.exit_status(),
+            "fault": obstacle.to_string(),
+        });
+        json_line(&obstacle.sentence(challenge), &fields)
+    });
+    terminal::with_unicode_escapes(&tested.chain(untested).collect::<String>())
+}
+
+fn json_line(verdict: &str, fields: &Json) -> String {
     // The keys of a `Json` object are sorted, so the verdict is spliced in to come first.
-    let line = |run: &RunReport| {
-        format!(
-            "{{\"verdict\":{},{}\n",
-            json!(run.sentence()),
-            &json(run).to_string()[1..]
-        )
-    };
-    terminal::with_unicode_escapes(&runs.iter().map(line).collect::<String>())
+    format!(
+        "{{\"verdict\":{},{}\n",
+        json!(verdict),
+        &fields.to_string()[1..]
+    )
 }
 
 fn json(run: &RunReport) -> Json {
@@ -79,8 +97,20 @@ fn json(run: &RunReport) -> Json {
     })
 }
 
-pub(super) fn junit(runs: &[RunReport]) -> String {
-    junit_document(runs.iter().map(junit_case))
+pub(super) fn junit(runs: &[RunReport], roster: &Roster) -> String {
+    let untested = roster
+        .obstacles()
+        .map(|(challenge, obstacle)| untested_case(challenge, obstacle));
+    junit_document(runs.iter().map(junit_case).chain(untested))
+}
+
+fn untested_case(challenge: &str, obstacle: &Obstacle) -> TestCase {
+    let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
+    status.set_message(terminal::plain(&obstacle.sentence(challenge)).into_owned());
+
+    let mut case = TestCase::new(format!("challenge {challenge}"), status);
+    case.set_classname(PROGRAM);
+    case
 }
 
 fn junit_case(run: &RunReport) -> TestCase {

@@ -5,6 +5,7 @@
 
 mod brief;
 mod formats;
+mod table;
 pub(super) mod text;
 
 use std::ffi::OsString;
@@ -18,6 +19,7 @@ use bench_runner::process::orphans;
 use bench_runner::runner::probe;
 use bench_runner::{errln, out};
 use bench_test::flags::test_args::{EarlyExit, Invocation, TestFormat};
+use bench_test::suite::roster::Roster;
 #[doc(hidden)]
 pub use bench_test::{NodeFailure, test_node};
 
@@ -25,14 +27,16 @@ use super::container;
 
 /// Runs the command with the arguments that follow its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
-    ExitCode::from(match Invocation::prepare(&arguments.collect::<Vec<_>>()) {
-        Ok(invocation) => run(invocation),
-        Err(EarlyExit { text, status }) => {
-            // Maelstrom prints errors on stdout, too.
-            out!("{text}");
-            status
-        }
-    })
+    ExitCode::from(
+        match Invocation::prepare_with_roster(&arguments.collect::<Vec<_>>()) {
+            Ok((invocation, roster)) => run(invocation, &roster),
+            Err(EarlyExit { text, status }) => {
+                // Maelstrom prints errors on stdout, too.
+                out!("{text}");
+                status
+            }
+        },
+    )
 }
 
 fn run(
@@ -43,6 +47,7 @@ fn run(
         is_verbose,
         warnings,
     }: Invocation,
+    roster: &Roster,
 ) -> u8 {
     // Skip this if a sweep started the test: the sweep has already checked the flags and killed any leftover
     // nodes.
@@ -54,14 +59,19 @@ fn run(
             .iter()
             .for_each(|message| errln!("{message}"));
     }
-    match format {
+
+    let report = match format {
         TestFormat::Text if is_quiet || !is_verbose && std::io::stdout().is_terminal() => {
             brief::run(suite, is_quiet)
         }
-        TestFormat::Text => text::run(&suite),
-        TestFormat::Json => formats::run(suite, formats::json_lines),
-        TestFormat::Junit => formats::run(suite, formats::junit),
+        TestFormat::Text => text::run(&suite, roster),
+        TestFormat::Json => formats::run(suite, roster, formats::json_lines),
+        TestFormat::Junit => formats::run(suite, roster, formats::junit),
+    };
+    if format == TestFormat::Text {
+        table::print(roster, &report);
     }
+    roster.exit_status(&report)
 }
 
 /// Calls `show` with a notice if address space randomisation makes runs irreproducible. The notice is shown

@@ -18,7 +18,8 @@ use bench_runner::runner::{ExecutedRun, TestResult};
 use bench_runner::{out, outln};
 use bench_sweep::analysis::published;
 use bench_sweep::spec::Limits;
-use bench_test::suite::{Observer, RunReport, TestCase, TestSuite, Verdict};
+use bench_test::suite::roster::Roster;
+use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
 use super::{container_advice, with_address_notice};
@@ -28,13 +29,13 @@ use crate::cli::usage;
 
 pub(in crate::cli) const CHECKING_REPETITION: &str = "Checking that the seed repeats this run";
 
-/// Runs the suite, printing each run as it ends. Returns the exit status.
-pub(super) fn run(suite: &TestSuite) -> u8 {
+/// Runs the suite, printing each run as it ends.
+pub(super) fn run(suite: &TestSuite, roster: &Roster) -> TestReport {
     let mut printer = Printer {
         cases: suite.cases.len(),
         cases_left: 0,
         runs_left: 0,
-        has_failure: false,
+        has_failure: roster.obstacles().next().is_some(),
         spinner: ProgressBar::hidden(),
     };
     let report = suite.run(&mut printer);
@@ -60,7 +61,7 @@ pub(super) fn run(suite: &TestSuite) -> u8 {
             names.join(", ")
         );
     }
-    report.exit_status()
+    report
 }
 
 struct Printer {
@@ -69,7 +70,7 @@ struct Printer {
     cases_left: usize,
     /// The number of runs of the current test case that have not started yet.
     runs_left: u64,
-    /// Whether any run so far has not passed.
+    /// Whether any run so far has not passed, or a challenge is not tested.
     has_failure: bool,
     spinner: ProgressBar,
 }

@@ -5,6 +5,7 @@ use std::process::Command;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, example_node, program, stderr, stdout};
+use crate::source::{python_node, says};
 
 const FLAGS: &str = "-w broadcast --node-count 1 --time-limit 1 --recovery 0.2 --rate 20";
 
@@ -138,4 +139,19 @@ fn real_time_that_was_asked_for_and_quiet_output_get_no_container_command() {
             stdout(&output)
         );
     }
+}
+
+#[test]
+fn a_sweep_offers_the_container_with_a_lasting_cache() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let sweep =
+        format!("sweep --source . {FLAGS} --vary WINDOW --batch-timeout 50 --runs 1 --no-plots");
+    let expected = format!("localhost/bench-cli bench-cli {sweep} --engine simulated\n");
+    let said = says(&python_node(), &sweep, 0, &expected);
+    assert!(
+        said.contains(" -v bench-cli-cache:/root/.cache/bench-cli "),
+        "{said}"
+    );
 }

@@ -19,6 +19,7 @@ mod figures;
 mod forecast;
 mod missed;
 mod passed;
+pub mod provisional;
 mod rejections;
 mod step;
 #[cfg(test)]

@@ -13,13 +13,8 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
 }
 
 fn names(missing: &[Missing]) -> String {
-    let mut names: Vec<String> = missing.iter().map(|step| name(*step)).collect();
-    let last = names.pop().unwrap_or_default();
-    if names.is_empty() {
-        last
-    } else {
-        format!("{} and {last}", names.join(", "))
-    }
+    let names: Vec<String> = missing.iter().map(|step| name(*step)).collect();
+    super::enumeration(&names)
 }
 
 fn name(step: Missing) -> String {

@@ -8,6 +8,8 @@
 
 #[doc(hidden)]
 pub mod batcher;
+#[doc(hidden)]
+pub mod command_line;
 pub mod durations;
 pub mod engine;
 pub mod list;

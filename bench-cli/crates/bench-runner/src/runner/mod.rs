@@ -23,6 +23,8 @@ pub mod budget;
 mod clock;
 mod control;
 mod driver;
+#[doc(hidden)]
+pub mod estimate;
 mod examined;
 mod files;
 pub mod flood;

@@ -1,6 +1,8 @@
 //! Finds the batch timeout among a node's durations: doubles each in a short run, and sees which one matters most.
 //! If values wait in the nodes, but for none of the doubled ones, it also shortens each.
 
+mod candidates;
+mod measurement;
 mod trials;
 
 use anyhow::{bail, ensure};
@@ -9,10 +11,12 @@ use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::template::BATCH_TIMEOUT;
 use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, UsageError};
+use bench_runner::runner::estimate::Estimate;
 use bench_runner::signals::CaughtSignals;
 
-use self::trials::{Comparison, Cost, Trial, fastest_clock};
-use super::constant::{Constant, Form};
+use self::measurement::Cost;
+use self::trials::{Baseline, Trial, fastest_clock};
+use super::constant::Constant;
 use super::tokens::{Kind, Language, Token, tokens};
 use super::vary::Varied;
 use super::{Source, Values};
@@ -67,10 +71,10 @@ impl Found {
         }
     }
 
-    fn no_timer(evidence: &str) -> Found {
+    fn no_timer(evidence: String) -> Found {
         Found {
             timer: Timer::None,
-            notes: vec![format!("No batch timeout found: {evidence}.")],
+            notes: vec![evidence],
             delays_values: false,
         }
     }
@@ -98,6 +102,24 @@ struct Experiment<'a> {
     effects: Vec<Effect<'a>>,
     /// A note on a constant that could not be tried.
     untried: Option<String>,
+    /// How long values wait in each unmodified node, if they do.
+    wait_ms: Option<u64>,
+    /// Whether the unmodified node was stopped, so that its waits are unknown.
+    has_flooded: bool,
+}
+
+impl Experiment<'_> {
+    /// Says what the trials have shown if no constant has an effect.
+    fn without_effects(&self) -> String {
+        let sentence = match self.wait_ms {
+            Some(wait_ms) => return unexplained_wait(wait_ms),
+            None if self.has_flooded => "None of the durations in your code explains the flood.",
+            None => {
+                "No batch timeout found: no duration in your code affects msgs/op or latency when it is doubled."
+            }
+        };
+        sentence.to_owned()
+    }
 }
 
 impl Effect<'_> {
@@ -154,12 +176,23 @@ impl Source {
         conditions: &Conditions<'_>,
         effort: Effort,
     ) -> anyhow::Result<Found> {
-        let (mut found, varied) = match (effort, &self.candidates()[..]) {
+        self.find_timeout_and_estimate(conditions, effort, &|_| ())
+    }
+
+    /// Like [`Source::find_timeout`], and calls `on_estimate` as soon as the unmodified node has had its short run.
+    #[doc(hidden)]
+    pub fn find_timeout_and_estimate(
+        &mut self,
+        conditions: &Conditions<'_>,
+        effort: Effort,
+        on_estimate: &dyn Fn(Estimate),
+    ) -> anyhow::Result<Found> {
+        let (mut found, varied) = match (effort, &self.candidates_with_annotations()[..]) {
             (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
                 (Found::batch_timer(Vec::new()), None)
             }
             (_, []) => (
-                Found::no_timer("your code has no constant that could be one"),
+                Found::no_timer("No constant in your code looks like a timer.".to_owned()),
                 None,
             ),
             (Effort::ReadOnly, all) => {
@@ -171,7 +204,7 @@ impl Source {
             }
             (Effort::Experiment, _) => {
                 let caught = CaughtSignals::catch()?;
-                let found = self.find_by_experiment(conditions);
+                let found = self.find_by_experiment(conditions, on_estimate);
                 // Ctrl-C also ends the compilers, whose errors then say nothing about the source.
                 if let Some(signal) = caught.arrived() {
                     bail!(RunError::Interrupted(signal));
@@ -186,39 +219,18 @@ impl Source {
         Ok(found)
     }
 
-    /// Lists numbers whose unit is unknown, on lines that may start a timer.
-    fn possible_timers(&self) -> Option<String> {
-        const WORDS: [&str; 8] = [
-            "sleep", "tick", "timer", "interval", "millis", "second", "schedule", "delay",
-        ];
-        let is_possible = |constant: &&Constant| {
-            matches!(constant.form, Form::Number { value, unit: None, .. } if value > 0.0)
-                && WORDS
-                    .iter()
-                    .any(|word| self.code(constant, None).to_lowercase().contains(word))
-        };
-        let possible: Vec<&Constant> = self.constants.iter().filter(is_possible).take(6).collect();
-        let list = self.list(BATCH_TIMEOUT, &possible);
-        (!list.is_empty()).then(|| {
-            format!(
-                "If one of these numbers is the batch timeout, add its flag, followed by :ms or :s{list}"
-            )
-        })
-    }
-
     fn find_by_experiment(
         &self,
         conditions: &Conditions<'_>,
+        on_estimate: &dyn Fn(Estimate),
     ) -> anyhow::Result<(Found, Option<Varied>)> {
-        let Experiment { effects, untried } = self.experiment(conditions)?;
-        let Some((best, others)) = effects.split_first() else {
+        let experiment = self.experiment(conditions, on_estimate)?;
+        let Some((best, others)) = experiment.effects.split_first() else {
             if self.mentions_variable() {
                 return Ok((Found::batch_timer(Vec::new()), None));
             }
-            let mut found = Found::no_timer(
-                "no duration in your code affects msgs/op or latency when it is doubled",
-            );
-            found.notes.extend(untried);
+            let mut found = Found::no_timer(experiment.without_effects());
+            found.notes.extend(experiment.untried);
             return Ok((found, None));
         };
         // In real time, the timers of each launch have other phases, which can move a short run's latency by a quarter.
@@ -241,7 +253,7 @@ impl Source {
                 notes,
                 delays_values: best.adds_latency(),
             },
-            Some(self.as_timeout(best.constant)?),
+            Some(self.as_timeout(best, experiment.wait_ms)?),
         ))
     }
 
@@ -254,9 +266,15 @@ impl Source {
         )
     }
 
-    fn as_timeout(&self, constant: &Constant) -> anyhow::Result<Varied> {
-        let varied = Varied::new(BATCH_TIMEOUT, constant, None);
-        if constant.ms().is_none() {
+    fn as_timeout(&self, effect: &Effect<'_>, wait_ms: Option<u64>) -> anyhow::Result<Varied> {
+        let constant = effect.constant;
+        let unit = match wait_ms {
+            Some(wait_ms) if effect.adds_latency() => candidates::unit_from_wait(constant, wait_ms),
+            _ => None,
+        };
+
+        let varied = Varied::new(BATCH_TIMEOUT, constant, unit);
+        if varied.constant.ms().is_none() {
             let vary = self.vary(&varied);
             bail!(UsageError::new(format!(
                 "the batch timeout is `{}`, but its unit is unknown; add --vary {vary}:ms or --vary {vary}:s",
@@ -279,6 +297,14 @@ impl Source {
         })
     }
 
+    /// Says that a run has shown a timer. Returns `None` if the search for the timer has made runs of its own.
+    #[doc(hidden)]
+    pub fn note_on_untried_wait(&self, wait_ms: u64) -> Option<String> {
+        self.candidates_with_annotations()
+            .is_empty()
+            .then(|| unexplained_wait(wait_ms))
+    }
+
     /// Returns whether the node may read its batch timeout from the environment.
     pub fn mentions_variable(&self) -> bool {
         self.files
@@ -291,8 +317,8 @@ impl Source {
         &self,
         constants: &[&'a Constant],
         wait_ms: u64,
+        baseline: &Baseline<'_>,
         conditions: &Conditions<'_>,
-        clock: ClockKind,
     ) -> anyhow::Result<Vec<Effect<'a>>> {
         const MAX_FACTOR: f64 = 0.25;
         let mut trials = Vec::new();
@@ -302,9 +328,7 @@ impl Source {
                 .map_or(MAX_FACTOR, |ms| wait_ms as f64 / 2.0 / ms);
             trials.push(Trial::Scaled(constant, to_half_of_wait.min(MAX_FACTOR)));
         }
-        let changes = self
-            .compare(Trial::AsWritten, &trials, conditions, clock)?
-            .changes;
+        let changes = self.compare(baseline, &trials, conditions)?;
         let effects = constants
             .iter()
             .zip(changes)
@@ -316,31 +340,27 @@ impl Source {
             });
         Ok(ranked(
             effects.filter(Effect::adds_latency).collect(),
-            clock,
+            baseline.clock,
         ))
     }
 
     /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
-    fn experiment(&self, conditions: &Conditions<'_>) -> anyhow::Result<Experiment<'_>> {
-        let all = self.candidates();
+    fn experiment(
+        &self,
+        conditions: &Conditions<'_>,
+        on_estimate: &dyn Fn(Estimate),
+    ) -> anyhow::Result<Experiment<'_>> {
+        let mut all = self.candidates();
         let ask = |why: &str, constants: &[&Constant]| {
             UsageError::new(format!(
                 "{why}; name the batch timeout:{}",
                 self.list(BATCH_TIMEOUT, constants)
             ))
         };
-        let clock = fastest_clock();
-        let is_mentioned = self.mentions_variable();
-        if is_mentioned {
+        if self.mentions_variable() {
             // Far apart, since a node may not batch at all at the shorter one.
-            let changes = self
-                .compare(
-                    Trial::Variable(100),
-                    &[Trial::Variable(800)],
-                    conditions,
-                    clock,
-                )?
-                .changes;
+            let baseline = self.baseline(Trial::Variable(100), conditions, fastest_clock())?;
+            let changes = self.compare(&baseline, &[Trial::Variable(800)], conditions)?;
             if changes[0]
                 .as_ref()
                 .ok()
@@ -353,23 +373,40 @@ impl Source {
             all.len() <= MAX_CANDIDATES,
             ask("the node has too many durations to try each", &all)
         );
+
+        let baseline = self.baseline(Trial::AsWritten, conditions, fastest_clock())?;
+        on_estimate(baseline.figures.estimate);
+
+        // Most numbers in annotations are not durations, so they are worth a run only if the node has a timer.
+        let wait_ms = baseline.figures.wait_ms;
+        if wait_ms.is_some() {
+            all = self.candidates_with_annotations();
+            all.truncate(MAX_CANDIDATES);
+        }
+        // A timer that had no time to expire has not caused a flood.
+        if let Some(flood_ms) = baseline.flood_ms() {
+            all.retain(|constant| constant.ms().is_none_or(|ms| ms <= flood_ms as f64));
+        }
+
         let trials: Vec<Trial<'_>> = all
             .iter()
             .map(|constant| Trial::Scaled(constant, 2.0))
             .collect();
-        let Comparison { changes, wait_ms } =
-            self.compare(Trial::AsWritten, &trials, conditions, clock)?;
+        let changes = self.compare(&baseline, &trials, conditions)?;
         let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
             Some(Effect {
                 constant,
                 change: *change.as_ref().ok()?,
             })
         };
-        let mut effects = ranked(all.iter().zip(&changes).filter_map(effect).collect(), clock);
+        let mut effects = ranked(
+            all.iter().zip(&changes).filter_map(effect).collect(),
+            baseline.clock,
+        );
         if let Some(wait_ms) = wait_ms
             && !effects.iter().any(Effect::adds_latency)
         {
-            let shortened = self.effects_of_shortening(&all, wait_ms, conditions, clock)?;
+            let shortened = self.effects_of_shortening(&all, wait_ms, &baseline, conditions)?;
             if !shortened.is_empty() {
                 effects = shortened;
             }
@@ -398,8 +435,20 @@ impl Source {
                 )
             );
         }
-        Ok(Experiment { effects, untried })
+        Ok(Experiment {
+            effects,
+            untried,
+            wait_ms,
+            has_flooded: baseline.flood_ms().is_some(),
+        })
     }
+}
+
+fn unexplained_wait(wait_ms: u64) -> String {
+    format!(
+        "Values wait about {wait_ms} ms in each node, but the constant that causes this was not found. \
+         If your node has a batch timer, name it with --vary FILE:LINE:ms."
+    )
 }
 
 /// Drops the effects that may be noise, and sorts the others, the likeliest batch timeout first.

@@ -178,6 +178,14 @@ impl Toolchain for UserCommand {
                 .write_launcher("", &[built.display().to_string()])
                 .map(|()| None);
         }
+        if built
+            .extension()
+            .is_some_and(|extension| extension == "jar")
+        {
+            let command = ["java", "-jar", &built.to_string_lossy()].map(str::to_owned);
+            return build.write_launcher("", &command).map(|()| None);
+        }
+
         symlink(&built, build.program)?;
         let mut checksum = crc32fast::Hasher::new();
         let code: BTreeSet<PathBuf> = build

@@ -3,7 +3,7 @@
 use bench_harness::settings::{NodeCommand, WorkloadKind, node_names};
 use bench_runner::error::RunError;
 use bench_runner::options::shell;
-use bench_runner::options::usage::PROGRAM;
+use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, node_flags};
 use bench_runner::program::{self, Unrunnable};
 use bench_runner::runner::probe;
 use bench_runner::runner::probe::Refusal;
@@ -19,7 +19,7 @@ pub async fn check(node: &NodeCommand, node_count: usize) -> Finding {
     let names = node_names(node_count.max(1));
     let (probed, all) = (node.clone(), names.clone());
     let outcome = tokio::task::spawn_blocking(move || probe::probe(&probed, &all)).await;
-    let bin = node.bin.display();
+    let bin = name_of(node);
     match outcome {
         Ok(Ok(took)) => Finding::fine(
             "node",
@@ -91,16 +91,26 @@ fn with_stderr(error: &RunError) -> String {
     format!("{brief}\n        {}", lines.join("\n        "))
 }
 
+fn is_built_from_source(node: &NodeCommand) -> bool {
+    node.env.iter().any(|(name, _)| name == SOURCE_VARIABLE)
+}
+
+/// Returns the program's path, unless that leads into the cache.
+fn name_of(node: &NodeCommand) -> String {
+    if is_built_from_source(node) {
+        "your node".to_owned()
+    } else {
+        node.bin.display().to_string()
+    }
+}
+
 /// Returns a command that runs a workload as [`check_workload`] does, and keeps the node's log.
-fn test_command(node: &NodeCommand, workload: WorkloadKind) -> String {
-    let variables = node
-        .env
-        .iter()
-        .flat_map(|(name, value)| ["--node-env".to_owned(), format!("{name}={value}")]);
-    let mut words: Vec<String> = ["--bin".to_owned(), node.bin.display().to_string()]
-        .into_iter()
-        .chain(variables)
-        .collect();
+fn test_command(node: &NodeCommand, workload: WorkloadKind, node_count: usize) -> String {
+    let mut env = node.env.clone();
+    let mut words = node_flags(&node.bin, &mut env);
+    for (name, value) in env {
+        words.extend(["--node-env".to_owned(), format!("{name}={value}")]);
+    }
     words.extend(
         (!node.args.is_empty())
             .then(|| "--".to_owned())
@@ -108,7 +118,7 @@ fn test_command(node: &NodeCommand, workload: WorkloadKind) -> String {
             .chain(node.args.iter().cloned()),
     );
     format!(
-        "for the whole log, in store/latest/node-logs, run: {PROGRAM} test -w {workload} --node-count 1 --concurrency 4n --rate 100 --time-limit 1 {}",
+        "for the whole log, in store/latest/node-logs, run: {PROGRAM} test -w {workload} --node-count {node_count} --concurrency 4n --rate 100 --time-limit 1 {}",
         shell::join(&words)
     )
 }
@@ -118,7 +128,7 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
     let tried = node.clone();
     let outcome = tokio::task::spawn_blocking(move || probe::try_workload(&tried, workload)).await;
     let fault = |problem: &str, remedy: Option<&str>| {
-        let text = format!("{} under {workload}: {problem}", node.bin.display());
+        let text = format!("{} under {workload}: {problem}", name_of(node));
         let manual = || format!("see how {workload} works in Maelstrom's doc/workloads.md");
         Finding::fault("requests", text, remedy.map_or_else(manual, str::to_owned))
     };
@@ -126,7 +136,7 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
         Ok(Ok(faults)) if faults.is_empty() => {
             vec![Finding::fine(
                 "requests",
-                format!("{} answers the requests of {workload}", node.bin.display()),
+                format!("{} answers the requests of {workload}", name_of(node)),
             )]
         }
         Ok(Ok(faults)) => faults
@@ -144,7 +154,7 @@ pub async fn check_workload(node: &NodeCommand, workload: WorkloadKind) -> Vec<F
                 .or_else(|| error.missing_file_hint());
             vec![fault(
                 &with_stderr(&error),
-                Some(&remedy.unwrap_or_else(|| test_command(node, workload))),
+                Some(&remedy.unwrap_or_else(|| test_command(node, workload, 1))),
             )]
         }
         Err(error) => vec![fault(&error.to_string(), None).softened()],
@@ -158,7 +168,7 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
         warning,
         may_await_others,
     } = refusal;
-    let bin = node.bin.display();
+    let bin = name_of(node);
     let launch_error = if let RunError::Launch { error, .. } = error {
         Some(error)
     } else {
@@ -199,6 +209,11 @@ fn failed_probe(node: &NodeCommand, names: &[String], refusal: &Refusal) -> Find
 /// Returns a shell command that reproduces the probe. Like a real run, it starts the node in another
 /// directory, where relative paths resolve differently than in the user's shell.
 fn manual_command(node: &NodeCommand, names: &[String]) -> String {
+    // The program that `--source` has built is deleted when this command ends.
+    if is_built_from_source(node) {
+        return test_command(node, WorkloadKind::default(), names.len());
+    }
+
     let variables = node
         .env
         .iter()

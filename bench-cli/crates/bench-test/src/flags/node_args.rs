@@ -171,6 +171,13 @@ impl NodeArgs {
         self.bindings().is_ok_and(|bindings| !bindings.is_empty())
     }
 
+    /// Returns the same flags with another `--source`.
+    pub(super) fn with_source(&self, path: &Path) -> NodeArgs {
+        let mut flags = self.clone();
+        flags.source.source = Some(path.to_owned());
+        flags
+    }
+
     /// Returns the last value of each parameter.
     fn bindings(&self) -> anyhow::Result<Vec<template::Binding<'_>>> {
         let mut bindings: Vec<template::Binding<'_>> = Vec::new();

@@ -1,5 +1,7 @@
 //! The flags of `bench-cli test`, which are those of `maelstrom test`.
 
+mod programs;
+
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -8,28 +10,30 @@ use std::sync::Arc;
 use anyhow::{Context as _, bail, ensure};
 use bench_harness::network::latency;
 use bench_harness::results::Plots;
-use bench_harness::settings::{Noise, Settings, node_names};
+use bench_harness::settings::{NodeCommand, Noise, Settings, node_names};
 use bench_runner::challenge::{self, Challenge, RunLimits, Stage, maelstrom_defaults};
 use bench_runner::config::{CrashPoint, TestConfig, Verbosity};
 use bench_runner::error::RunError;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::start_date::StartDate;
-use bench_runner::options::usage::{UsageError, random_seed};
+use bench_runner::options::usage::{PROGRAM, UsageError, random_seed};
 use bench_runner::signals::SIGNAL_EXIT_BASE;
 use bench_runner::text;
-use bench_source::Purpose;
+use bench_source::NeedsBuild;
 use clap::builder::Resettable;
 use clap::parser::ValueSource;
 use clap::{
     Arg, ArgAction, ArgMatches, CommandFactory as _, FromArgMatches as _, Parser, ValueEnum,
 };
 
+use self::programs::Programs;
 use super::node_args::NodeArgs;
 use super::settings_args::{self, SettingsArgs};
 use super::shared::{BuildArgs, ClockArgs, OwnLimitArgs, VerbosityArgs};
 use super::{no_effect, refusal};
 use crate::suite::plan_file::PlanFile;
+use crate::suite::roster::Roster;
 use crate::suite::{CRASHED_STATUS, Keep, STALE_STATUS, TestCase, TestSuite, anchor};
 
 /// The maximum width of help texts, in columns.
@@ -82,6 +86,12 @@ impl Invocation {
     ///
     /// Only a typed `--build` counts: a plan file cannot run commands.
     pub fn prepare(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
+        Invocation::prepare_with_roster(arguments).and_then(ensure_complete)
+    }
+
+    /// Like [`Invocation::prepare`], but leaves out the challenges that have no program. The roster names them.
+    #[doc(hidden)]
+    pub fn prepare_with_roster(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
         if split_flag(arguments, "--build").0.is_some() {
             let args = TestArgs::from_arg_matches(&matches(arguments)?)?;
             let failed = |error| EarlyExit {
@@ -92,11 +102,16 @@ impl Invocation {
                 args.build.run(args.verbosity.quiet).map_err(failed)?;
             }
         }
-        Invocation::parse(arguments)
+        Invocation::parse_with_roster(arguments)
     }
 
     /// Parses the arguments that follow `test`.
     pub fn parse(arguments: &[OsString]) -> Result<Invocation, EarlyExit> {
+        Invocation::parse_with_roster(arguments).and_then(ensure_complete)
+    }
+
+    fn parse_with_roster(arguments: &[OsString]) -> Result<(Invocation, Roster), EarlyExit> {
+        let typed = arguments;
         let (replay, _) = split_flag(arguments, "--replay");
         let replay = replay
             .map(|path| PlanFile::read(path.as_ref()))
@@ -113,77 +128,33 @@ impl Invocation {
             .into());
         }
         let (name, arguments) = split_flag(&[&stored, arguments].concat(), "--challenge");
-        let stages = match name.as_deref() {
-            None => vec![None],
+        let challenges = match name.as_deref() {
+            None => Vec::new(),
             Some(name) if name.eq_ignore_ascii_case("list") => {
                 return Err(EarlyExit {
                     text: Challenge::list(),
                     status: 0,
                 });
             }
-            Some(name) => {
-                let stages = |challenge: &'static Challenge| {
-                    challenge
-                        .stages
-                        .iter()
-                        .map(move |stage| Some((challenge, stage)))
-                };
-                Challenge::from_names(name)?
-                    .into_iter()
-                    .flat_map(stages)
-                    .collect()
-            }
+            Some(name) => Challenge::from_names(name)?,
         };
         let matches = matches(&arguments)?;
         let args = TestArgs::from_arg_matches(&matches)?;
         let mut notes = Vec::new();
-        let TestConfig {
-            mut node, settings, ..
-        } = args.config(stages[0].map(|(_, stage)| stage))?;
-        // One program must serve all of several challenges.
-        let names: Vec<_> = stages
-            .iter()
-            .map(|stage| stage.map(|(challenge, _)| challenge.name))
-            .collect();
-        let purpose = Purpose {
-            challenge: names[0].filter(|_| names.iter().all(|name| *name == names[0])),
-            workload: Some(settings.workload).filter(|first| {
-                stages
-                    .iter()
-                    .flatten()
-                    .all(|(_, stage)| stage.settings().workload == *first)
-            }),
-        };
-        args.node_flags
-            .build_source(
-                &mut node,
-                &args.build,
-                (&settings, purpose),
-                &args.trailing_args,
-                args.verbosity.quiet,
-            )
-            .map_err(|error| {
-                let status = match error.downcast_ref() {
-                    Some(RunError::Interrupted(signal)) => {
-                        (SIGNAL_EXIT_BASE + signal.as_raw()) as u8
-                    }
-                    _ if error.is::<UsageError>() => BAD_ARGUMENTS_STATUS,
-                    _ => CRASHED_STATUS,
-                };
-                EarlyExit {
-                    status,
-                    ..EarlyExit::from(error)
-                }
-            })?;
-        if args.node_flags.source.source.is_some() && args.clock()? == ClockKind::Real {
-            bench_runner::runner::probe::warm_up([&node], &node_names(settings.node_count));
+
+        // Wrong flags are refused before a build, which may take minutes.
+        for challenge in &challenges {
+            args.config(challenge.stages.first())?;
         }
-        let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
-        args.start_date
-            .or(implied_date)
-            .unwrap_or_default()
-            .apply_to(&mut node);
-        let case = |challenge: Option<(&'static Challenge, &'static Stage)>| {
+        if challenges.is_empty() {
+            args.config(None)?;
+        }
+        let Programs { nodes, roster } =
+            Programs::build(&args, &challenges).map_err(|error| failed_build(error, typed))?;
+
+        let mut case = |node: &NodeCommand,
+                        challenge: Option<(&'static Challenge, &'static Stage)>|
+         -> Result<TestCase, EarlyExit> {
             let stage = challenge.map(|(_, stage)| stage);
             let config = TestConfig {
                 node: node.clone(),
@@ -225,10 +196,22 @@ impl Invocation {
             }
             Ok(case)
         };
-        let cases: Vec<_> = stages
-            .into_iter()
-            .map(case)
-            .collect::<Result<_, EarlyExit>>()?;
+
+        let implied_date = replay.as_ref().map(|_| StartDate::UNDATED);
+        let start_date = args.start_date.or(implied_date).unwrap_or_default();
+        let mut cases = Vec::new();
+        for (challenge, mut node) in nodes {
+            start_date.apply_to(&mut node);
+            match challenge {
+                Some(challenge) => {
+                    for stage in challenge.stages {
+                        cases.push(case(&node, Some((challenge, stage)))?);
+                    }
+                }
+                None => cases.push(case(&node, None)?),
+            }
+        }
+
         let warnings = [args.warnings(&matches, &cases), notes].concat();
         let suite = TestSuite {
             cases,
@@ -239,13 +222,42 @@ impl Invocation {
             quiet: is_quiet,
             verbose: is_verbose,
         } = args.verbosity;
-        Ok(Invocation {
+        let invocation = Invocation {
             suite,
             format: args.format,
             is_quiet,
             is_verbose,
             warnings,
-        })
+        };
+        Ok((invocation, roster))
+    }
+}
+
+/// Fails if a challenge has no program, since a caller without the roster would take it for passed.
+fn ensure_complete((invocation, roster): (Invocation, Roster)) -> Result<Invocation, EarlyExit> {
+    if roster.obstacles().next().is_some() {
+        return Err(UsageError::new(roster.describe_obstacles()).into());
+    }
+    Ok(invocation)
+}
+
+fn failed_build(error: anyhow::Error, arguments: &[OsString]) -> EarlyExit {
+    let mut words = vec![PROGRAM.to_owned(), "test".to_owned()];
+    words.extend(
+        arguments
+            .iter()
+            .map(|word| word.to_string_lossy().into_owned()),
+    );
+    let error = NeedsBuild::explain(error, &words);
+
+    let status = match error.downcast_ref() {
+        Some(RunError::Interrupted(signal)) => (SIGNAL_EXIT_BASE + signal.as_raw()) as u8,
+        _ if error.is::<UsageError>() => BAD_ARGUMENTS_STATUS,
+        _ => CRASHED_STATUS,
+    };
+    EarlyExit {
+        status,
+        ..EarlyExit::from(error)
     }
 }
 
@@ -311,7 +323,8 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
 #[command(after_long_help = "Exit status:
   0    All tests passed
   1    A test failed
-  2    Undecided: Maelstrom's :unknown, a finding in doubt, or a replay that checked nothing
+  2    Undecided: Maelstrom's :unknown, a finding in doubt, a replay that checked nothing, or a
+       challenge without a program
   3    The plan of --replay is stale (not in Maelstrom)
   130  Interrupted
   253  bench-cli could not continue, or a node flooded its output (not in Maelstrom)
@@ -320,7 +333,8 @@ fn ensure_supported_latency(settings: &Settings) -> Result<(), EarlyExit> {
 pub struct TestArgs {
     /// Run a challenge, such as 3d, or several: 3b,3c; `list` shows all
     ///
-    /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them.
+    /// The challenges are those of Gossip Glomers, with their official flags. Flags next to it override them. With
+    /// --source and several challenges, each challenge is tested with its own program.
     // This field exists only to appear in the help. `split_flag` removes the flag before clap parses the
     // rest.
     #[arg(long, value_name = "NAME")]

@@ -11,6 +11,8 @@ mod performance;
 pub(crate) mod plan_file;
 mod problems;
 mod report;
+#[doc(hidden)]
+pub mod roster;
 mod unverified;
 mod verdict;
 
@@ -62,9 +64,12 @@ impl TestSuite {
         let (mut runs, mut disk) = (Vec::<RunReport>::new(), DiskWatch::default());
         for (index, case) in self.cases.iter().enumerate() {
             if let Some(failed) = runs.last().filter(|run| run.verdict != Verdict::Passed) {
-                if failed.signal.is_some() || !failed.verdict.blames_node() {
+                let would_fail_again = !failed.verdict.blames_node()
+                    && failed.case.config.node.bin == case.config.node.bin;
+                if failed.signal.is_some() {
                     break;
-                } else if failed.case.challenge_name() == case.challenge_name() {
+                } else if would_fail_again || failed.case.challenge_name() == case.challenge_name()
+                {
                     continue;
                 }
             }

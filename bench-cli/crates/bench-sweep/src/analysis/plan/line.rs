@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bench_runner::causes::Habit;
 use bench_runner::options::engine::EngineKind;
+use bench_runner::runner::estimate::latency_factor;
 
 use crate::analysis::MetricDef;
 use crate::analysis::runs::{Attempt, Length};
@@ -132,7 +133,7 @@ impl<'a> Sample<'a> {
     }
 
     /// Estimates what a run of full length would have measured.
-    fn value(&self, metric: &MetricDef) -> Option<f64> {
+    pub(super) fn value(&self, metric: &MetricDef) -> Option<f64> {
         let value = metric.of(self.record)?;
         let Some(short) = self.length else {
             return Some(value);
@@ -152,12 +153,8 @@ impl<'a> Sample<'a> {
                         .unwrap_or(1.0),
             );
         }
-        // Reads end with the operations, so the values of the last `median` look faster than they are. That lowers the
-        // median of published nodes by about a quarter of their share.
-        let median = MetricDef::MEDIAN.of(self.record)? / 1000.0;
-        let excess_share =
-            median / short.operations.as_secs_f64() - median / full.operations.as_secs_f64();
-        Some(value * (1.0 + excess_share.min(1.0) / 4.0))
+        let median_ms = MetricDef::MEDIAN.of(self.record)?;
+        Some(value * latency_factor(median_ms, short.operations, full.operations))
     }
 }
 

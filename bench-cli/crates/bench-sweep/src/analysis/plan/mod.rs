@@ -14,6 +14,7 @@
 //! |---|---|
 //! | `steps` | the order of the steps, and which a node needs |
 //! | `look` | what the first run of the node as it is written makes needless |
+//! | `provisional` | what that first run says about the limits |
 //! | `listed` | the rows of `sweep.csv` |
 //! | `partitions` | the two runs with partitions |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
@@ -34,6 +35,8 @@ mod loss;
 mod outlook;
 mod partitions;
 mod proposal;
+#[doc(hidden)]
+pub mod provisional;
 mod search;
 mod short_runs;
 mod steps;
@@ -203,7 +206,8 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda>
     }
 }
 
-fn varies_only_timeout(spec: &SweepSpec) -> bool {
+#[doc(hidden)]
+pub fn varies_only_timeout(spec: &SweepSpec) -> bool {
     spec.grid
         .axes
         .iter()

@@ -1,5 +1,7 @@
 //! Finds the unit of a number by following it to where it becomes a duration: through casts, names and parameters.
 
+mod library;
+
 use std::collections::HashMap;
 use std::ops::Range;
 
@@ -72,7 +74,8 @@ impl<'a> Code<'a> {
         {
             index -= 2;
         }
-        index
+        // Elixir reads a module attribute as `@interval`, and Ruby a field.
+        index - usize::from(self.before(index) == "@")
     }
 
     /// Returns the open bracket around `index`, and how many commas lie between them.
@@ -159,7 +162,7 @@ impl<'a> Code<'a> {
 
     /// Returns the name to which the line assigns the expression that contains `index`.
     pub fn owner(&self, index: usize) -> Option<usize> {
-        if self.text(index.wrapping_sub(2)) == "define" {
+        if self.follows_definition(index) {
             return Some(index - 1);
         }
         // A chain of methods continues the line above.
@@ -170,54 +173,42 @@ impl<'a> Code<'a> {
         self.assigned(line.find(|at| is_among("= := :", self.text(*at)))?)
     }
 
-    /// Returns the unit of a function of the standard library.
-    fn sink(&self, function: &str) -> Option<f64> {
-        let has_seconds = matches!(self.language, Language::Python | Language::Other(true, _));
-        Some(match function {
-            "from_millis" | "ofMillis" | "FromMilliseconds" | "milliseconds" | "millis"
-            | "Delay" => 1.0,
-            "setInterval" | "setTimeout" | "send_after" | "send_interval" | "sleep_ms" => 1.0,
-            "from_secs" | "from_secs_f32" | "from_secs_f64" | "ofSeconds" | "FromSeconds"
-            | "seconds" | "sleepf" => 1e3,
-            "from_micros" | "microseconds" | "usleep" | "threadDelay" => 1e-3,
-            "from_nanos" => 1e-6,
-            "sleep" | "Sleep" | "delay"
-                if matches!(self.language, Language::Go | Language::Rust) =>
-            {
-                return None;
-            }
-            "sleep" | "Sleep" | "delay" => {
-                if has_seconds {
-                    1e3
-                } else {
-                    1.0
-                }
-            }
-            "Timer" | "call_later" | "wait" | "wait_for" | "timeout"
-                if self.language == Language::Python =>
-            {
-                1e3
-            }
-            _ => return None,
-        })
+    /// Returns whether `index` is the value in C's `#define NAME VALUE`, or in Elixir's `@name VALUE`.
+    fn follows_definition(&self, index: usize) -> bool {
+        match self.text(index.wrapping_sub(2)) {
+            "define" => true,
+            "@" => !self.begins_line(index),
+            _ => false,
+        }
     }
 
-    /// Returns the unit of the clock that the line of `index` reads.
-    fn clock(&self, index: usize) -> Option<f64> {
-        let line = self.tokens[index].line;
-        let start = self.tokens.partition_point(|token| token.line < line);
-        self.tokens[start..]
-            .iter()
-            .take_while(|token| token.line == line)
-            .find_map(|token| match (token.text, self.language) {
-                ("as_millis" | "Milliseconds" | "UnixMilli" | "currentTimeMillis", _)
-                | ("now", Language::JavaScript) => Some(1.0),
-                ("as_secs" | "as_secs_f32" | "as_secs_f64" | "Seconds" | "total_seconds", _) => {
-                    Some(1e3)
-                }
-                ("time" | "monotonic" | "perf_counter", Language::Python) => Some(1e3),
-                _ => None,
-            })
+    fn begins_line(&self, index: usize) -> bool {
+        index == 0 || self.tokens[index - 1].line != self.tokens[index].line
+    }
+
+    /// Returns whether `index` is an argument in `@Name(…)`, `[Name(…)]` or `#[name(…)]`, or an Elixir attribute.
+    pub fn is_in_annotation(&self, index: usize) -> bool {
+        if self.text(index.wrapping_sub(2)) == "@" {
+            return self.follows_definition(index);
+        }
+        let Some((open, _)) = self.enclosing(index) else {
+            return false;
+        };
+        if self.text(open) != "(" || self.kind(open.wrapping_sub(1)) != Kind::Name {
+            return false;
+        }
+
+        let start = self.path_start(open - 1);
+        let is_attribute = self.enclosing(start).is_some_and(|(bracket, _)| {
+            let is_of_dotnet = self.has_c_syntax() && self.begins_line(bracket);
+            self.text(bracket) == "[" && (is_of_dotnet || self.before(bracket) == "#")
+        });
+        is_attribute || self.text(start) == "@"
+    }
+
+    /// Returns whether the language resembles C, Java or C#.
+    fn has_c_syntax(&self) -> bool {
+        matches!(self.language, Language::Other(_, "//"))
     }
 }
 
@@ -259,13 +250,7 @@ impl<'a> Program<'a> {
         followed: &mut Vec<&'a str>,
     ) -> Option<Unit> {
         let code = &self.files[file];
-        let to_ms = |at: usize, text: &str| {
-            Some(vec![Edit {
-                file,
-                span: code.tokens[at].span.clone(),
-                text: text.to_owned(),
-            }])
-        };
+
         let mut scale = 1.0;
         let scaled = |unit: Unit, scale: f64| {
             if scale == 1.0 {
@@ -290,7 +275,7 @@ impl<'a> Program<'a> {
                     return Some(scaled(
                         Unit {
                             ms,
-                            rescale: to_ms(at, "time.Millisecond"),
+                            rescale: Some(vec![code.replacement(file, at, "time.Millisecond")]),
                         },
                         scale,
                     ));
@@ -318,20 +303,13 @@ impl<'a> Program<'a> {
                 self.of_name(file, code.owner(range.start)?, followed)
             }
             Some((_, "unwrap_or", _)) => self.of_name(file, code.owner(range.start)?, followed),
-            Some((at, function, position)) => self
-                .of_parameter((file, at), position, followed)
-                .or_else(|| {
-                    let is_alone = before == "(" && after == ")";
-                    let rescale =
-                        to_ms(at, "from_millis").filter(|_| function == "from_secs" && is_alone);
-                    Some(Unit {
-                        ms: code.sink(function)?,
-                        rescale,
-                    })
-                }),
-            None if is_among("= := : || ?? or", before)
-                || code.text(range.start.wrapping_sub(2)) == "define" =>
-            {
+            Some((at, _, position)) => code
+                .java_time_unit(file, at, &range)
+                .or_else(|| self.of_parameter((file, at), position, followed))
+                .or_else(|| code.unit_of_argument(file, at, &range)),
+            // The timeout of `receive` in Erlang and Elixir.
+            None if before == "after" && after == "->" => Some(Unit::fixed(1.0)),
+            None if is_among("= := : || ?? or", before) || code.follows_definition(range.start) => {
                 self.of_name(file, code.owner(range.start)?, followed)
             }
             None if is_among("< > <= >= + -", before) || is_among("< > <= >= -", after) => {
@@ -402,7 +380,11 @@ impl<'a> Program<'a> {
             .uses_near(function, call)
             .iter()
             .any(|&(file, index)| self.files[file].before(index) == "class");
-        let names = if is_class {
+        // C# leaves out this suffix where an attribute is used.
+        let attribute = format!("{function}Attribute");
+        let names = if self.files[call.0].has_c_syntax() {
+            vec![function, &attribute]
+        } else if is_class {
             vec!["__init__", "constructor"]
         } else {
             vec![function]
@@ -428,8 +410,8 @@ impl<'a> Program<'a> {
                     followed,
                 );
                 // Other callers pass the old unit, so it cannot be rescaled.
-                unit.map(|unit| unit.ms)
-                    .or_else(|| stated_unit(name))
+                stated_unit(name)
+                    .or(unit.map(|unit| unit.ms))
                     .map(Unit::fixed)
             })
     }
@@ -458,7 +440,10 @@ fn parameter(code: &Code<'_>, index: usize, position: usize) -> Option<usize> {
         is_among("( ,", code.before(*at)) && code.enclosing(*at).is_some_and(|(own, _)| own == open)
     });
     let names = starts.filter_map(|start| {
-        (start..end).find(|at| code.kind(*at) == Kind::Name && code.text(*at) != "mut")
+        (start..end).find(|&at| {
+            let is_type = code.has_c_syntax() && !is_among(", ) = :", code.text(at + 1));
+            code.kind(at) == Kind::Name && code.text(at) != "mut" && !is_type
+        })
     });
     names
         .filter(|at| !is_among("self cls", code.text(*at)))

@@ -1,0 +1,62 @@
+//! Edits the words of the user's command line, to suggest a similar command.
+
+/// Returns the index of the `--` that precedes the node's arguments, or else the number of words.
+pub fn end_of_flags(words: &[String]) -> usize {
+    let is_separator = |&index: &usize| words[index] == "--" && words[index - 1] != "--node-args";
+    (1..words.len()).find(is_separator).unwrap_or(words.len())
+}
+
+/// Adds `flags` to a command line, before the node's arguments.
+pub fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String>) -> Vec<String> {
+    let end = end_of_flags(&words);
+    words.splice(end..end, flags);
+    words
+}
+
+/// Removes `flags` and their values.
+pub fn without_options(mut words: Vec<String>, flags: &[&str]) -> Vec<String> {
+    for index in (1..end_of_flags(&words)).rev() {
+        let flag = words[index].split('=').next().unwrap_or_default();
+        if flags.contains(&flag) && words[index - 1] != "--node-args" {
+            let length = if words[index] == flag { 2 } else { 1 };
+            words.drain(index..words.len().min(index + length));
+        }
+    }
+    words
+}
+
+/// Replaces the value of `flag`. Returns `None` if the command line lacks that flag.
+pub fn with_value(words: &[String], flag: &str, value: &str) -> Option<Vec<String>> {
+    // If the flag is repeated, the last one counts.
+    let index = (1..end_of_flags(words)).rfind(|&index| {
+        words[index].split('=').next() == Some(flag) && words[index - 1] != "--node-args"
+    })?;
+
+    let mut words = words.to_vec();
+    if words[index] == flag {
+        *words.get_mut(index + 1)? = value.to_owned();
+    } else {
+        words[index] = format!("{flag}={value}");
+    }
+    Some(words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_flag_that_counts_is_replaced() {
+        for (line, expected) in [
+            ("b test --bin=a", Some("b test --bin=new")),
+            (
+                "b test --bin a --bin a --node-args --bin=x",
+                Some("b test --bin a --bin new --node-args --bin=x"),
+            ),
+            ("b doctor -- --bin a", None),
+        ] {
+            let words = with_value(&shlex::split(line).unwrap(), "--bin", "new");
+            assert_eq!(words.map(|words| words.join(" ")).as_deref(), expected);
+        }
+    }
+}

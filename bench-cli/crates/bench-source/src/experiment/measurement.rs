@@ -1,0 +1,204 @@
+//! Executes one trial, and reduces it to the figures that the experiment compares.
+
+use anyhow::Context as _;
+use bench_harness::checker::Validity;
+use bench_harness::checker::set_full::Quantiles;
+use bench_harness::results::Plots;
+use bench_harness::settings::{NodeCommand, Settings, node_names};
+use bench_runner::config::{TestConfig, Verbosity};
+use bench_runner::error::RunError;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::routes;
+use bench_runner::runner::budget::{Ending, Tally};
+use bench_runner::runner::estimate::{self, Estimate};
+use bench_runner::runner::{ExecutedRun, RunControl, budget, execute};
+
+use super::Conditions;
+use crate::{Source, tree};
+
+/// A trial ends once the nodes have sent this many messages for each planned operation. That is over three times
+/// the highest limit of a challenge, and a node that sends more would take minutes for its trials.
+const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
+
+/// Added to latencies, so that a change from 1 ms to 2 ms is no effect.
+const LATENCY_FLOOR_MS: f64 = 20.0;
+
+/// Settings that keep runtimes from optimising code and starting threads, which never pays off in a run of seconds. They
+/// shift a run's figures as another seed would, so the runs whose figures are stored do not get them.
+const QUICK_START: [(&str, &str); 3] = [
+    (
+        "JDK_JAVA_OPTIONS",
+        "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=10",
+    ),
+    ("DOTNET_TC_CallCounting", "0"),
+    ("ERL_ZFLAGS", "+S 1:1"),
+];
+
+/// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Cost {
+    pub messages: f64,
+    pub latency: f64,
+}
+
+impl Cost {
+    pub fn between(before: &Figures, after: &Figures) -> Cost {
+        let latencies = before.log_latency().zip(after.log_latency());
+        Cost {
+            messages: after.log_messages() - before.log_messages(),
+            latency: latencies.map_or(0.0, |(before, after)| after - before),
+        }
+    }
+
+    /// Returns the change in the other direction.
+    pub fn reversed(self) -> Cost {
+        Cost {
+            messages: -self.messages,
+            latency: -self.latency,
+        }
+    }
+
+    /// Batching trades messages for latency, so changes in the other direction do not count.
+    pub fn size(self) -> f64 {
+        (-self.messages).max(0.0) + self.latency.max(0.0)
+    }
+}
+
+/// What one trial has measured.
+#[derive(Clone, Copy)]
+pub(super) struct Figures {
+    msgs_per_op: f64,
+    latencies: Option<Quantiles>,
+    /// How long values wait in each node, if they do.
+    pub wait_ms: Option<u64>,
+    pub estimate: Estimate,
+}
+
+impl Figures {
+    /// `full` has the settings of the run that is estimated.
+    fn from_run(run: ExecutedRun, tally: Tally, full: &Settings) -> anyhow::Result<Figures> {
+        let result = run.result?;
+        let short = &run.spec.settings;
+        let msgs_per_op = run
+            .measurements
+            .msgs_per_op()
+            .context("the node was sent no operation")?;
+        let latencies = run.measurements.stable_latencies;
+        let routes = routes::exist_in(&result.history)
+            .then(|| routes::follow(&result.history, &result.journal));
+
+        let idle_rate = estimate::idle_rate(&result.journal, short.recovery);
+        let median_ms = latencies.map(|latencies| latencies.median as f64);
+        let estimate = Estimate::Figures {
+            msgs_per_op: estimate::msgs_per_op(
+                tally,
+                run.measurements.operations,
+                idle_rate,
+                short,
+                full,
+            ),
+            median_ms: median_ms
+                .map(|ms| ms * estimate::latency_factor(ms, short.time_limit, full.time_limit)),
+            max_ms: latencies.map(|latencies| latencies.max as f64),
+            is_valid: result.validity == Validity::Valid,
+        };
+
+        Ok(Figures {
+            msgs_per_op,
+            latencies,
+            wait_ms: routes.and_then(|routes| routes.ok()?.wait_in_each_node_ms()),
+            estimate,
+        })
+    }
+
+    fn extrapolated(tally: Tally, settings: &Settings) -> Figures {
+        let stretch = (settings.time_limit + settings.recovery).as_millis() as f64
+            / tally.elapsed_ms.max(1) as f64;
+        let operations = settings.rate * settings.time_limit.as_secs_f64();
+        Figures {
+            msgs_per_op: tally.messages as f64 * stretch / operations,
+            latencies: None,
+            wait_ms: None,
+            estimate: Estimate::Flood(tally),
+        }
+    }
+
+    fn log_messages(&self) -> f64 {
+        self.msgs_per_op.max(1e-3).ln()
+    }
+
+    fn log_latency(&self) -> Option<f64> {
+        let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
+        self.latencies
+            .map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
+    }
+}
+
+impl Source {
+    /// Executes a run beside the folder of the builds.
+    pub(super) fn measure(
+        &self,
+        node: NodeCommand,
+        settings: &Settings,
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+    ) -> anyhow::Result<Figures> {
+        let mut folder = tempfile::Builder::new()
+            .prefix("trial-")
+            .tempdir_in(tree::parent(&self.folder))?;
+        std::fs::write(
+            folder.path().join(budget::FILE),
+            max_messages(settings).to_string(),
+        )?;
+        // This has no effect on the trials that share the cores in a pool of threads.
+        std::fs::write(folder.path().join(budget::ALL_CORES_FILE), "")?;
+
+        let config = TestConfig {
+            names: node_names(settings.node_count),
+            settings: settings.clone(),
+            node: with_quick_start(node),
+            seed: 1,
+            clock,
+            max_operations: None,
+            output_kill: None,
+            directory: folder.path().to_owned(),
+            verbosity: Verbosity {
+                silent: true,
+                ..Verbosity::default()
+            },
+            plots: Plots::Skipped,
+        };
+        let run = execute(
+            &config,
+            &RunControl {
+                keeps_clock: true,
+                is_disposable: true,
+                ..RunControl::default()
+            },
+            &mut |_| (),
+        );
+        // The error names a log.
+        folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
+
+        let tally = Tally::read(folder.path()).unwrap_or_default();
+        if tally.ending == Ending::OverBudget {
+            return Ok(Figures::extrapolated(tally, settings));
+        }
+        Figures::from_run(run, tally, conditions.settings)
+    }
+}
+
+fn max_messages(settings: &Settings) -> u64 {
+    let operations = settings.rate * settings.time_limit.as_secs_f64();
+    budget::MIN_MESSAGES.max((MAX_MESSAGES_PER_OPERATION * operations) as u64)
+}
+
+/// Adds the variables of [`QUICK_START`] that the user has not set.
+fn with_quick_start(mut node: NodeCommand) -> NodeCommand {
+    for (name, value) in QUICK_START {
+        if std::env::var_os(name).is_none() && node.env.iter().all(|(set, _)| set != name) {
+            node.env.push((name.to_owned(), value.to_owned()));
+        }
+    }
+    node
+}

@@ -1,0 +1,106 @@
+//! Judges a sweep's first short run, so that the user need not wait for the full ones. No result depends on this.
+
+use bench_runner::runner::estimate::Estimate;
+
+use super::Question;
+use super::line::Sample;
+use super::look::CLEAR_MISS;
+use crate::analysis::conclusions::routes;
+use crate::analysis::runs::Design;
+use crate::analysis::{Goal, MetricDef, SweepRuns};
+use crate::record::RunRecord;
+
+/// How the figures of a short run compare with the limits.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Provisional {
+    /// These limits are exceeded by more than the error of the estimate.
+    Misses(Vec<&'static MetricDef>),
+    /// A figure is too close to its limit, or the short run has not measured it.
+    Unclear,
+    Meets,
+}
+
+impl Provisional {
+    pub fn new(figures: &[(&'static MetricDef, f64)], goal: &Goal) -> Provisional {
+        let mut missed = Vec::new();
+        let mut is_clear = true;
+        for &(metric, limit) in &goal.bounds {
+            match figures.iter().find(|(measured, _)| *measured == metric) {
+                Some((_, value)) if *value >= CLEAR_MISS * limit => missed.push(metric),
+                Some((_, value)) if CLEAR_MISS * value < limit => {}
+                _ => is_clear = false,
+            }
+        }
+
+        if !missed.is_empty() {
+            Provisional::Misses(missed)
+        } else if is_clear {
+            Provisional::Meets
+        } else {
+            Provisional::Unclear
+        }
+    }
+}
+
+/// Returns the estimate from the short run of the unmodified node, if that is the sweep's only run so far.
+pub fn first_estimate(question: &Question, sweep: &SweepRuns) -> Option<Estimate> {
+    let [attempt] = &sweep.attempts()[..] else {
+        return None;
+    };
+    let record = attempt.record;
+    let is_unmodified = attempt.design == Design::OWN
+        && !record.run.has_batcher()
+        && (record.run.batch_timeout.is_none() || question.is_as_written(&record.run));
+    if attempt.length.is_none() || !is_unmodified || record.is_late() {
+        return None;
+    }
+    if let Some(tally) = record.storm() {
+        return Some(Estimate::Flood(tally));
+    }
+
+    let sample = Sample::of(attempt);
+    Some(Estimate::Figures {
+        msgs_per_op: sample.value(MetricDef::MSGS_PER_OP)?,
+        median_ms: sample.value(MetricDef::MEDIAN),
+        max_ms: MetricDef::MAX.of(record),
+        is_valid: record.is_ok(),
+    })
+}
+
+/// Returns how long values wait in each node, unless faults, a batcher or a busy machine may be the reason.
+pub fn wait_in_each_node_ms(record: &RunRecord) -> Option<u64> {
+    if record.run.has_batcher() || record.is_late() {
+        return None;
+    }
+    routes(record)?.wait_in_each_node_ms()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::spec::Limits;
+
+    #[test]
+    fn only_a_figure_that_is_far_from_its_limit_gets_a_verdict() {
+        let goal = Limits::CHALLENGES[1].goal();
+        for (msgs_per_op, expected) in [
+            (63.0, Provisional::Misses(vec![MetricDef::MSGS_PER_OP])),
+            (22.0, Provisional::Unclear),
+            (18.0, Provisional::Unclear),
+            (6.0, Provisional::Meets),
+        ] {
+            let figures = [
+                (MetricDef::MSGS_PER_OP, msgs_per_op),
+                (MetricDef::MEDIAN, 400.0),
+                (MetricDef::MAX, 800.0),
+            ];
+            assert_eq!(Provisional::new(&figures, &goal), expected);
+        }
+
+        let without_latencies = [(MetricDef::MSGS_PER_OP, 6.0)];
+        assert_eq!(
+            Provisional::new(&without_latencies, &goal),
+            Provisional::Unclear
+        );
+    }
+}

@@ -1,0 +1,71 @@
+//! The table that ends a test of several challenges with `--source`.
+
+use bench_runner::challenge::ChallengeOutcome;
+use bench_runner::output::sheet::Sheet;
+use bench_runner::output::terminal;
+use bench_runner::{out, outln};
+use bench_test::suite::roster::{Entry, Obstacle, Roster};
+use bench_test::suite::{RunReport, TestReport, Verdict};
+
+const HEADER: [&str; 3] = ["challenge", "program", "verdict"];
+
+pub(super) fn print(roster: &Roster, report: &TestReport) {
+    if roster.0.is_empty() {
+        return;
+    }
+    if roster.obstacles().next().is_some() {
+        outln!("\n{}", roster.describe_obstacles());
+    }
+
+    let mut sheet = Sheet::new(&HEADER);
+    sheet.numbers = 0..0;
+    for entry in &roster.0 {
+        let program = entry
+            .program
+            .as_ref()
+            .map_or("-".to_owned(), |path| path.display().to_string());
+        sheet.rows.push(vec![
+            entry.challenge.to_owned(),
+            program,
+            verdict(entry, report).to_owned(),
+        ]);
+    }
+    out!(
+        "\n{}\n",
+        sheet.text(HEADER.len() - 1, terminal::columns().unwrap_or(usize::MAX))
+    );
+}
+
+fn verdict(entry: &Entry, report: &TestReport) -> &'static str {
+    // A challenge stops at its first failure, so its last run decides.
+    let last_run = report
+        .runs
+        .iter()
+        .rfind(|run| run.case.challenge_name() == Some(entry.challenge));
+    match (&entry.obstacle, last_run) {
+        (Some(Obstacle::NoProgram), _) => "not tested: no program fits",
+        (Some(Obstacle::SeveralPrograms(_)), _) => "not tested: several programs fit",
+        (Some(Obstacle::BuildFailed(_)), _) => "not tested: the build failed",
+        (None, None) => "not tested",
+        (None, Some(run)) => verdict_of_run(run),
+    }
+}
+
+fn verdict_of_run(run: &RunReport) -> &'static str {
+    let outcome = run.challenge.as_ref().map(|verdict| &verdict.outcome);
+    match (run.verdict, outcome) {
+        (Verdict::Passed, Some(ChallengeOutcome::Deviates(_))) => "valid, but with other flags",
+        (Verdict::Passed, Some(ChallengeOutcome::PassedWithoutMessages)) => {
+            "passed, with a warning"
+        }
+        (Verdict::Passed, _) if run.reservation().is_some() => "passed, with a warning",
+        (Verdict::Passed, _) => "passed",
+        (Verdict::ChallengeFailed, Some(ChallengeOutcome::Efficiency { .. })) => {
+            "failed: misses a limit"
+        }
+        (Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed, _) => "failed",
+        (Verdict::Unknown, _) => "undecided",
+        (Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale, _) => "no result",
+        (Verdict::Interrupted, _) => "interrupted",
+    }
+}

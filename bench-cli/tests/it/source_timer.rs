@@ -1,0 +1,92 @@
+//! What a sweep with `--source` says before its first full run: the provisional verdict, and the timer.
+#![cfg(linux)]
+
+use std::fs;
+
+use crate::common::Place;
+use crate::common::tool::{Tool, has};
+use crate::source::{python_node, says};
+
+const SWEEP: &str = "sweep --source . --engine simulated --seed 1 --node-count 3 --rate 30 --time-limit 3 --recovery 2 \
+                     --batch-timeout 300 --runs 1 --no-plots --out out";
+
+fn with_tuning(code: &str) -> Place {
+    let place = python_node();
+    fs::write(
+        place.path("tuning.py"),
+        format!("from math import pi as RESEND_AFTER\n{code}\n"),
+    )
+    .unwrap();
+    place
+}
+
+#[test]
+fn a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_tuning(
+        "def job(*a): return lambda f: float(f'{a[0]}e-3')\n@job(300)\ndef WINDOW(): pass",
+    );
+    let printed = says(
+        &place,
+        &format!("{SWEEP} --max-msgs-per-op 0.1"),
+        0,
+        "batch timeout: tuning.py:3:ms",
+    );
+
+    let (before_trials, rest) = printed
+        .split_once("doubling tuning.py:3 (1 of")
+        .expect(&printed);
+    assert!(
+        before_trials.contains("Provisional: your current code misses your limits"),
+        "{printed}"
+    );
+    assert!(!rest.contains("Provisional"), "{printed}");
+}
+
+#[test]
+fn a_node_in_which_values_wait_is_never_said_to_have_no_batch_timeout() {
+    if !has(Tool::Python) {
+        return;
+    }
+    for other_duration in ["", "UNUSED_MS = 50"] {
+        let place = with_tuning(&format!("WINDOW = float('0.3')\n{other_duration}"));
+        let printed = says(&place, SWEEP, 0, "Values wait about");
+        assert_eq!(printed.matches("Values wait about").count(), 1, "{printed}");
+        assert!(
+            !printed.to_lowercase().contains("no batch timeout"),
+            "{printed}"
+        );
+    }
+}
+
+#[test]
+fn a_node_that_forwards_at_once_is_said_to_have_no_batch_timeout() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let printed = says(
+        &with_tuning("WINDOW = 0\nUNUSED_MS = 50"),
+        SWEEP,
+        0,
+        "No batch timeout found",
+    );
+    assert!(!printed.contains("Values wait about"), "{printed}");
+}
+
+#[test]
+fn the_advice_for_a_node_that_does_not_start_works_after_the_sweep() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_tuning("raise ValueError('no window')");
+    let printed = says(&place, SWEEP, 1, "your node does not answer init");
+
+    let advice = printed
+        .lines()
+        .find(|line| line.contains("to fix it"))
+        .expect(&printed);
+    let (_, command) = advice.split_once("bench-cli ").expect(advice);
+    says(&place, command, 255, "no window");
+}
