@@ -1,5 +1,5 @@
 #!/bin/sh
-# Measures how soon `sweep --source` shows its first figure and its answer, and when it ends.
+# Measures how soon `sweep --source` shows its first verdict and its answer, and when it ends.
 # Usage: answers.sh BENCH_CLI FOLDER... [-- FLAG...], on an idle machine. Each FOLDER has the source of a node.
 # LIMIT is the seconds after which a sweep is stopped (300), and OUT the folder for the sweeps and their logs.
 set -eu
@@ -35,7 +35,7 @@ first() {
 }
 
 echo "logs: $out" >&2
-printf 'node\tfirst figure (s)\tanswer (s)\tall (s)\truns\texit status\n'
+printf 'node\tfirst run starts (s)\tfirst verdict or figure (s)\tanswer (s)\tall (s)\truns\texit status\n'
 printf '%s' "$folders" | while IFS= read -r folder; do
     name=$(realpath "$folder" | tr / '\n' | tail -n 2 | paste -s -d -)
     while [ -e "$out/$name.log" ]; do name=$name+; done
@@ -53,5 +53,7 @@ printf '%s' "$folders" | while IFS= read -r folder; do
     answer=$(first 'Ctrl-C keeps (this|the simulated) result' "$log")
     [ -n "$answer" ] || [ "$status" = 124 ] || answer=$all
     runs=$(find "$out/$name" -name sweep.csv -exec tail -q -n +2 {} + 2>/dev/null | wc -l)
-    printf '%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$(first '[0-9] msgs/op|msgs/op [0-9]' "$log")" "${answer:--}" "$all" "$runs" "$status"
+    start=$(first 'Measuring your' "$log")
+    verdict=$(first 'Provisional|[0-9] msgs/op|msgs/op [0-9]' "$log")
+    printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "${start:--}" "${verdict:--}" "${answer:--}" "$all" "$runs" "$status"
 done
