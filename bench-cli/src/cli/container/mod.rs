@@ -37,10 +37,7 @@ pub(super) fn advice_for_sweep(spec: &SweepSpec) -> Option<String> {
     let words = without_options(invocation::command_line(), &["--engine", "--maelstrom"]);
     let words = with_flags(words, ["--engine", "simulated"].map(str::to_owned));
 
-    let advice = advice_for(&words, program, &spec.first_run().ok()?.env)?;
-    Some(format!(
-        "In simulated time, this sweep would be much faster. {advice}"
-    ))
+    advice_for(&words, program, &spec.first_run().ok()?.env)
 }
 
 fn advice_for(words: &[String], bin: &Path, env: &[(String, String)]) -> Option<String> {

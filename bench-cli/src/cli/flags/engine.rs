@@ -8,6 +8,7 @@ use anyhow::ensure;
 use bench_harness::settings::Faults;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::usage::UsageError;
+use bench_runner::output::terminal;
 use bench_runner::runner::probe;
 use bench_sweep::campaign::sweep::{KeptNode, ensure_runnable};
 use bench_sweep::engine::Backend;
@@ -17,6 +18,8 @@ use bench_sweep::preflight::maelstrom;
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_test::flags::shared::ClockArgs;
 use clap::Args;
+
+use crate::cli::container;
 
 /// The flags that choose the engine.
 #[derive(Clone, Debug, Args)]
@@ -135,10 +138,13 @@ impl EngineArgs {
         let Err(reason) = probed else {
             return Ok(chosen.text);
         };
-        ensure!(
-            chosen.source != EngineSource::Flag,
-            UsageError::new(format!("{reason}; use --real-time"))
-        );
+        if chosen.source == EngineSource::Flag {
+            if let Some(advice) = container::advice_for_sweep(spec) {
+                terminal::to_stderr(format_args!("{advice}\n"));
+            }
+            return Err(UsageError::new(format!("{reason}; use --real-time")).into());
+        }
+
         spec.engine = EngineKind::Embedded;
         let lacking = || {
             UsageError::new(format!(

@@ -166,7 +166,9 @@ impl LocalSweep {
             && let Some(advice) = container::advice_for_sweep(&self.spec)
         {
             // `errln!` would wrap the command.
-            terminal::to_stderr(format_args!("{advice}\n"));
+            terminal::to_stderr(format_args!(
+                "In simulated time, this sweep would be much faster. {advice}\n"
+            ));
         }
 
         if let Some(sampled) = self.spec.sampled() {

@@ -146,12 +146,20 @@ fn a_sweep_offers_the_container_with_a_lasting_cache() {
     if !has(Tool::Python) {
         return;
     }
-    let sweep =
-        format!("sweep --source . {FLAGS} --vary WINDOW --batch-timeout 50 --runs 1 --no-plots");
-    let expected = format!("localhost/bench-cli bench-cli {sweep} --engine simulated\n");
-    let said = says(&python_node(), &sweep, 0, &expected);
-    assert!(
-        said.contains(" -v bench-cli-cache:/root/.cache/bench-cli "),
-        "{said}"
-    );
+    let flags = format!("--source . {FLAGS} --vary WINDOW --batch-timeout 50 --runs 1");
+    let expected =
+        format!("localhost/bench-cli bench-cli sweep --no-plots {flags} --engine simulated\n");
+
+    for (engine, status) in [("", 0), ("--engine simulated", 2)] {
+        let said = says(
+            &python_node(),
+            &format!("sweep {engine} {flags}"),
+            status,
+            &expected,
+        );
+        assert!(
+            said.contains(" -v bench-cli-cache:/root/.cache/bench-cli "),
+            "{said}"
+        );
+    }
 }
