@@ -76,6 +76,27 @@ fn a_node_that_forwards_at_once_is_said_to_have_no_batch_timeout() {
 }
 
 #[test]
+fn slow_a_storm_in_the_first_trial_ends_in_a_verdict() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let place = with_tuning("WINDOW = 0\nUNUSED_MS = 5000");
+    let code = fs::read_to_string(place.path("node.py")).unwrap();
+    let burst = r#"print((json.dumps({"src": self.name, "dest": self.peers[0], "body": {"type": "x"}}) + "\n") * 60_000, end="")"#;
+    let with_burst = code.replace(r#"self.pending.append(body["message"])"#, burst);
+    fs::write(place.path("node.py"), with_burst).unwrap();
+
+    // At this rate, the burst is within the trial's budget, so only the check for storms stops it.
+    let sweep =
+        "sweep --source . --challenge 3e --engine simulated --seed 1 --node-count 2 --rate 400";
+    let printed = says(&place, sweep, 1, "because your node floods the network");
+    assert!(
+        printed.contains("Provisional: your current code floods the network"),
+        "{printed}"
+    );
+}
+
+#[test]
 fn the_advice_for_a_node_that_does_not_start_works_after_the_sweep() {
     if !has(Tool::Python) {
         return;

@@ -1,4 +1,4 @@
-//! English plurals for messages.
+//! English plurals and lists for messages.
 
 /// Formats a count with its noun: `1 run`, `2 runs`.
 pub fn count(number: usize, noun: &str) -> String {
@@ -13,6 +13,15 @@ pub fn are(number: usize) -> &'static str {
 /// Returns `was` for 1, otherwise `were`.
 pub fn were(number: usize) -> &'static str {
     if number == 1 { "was" } else { "were" }
+}
+
+/// Joins phrases as in `a, b and c`.
+#[doc(hidden)]
+pub fn enumeration(phrases: &[String]) -> String {
+    match phrases {
+        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
+        _ => phrases.concat(),
+    }
 }
 
 #[cfg(test)]

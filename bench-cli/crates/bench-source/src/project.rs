@@ -59,7 +59,7 @@ impl Project {
 
         let repository = Repository::scan(path, &found)?;
         match repository.best_named(&repository.programs, purpose)[..] {
-            [] => bail!(NeedsBuild::new(&found, purpose)?),
+            [] => Err(NeedsBuild::new(&found, purpose)?.into_error()),
             [only] => Ok((Project::from_main(only)?, repository.choice(only))),
             ref several => bail!(repository.ambiguity(several)),
         }

@@ -6,7 +6,7 @@ use bench_harness::settings::WorkloadKind;
 
 use crate::relative;
 
-/// The words by which paths name the workloads of the challenges, each with a word that its node's code must have.
+/// For each workload, the words that name it in a path, and a word that the code of such a node must contain.
 const WORKLOADS: [(&str, &str); 6] = [
     ("echo", "echo"),
     ("unique", "generate"),
@@ -73,7 +73,7 @@ impl<'a> Purpose<'a> {
             shortlist.prefer_any(self.title_words());
         }
         if letter == "a" {
-            // Copies for the later parts leave the plain name to the first.
+            // If only the later parts have numbered copies, the program without a number solves the first part.
             shortlist.prefer(|path| {
                 ![" b ", " c ", " d ", " e "]
                     .iter()
@@ -231,6 +231,10 @@ fn spaced(text: &str) -> String {
 mod tests {
     use super::*;
 
+    fn paths(root: &Path, names: &str) -> Vec<PathBuf> {
+        names.split(' ').map(|name| root.join(name)).collect()
+    }
+
     #[test]
     fn the_challenge_chooses_and_else_the_workload() {
         for (all, expected) in [
@@ -270,19 +274,14 @@ mod tests {
             ("echo.py unique-ids.py", "echo.py unique-ids.py"),
         ] {
             let root = Path::new("/broadcast-3e");
-            let paths = |names: &str| {
-                names
-                    .split(' ')
-                    .map(|name| root.join(name))
-                    .collect::<Vec<_>>()
-            };
+
             let purpose = Purpose {
                 challenge: Some("3e"),
                 workload: Some(WorkloadKind::Broadcast),
             };
             assert_eq!(
-                purpose.narrowed(&paths(all), root),
-                paths(expected).iter().collect::<Vec<_>>()
+                purpose.narrowed(&paths(root, all), root),
+                paths(root, expected).iter().collect::<Vec<_>>()
             );
         }
     }

@@ -142,23 +142,25 @@ fn may_mention(program: &Path, keyword: &str) -> bool {
 }
 
 fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
-    let among = |files: &[PathBuf]| {
-        [Go::programs, Cargo::programs, Script::programs]
-            .map(|list| list(folder, files))
-            .concat()
-    };
-    let mut programs = if tree::is_shared(folder) {
-        among(&listing::paths(folder))
-    } else {
-        Vec::new()
-    };
-    if programs.is_empty() {
-        let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?
-            .into_iter()
-            .partition(|file| tree::is_foreign(parent(file), folder));
-        programs = Some(among(&own))
-            .filter(|programs| !programs.is_empty())
-            .unwrap_or_else(|| among(&foreign));
+    if tree::is_shared(folder) {
+        let at_top_level = programs_among(&listing::paths(folder), folder);
+        if !at_top_level.is_empty() {
+            return Ok(at_top_level);
+        }
     }
-    Ok(programs)
+
+    let (foreign, own): (Vec<_>, Vec<_>) = tree::walk(folder)?
+        .into_iter()
+        .partition(|file| tree::is_foreign(parent(file), folder));
+    let own_programs = programs_among(&own, folder);
+    if own_programs.is_empty() {
+        return Ok(programs_among(&foreign, folder));
+    }
+    Ok(own_programs)
+}
+
+fn programs_among(files: &[PathBuf], folder: &Path) -> Vec<PathBuf> {
+    [Go::programs, Cargo::programs, Script::programs]
+        .map(|list| list(folder, files))
+        .concat()
 }

@@ -8,6 +8,7 @@ use super::Stats;
 use crate::address::NodeId;
 use crate::edn::Value;
 use crate::history::{Function, History, MalformedReply, Op, OpType, TIMED_OUT};
+use crate::plural::enumeration;
 use crate::{history, json};
 
 /// The message templates, separated by blank lines. Each has three lines: its name, a headline and advice.
@@ -357,10 +358,7 @@ pub fn list(values: impl ExactSizeIterator<Item = impl ToString>) -> String {
     if all > SHOWN {
         shown.push(format!("{} more", all - SHOWN));
     }
-    match shown.split_last() {
-        Some((last, others)) if !others.is_empty() => format!("{} and {last}", others.join(", ")),
-        _ => shown.concat(),
-    }
+    enumeration(&shown)
 }
 
 #[cfg(test)]

@@ -1,10 +1,9 @@
 //! The provisional verdict after a sweep's first short run.
 
+use bench_harness::plural::enumeration;
 use bench_runner::runner::estimate::Estimate;
 use bench_sweep::analysis::plan::provisional::Provisional;
 use bench_sweep::analysis::{Goal, MetricDef};
-
-use crate::sentences::enumeration;
 
 /// Returns one paragraph for each goal, or only one if the run was stopped.
 pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {

@@ -33,11 +33,3 @@ use bench_sweep::analysis::Warning;
 pub fn warning(warning: &Warning) -> String {
     format!("Warning: {warning}.")
 }
-
-/// Joins phrases as in `a, b and c`.
-pub(crate) fn enumeration(phrases: &[String]) -> String {
-    match phrases {
-        [others @ .., last] if !others.is_empty() => format!("{} and {last}", others.join(", ")),
-        _ => phrases.concat(),
-    }
-}

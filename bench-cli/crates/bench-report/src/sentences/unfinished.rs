@@ -1,6 +1,6 @@
 //! What an unfinished sweep lacks.
 
-use bench_harness::plural::count;
+use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
@@ -14,7 +14,7 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
 
 fn names(missing: &[Missing]) -> String {
     let names: Vec<String> = missing.iter().map(|step| name(*step)).collect();
-    super::enumeration(&names)
+    enumeration(&names)
 }
 
 fn name(step: Missing) -> String {

@@ -6,7 +6,7 @@ mod validation;
 use std::path::PathBuf;
 
 use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings};
+use bench_harness::settings::{NodeCommand, Settings, node_names};
 
 pub use self::crash_point::CrashPoint;
 pub use self::validation::ensure_valid_settings;
@@ -44,6 +44,33 @@ pub struct TestConfig {
     pub verbosity: Verbosity,
     /// Whether the caller will draw plots of the run afterwards. This is recorded in `results.edn`.
     pub plots: Plots,
+}
+
+impl TestConfig {
+    /// Returns the configuration of a run with the seed 0 that prints nothing and gets no plots.
+    #[doc(hidden)]
+    pub fn silent(
+        node: NodeCommand,
+        settings: Settings,
+        clock: ClockKind,
+        directory: PathBuf,
+    ) -> TestConfig {
+        TestConfig {
+            names: node_names(settings.node_count),
+            settings,
+            node,
+            seed: 0,
+            clock,
+            max_operations: None,
+            output_kill: None,
+            directory,
+            verbosity: Verbosity {
+                silent: true,
+                ..Verbosity::default()
+            },
+            plots: Plots::Skipped,
+        }
+    }
 }
 
 /// Selects what the terminal shows in addition to the run's phases and warnings.

@@ -2,8 +2,14 @@
 
 /// Returns the index of the `--` that precedes the node's arguments, or else the number of words.
 pub fn end_of_flags(words: &[String]) -> usize {
-    let is_separator = |&index: &usize| words[index] == "--" && words[index - 1] != "--node-args";
-    (1..words.len()).find(is_separator).unwrap_or(words.len())
+    (1..words.len())
+        .find(|&index| words[index] == "--" && !is_node_argument(words, index))
+        .unwrap_or(words.len())
+}
+
+/// Returns whether the word at `index` is the value of `--node-args`, which may look like a flag.
+fn is_node_argument(words: &[String], index: usize) -> bool {
+    words[index - 1] == "--node-args"
 }
 
 /// Adds `flags` to a command line, before the node's arguments.
@@ -17,7 +23,7 @@ pub fn with_flags(mut words: Vec<String>, flags: impl IntoIterator<Item = String
 pub fn without_options(mut words: Vec<String>, flags: &[&str]) -> Vec<String> {
     for index in (1..end_of_flags(&words)).rev() {
         let flag = words[index].split('=').next().unwrap_or_default();
-        if flags.contains(&flag) && words[index - 1] != "--node-args" {
+        if flags.contains(&flag) && !is_node_argument(&words, index) {
             let length = if words[index] == flag { 2 } else { 1 };
             words.drain(index..words.len().min(index + length));
         }
@@ -29,7 +35,7 @@ pub fn without_options(mut words: Vec<String>, flags: &[&str]) -> Vec<String> {
 pub fn with_value(words: &[String], flag: &str, value: &str) -> Option<Vec<String>> {
     // If the flag is repeated, the last one counts.
     let index = (1..end_of_flags(words)).rfind(|&index| {
-        words[index].split('=').next() == Some(flag) && words[index - 1] != "--node-args"
+        words[index].split('=').next() == Some(flag) && !is_node_argument(words, index)
     })?;
 
     let mut words = words.to_vec();

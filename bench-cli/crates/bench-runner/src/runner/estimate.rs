@@ -22,10 +22,10 @@ pub enum Estimate {
     },
 }
 
-/// Returns the factor from the latencies of a run with a `short` time of operations to those of a `full` one.
+/// Returns how many times higher the latencies would be with the `full` time limit than with the `short` one.
 ///
-/// Reads end with the operations, so the last values look faster than they are. That lowers the median of published
-/// nodes by about a quarter of the share of these values.
+/// Clients stop reading at the time limit, so values that are still spreading then appear faster than they are. For
+/// published nodes, the median drops by about 1 % for every 4 % of the values that are affected.
 pub fn latency_factor(median_ms: f64, short: Duration, full: Duration) -> f64 {
     let median = median_ms / 1000.0;
     let excess_share = median / short.as_secs_f64() - median / full.as_secs_f64();

@@ -88,7 +88,7 @@ impl FloodGuard {
         self.batched
     }
 
-    /// Counts output of simulated nodes that the clock has not reached.
+    /// Counts the output that nodes have written while running ahead of the simulated clock.
     pub(crate) fn count_held(&mut self, bytes: usize) {
         self.credit = self.credit.saturating_sub(bytes);
     }

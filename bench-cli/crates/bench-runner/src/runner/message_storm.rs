@@ -44,8 +44,8 @@ pub(crate) fn ensure_no_storm<'a>(
     }
     let what = format!(
         "the nodes sent {sent} messages to each other for {requests} client requests (node {} sent the most), more than timers \
-         explain. Do they reply to replies, or forward values that they have already seen? With --real-time, this \
-         machine's speed limits the storm",
+         explain. Do they reply to replies, or forward values that they have already seen? With --real-time, the \
+         storm is slower",
         busiest()
     );
     Err(RunError::Limit { what })

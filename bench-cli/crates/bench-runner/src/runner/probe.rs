@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use bench_harness::address::NodeId;
 use bench_harness::payload::Payload as _;
-use bench_harness::results::Plots;
 use bench_harness::settings::{
     Concurrency, Latency, LatencyDistribution, NodeCommand, Settings, WorkloadKind, node_names,
 };
@@ -20,7 +19,6 @@ use super::attempt::{self, Testbed};
 use super::driver;
 pub use super::refusal::Refusal;
 use crate::config::TestConfig;
-use crate::config::Verbosity;
 use crate::error::RunError;
 use crate::explain::failures::unanswered;
 use crate::options::engine::ClockKind;
@@ -81,23 +79,13 @@ fn start<T>(
         mean,
         distribution: LatencyDistribution::Constant,
     };
+    let settings = Settings {
+        latency,
+        ..settings
+    };
     let spec = TestConfig {
-        settings: Settings {
-            latency,
-            ..settings
-        },
         names: names.to_vec(),
-        node: node.clone(),
-        seed: 0,
-        clock,
-        max_operations: None,
-        output_kill: None,
-        directory: folder.path().to_owned(),
-        verbosity: Verbosity {
-            silent: true,
-            ..Verbosity::default()
-        },
-        plots: Plots::Skipped,
+        ..TestConfig::silent(node.clone(), settings, clock, folder.path().to_owned())
     };
     let store = Store::create(&spec.directory, spec.settings.workload)?;
     let mut log = Log::create(&store.file("jepsen.log"), spec.verbosity)?;

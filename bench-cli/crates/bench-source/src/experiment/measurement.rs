@@ -3,13 +3,12 @@
 use anyhow::Context as _;
 use bench_harness::checker::Validity;
 use bench_harness::checker::set_full::Quantiles;
-use bench_harness::results::Plots;
-use bench_harness::settings::{NodeCommand, Settings, node_names};
-use bench_runner::config::{TestConfig, Verbosity};
+use bench_harness::settings::{NodeCommand, Settings};
+use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::routes;
-use bench_runner::runner::budget::{Ending, Tally};
+use bench_runner::runner::budget::Tally;
 use bench_runner::runner::estimate::{self, Estimate};
 use bench_runner::runner::{ExecutedRun, RunControl, budget, execute};
 
@@ -23,15 +22,14 @@ const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
 /// Added to latencies, so that a change from 1 ms to 2 ms is no effect.
 const LATENCY_FLOOR_MS: f64 = 20.0;
 
-/// Settings that keep runtimes from optimising code and starting threads, which never pays off in a run of seconds. They
-/// shift a run's figures as another seed would, so the runs whose figures are stored do not get them.
-const QUICK_START: [(&str, &str); 3] = [
+/// Variables that reduce JIT compilation, which does not pay off in a run of a few seconds. They change the figures
+/// slightly, as another seed would, so only trials use them.
+const QUICK_START: [(&str, &str); 2] = [
     (
         "JDK_JAVA_OPTIONS",
         "-XX:TieredStopAtLevel=1 -XX:CompileThresholdScaling=10",
     ),
     ("DOTNET_TC_CallCounting", "0"),
-    ("ERL_ZFLAGS", "+S 1:1"),
 ];
 
 /// How msgs/op and the stable latency differ between two runs, as logarithms of ratios.
@@ -128,14 +126,17 @@ impl Figures {
     }
 
     fn log_latency(&self) -> Option<f64> {
-        let log = |ms: u64| (ms as f64 + LATENCY_FLOOR_MS).ln();
-        self.latencies
-            .map(|latencies| f64::midpoint(log(latencies.median), log(latencies.p95)))
+        self.latencies.map(|latencies| {
+            f64::midpoint(
+                log_with_floor(latencies.median),
+                log_with_floor(latencies.p95),
+            )
+        })
     }
 }
 
 impl Source {
-    /// Executes a run beside the folder of the builds.
+    /// Executes one trial in a temporary folder.
     pub(super) fn measure(
         &self,
         node: NodeCommand,
@@ -153,20 +154,10 @@ impl Source {
         // This has no effect on the trials that share the cores in a pool of threads.
         std::fs::write(folder.path().join(budget::ALL_CORES_FILE), "")?;
 
+        let node = with_quick_start(node);
         let config = TestConfig {
-            names: node_names(settings.node_count),
-            settings: settings.clone(),
-            node: with_quick_start(node),
             seed: 1,
-            clock,
-            max_operations: None,
-            output_kill: None,
-            directory: folder.path().to_owned(),
-            verbosity: Verbosity {
-                silent: true,
-                ..Verbosity::default()
-            },
-            plots: Plots::Skipped,
+            ..TestConfig::silent(node, settings.clone(), clock, folder.path().to_owned())
         };
         let run = execute(
             &config,
@@ -177,15 +168,19 @@ impl Source {
             },
             &mut |_| (),
         );
-        // The error names a log.
+        // The error points to the node's log, so that file must stay.
         folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
 
         let tally = Tally::read(folder.path()).unwrap_or_default();
-        if tally.ending == Ending::OverBudget {
+        if tally.has_ended_early() {
             return Ok(Figures::extrapolated(tally, settings));
         }
         Figures::from_run(run, tally, conditions.settings)
     }
+}
+
+fn log_with_floor(latency_ms: u64) -> f64 {
+    (latency_ms as f64 + LATENCY_FLOOR_MS).ln()
 }
 
 fn max_messages(settings: &Settings) -> u64 {

@@ -297,7 +297,7 @@ impl Source {
         })
     }
 
-    /// Says that a run has shown a timer. Returns `None` if the search for the timer has made runs of its own.
+    /// Tells the user that values wait for an unknown timer. Returns `None` if the trials have already measured the wait.
     #[doc(hidden)]
     pub fn note_on_untried_wait(&self, wait_ms: u64) -> Option<String> {
         self.candidates_with_annotations()

@@ -73,7 +73,7 @@ impl Baseline<'_> {
         }
     }
 
-    /// Returns whether `trial` needs a long run. A flood would end that as early as a short one.
+    /// Returns whether `trial` needs a long run. It never does if the node floods, since the run would be stopped anyway.
     fn needs_long_run(&self, trial: &Trial<'_>) -> bool {
         trial.stretch() > 1.0 && self.flood_ms().is_none()
     }
@@ -83,7 +83,7 @@ impl Baseline<'_> {
 type Planned<'a> = (Trial<'a>, &'a Settings);
 
 impl Source {
-    /// Makes the first run. It has the machine to itself, since the user is waiting for its figures.
+    /// Makes the first run. No other run competes with it for the cores, since the user is waiting for its figures.
     pub(super) fn baseline<'a>(
         &self,
         trial: Trial<'a>,
@@ -112,7 +112,7 @@ impl Source {
 
         match error.downcast_ref() {
             Some(RunError::NotSimulated(_)) => self.baseline(trial, conditions, ClockKind::Real),
-            // Neither a storm nor a signal can be the fault of the copy.
+            // Running the node from a copy of its folder cannot have caused these errors.
             Some(RunError::Limit { .. } | RunError::Interrupted(_)) | None => Err(error),
             Some(_) => Err(self.blame(error, node, conditions, clock)),
         }

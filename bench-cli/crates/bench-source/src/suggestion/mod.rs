@@ -17,10 +17,11 @@ use bench_runner::listing;
 use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::options::{command_line, shell};
 
+use crate::toolchain::UserCommand;
 use crate::tree::{self, parent};
 use crate::{Purpose, kinds, relative, shown};
 
-/// The error for a folder without a script, and without a program in Go or Rust.
+/// The context of the usage error for a folder without a script, and without a program in Go or Rust.
 #[derive(Debug)]
 pub struct NeedsBuild {
     folder: PathBuf,
@@ -43,12 +44,7 @@ struct Suggestion {
 
 impl NeedsBuild {
     pub(crate) fn new(folder: &Path, purpose: Purpose<'_>) -> anyhow::Result<NeedsBuild> {
-        let here = std::env::current_dir()?.canonicalize()?;
-        let root = if folder.starts_with(&here) {
-            here
-        } else {
-            folder.to_owned()
-        };
+        let root = UserCommand::working_directory(folder)?;
         let files = if tree::is_shared(folder) {
             listing::paths(folder)
         } else {
@@ -81,7 +77,14 @@ impl NeedsBuild {
         })
     }
 
-    /// If `error` is of this type, turns it into a usage error that completes the user's command line `words`.
+    /// Returns a [`UsageError`] that suggests a plain sweep, since the user's command line is not known here.
+    pub(crate) fn into_error(self) -> anyhow::Error {
+        let folder = shell::path_argument(shown(&self.folder));
+        let words = [PROGRAM, "sweep", "--source", &folder].map(str::to_owned);
+        anyhow::Error::new(UsageError::new(self.advice(&words))).context(self)
+    }
+
+    /// If `error` has this context, rewrites its suggestion to complete the user's command line `words`.
     pub fn explain(error: anyhow::Error, words: &[String]) -> anyhow::Error {
         match error.downcast_ref::<NeedsBuild>() {
             Some(needs_build) => UsageError::new(needs_build.advice(words)).into(),
@@ -139,12 +142,9 @@ impl NeedsBuild {
 
 impl fmt::Display for NeedsBuild {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let folder = shell::path_argument(shown(&self.folder));
-        f.write_str(&self.advice(&[PROGRAM, "sweep", "--source", &folder].map(str::to_owned)))
+        write!(f, "cannot build {}", shown(&self.folder).display())
     }
 }
-
-impl std::error::Error for NeedsBuild {}
 
 /// Returns `None` if `file` is not the manifest of a known build tool.
 fn suggest(file: &Path, root: &Path) -> Option<Suggestion> {

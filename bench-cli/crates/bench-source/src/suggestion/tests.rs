@@ -3,6 +3,7 @@ use std::fs;
 use bench_harness::settings::WorkloadKind;
 
 use super::*;
+use crate::{Profile, Recipe, Source};
 
 /// Checks the only command that is suggested for challenge 3e in a folder `repo` with these files.
 #[track_caller]
@@ -28,6 +29,20 @@ fn assert_suggests(files: &[(&str, &str)], build: &str, bin: &str) {
         "{advice}"
     );
     assert!(!advice.contains("Add "), "{advice}");
+}
+
+#[test]
+fn a_folder_without_a_program_is_a_usage_error_for_a_library_caller() {
+    let folder = tempfile::tempdir().unwrap();
+    let recipe = Recipe {
+        path: folder.path(),
+        command: None,
+        bin: None,
+    };
+
+    let opened = Source::open(recipe, Purpose::default(), Profile::Release, true);
+    let usage: UsageError = opened.unwrap_err().downcast().unwrap();
+    assert!(usage.to_string().contains("--build COMMAND"), "{usage}");
 }
 
 #[test]

@@ -35,15 +35,19 @@ pub(crate) struct UserCommand {
 }
 
 impl UserCommand {
-    pub fn open(path: &Path, command: Option<&str>, bin: &Path) -> anyhow::Result<Project> {
-        let folder = if path.is_file() { parent(path) } else { path }.to_owned();
-        // As without --source, the command runs in the current folder, if that contains the source.
+    /// Returns where `--build` runs: in the current folder if that contains the `source`, and otherwise in `source`.
+    pub fn working_directory(source: &Path) -> std::io::Result<PathBuf> {
         let here = std::env::current_dir()?.canonicalize()?;
-        let root = if folder.starts_with(&here) {
+        Ok(if source.starts_with(&here) {
             here
         } else {
-            folder.clone()
-        };
+            source.to_owned()
+        })
+    }
+
+    pub fn open(path: &Path, command: Option<&str>, bin: &Path) -> anyhow::Result<Project> {
+        let folder = if path.is_file() { parent(path) } else { path }.to_owned();
+        let root = UserCommand::working_directory(&folder)?;
         let bin: PathBuf = root.join(bin).components().collect();
         ensure!(
             bin.starts_with(&root) && !bin.components().any(|part| part.as_os_str() == ".."),

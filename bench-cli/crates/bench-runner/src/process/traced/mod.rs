@@ -45,7 +45,7 @@ pub struct SimulatedProcess {
 /// The bytes that are on their way between a program and the network.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct InTransit {
-    /// The output that the clock has not reached.
+    /// The output that the program has written while running ahead of the simulated clock.
     pub(crate) output: usize,
     /// The delivered messages that the program has not received yet.
     pub(crate) input: usize,

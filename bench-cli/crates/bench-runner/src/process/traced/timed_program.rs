@@ -32,7 +32,7 @@ const BACKLOG_AGE: Duration = Duration::from_millis(10);
 /// A program stops running ahead of the clock after this many bytes of output, so that a flood is noticed in time.
 const MAX_BYTES_AHEAD: usize = 1 << 20;
 
-/// The same limit for all of a program's output that the clock has not reached, however many actions have produced it.
+/// The limit on the total output that a program may write while running ahead of the simulated clock.
 const MAX_BYTES_HELD: usize = 4 << 20;
 
 /// How many timer delays are drawn in advance, and so how many timers can expire in one call of the tracer.
@@ -216,7 +216,7 @@ impl TimedProgram {
         self.report_unread(at);
     }
 
-    /// Runs the program through all messages and timers that are due by `until`, in order. Stops early if it writes much.
+    /// Runs the program through all messages and timers that are due by `until`, in order. Stops early if its output grows large.
     pub(super) fn advance(&mut self, until: Time) -> Result<(), Error> {
         while self.next_wake() <= until && self.output_bytes < MAX_BYTES_HELD {
             self.wake(until)?;

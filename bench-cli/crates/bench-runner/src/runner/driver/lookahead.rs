@@ -84,7 +84,7 @@ impl Driver<'_> {
         self.launched == self.spec.names.len() && matches!(self.run.phase(), RunPhase::Init(_))
     }
 
-    /// Returns a time before which some node will not answer `init`, if the nodes are starting.
+    /// While the nodes are starting, returns the earliest time at which all of them could have answered `init`.
     fn earliest_end_of_init(&mut self) -> Option<Time> {
         if !self.is_starting() {
             return None;

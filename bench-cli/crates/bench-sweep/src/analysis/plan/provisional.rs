@@ -13,7 +13,7 @@ use crate::record::RunRecord;
 /// How the figures of a short run compare with the limits.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Provisional {
-    /// These limits are exceeded by more than the error of the estimate.
+    /// These figures exceed their limits by more than the error of the estimate.
     Misses(Vec<&'static MetricDef>),
     /// A figure is too close to its limit, or the short run has not measured it.
     Unclear,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use bench_harness::plural::{count, were};
+use bench_harness::plural::{count, enumeration, were};
 use bench_runner::options::durations::milliseconds;
 
 use super::{Subject, Warning};
@@ -108,6 +108,10 @@ fn late_hosts(records: &[&RunRecord]) -> Vec<(String, usize)> {
 /// Formats a list of hosts, naming at most three: `sim2 (6 runs) and sim1 (1 run)`.
 fn format_hosts(hosts: &[(String, usize)]) -> String {
     const MAX_NAMED_HOSTS: usize = 3;
+    if hosts.is_empty() {
+        return "this machine".to_owned();
+    }
+
     let mut names: Vec<String> = hosts
         .iter()
         .take(MAX_NAMED_HOSTS)
@@ -116,9 +120,5 @@ fn format_hosts(hosts: &[(String, usize)]) -> String {
     if hosts.len() > MAX_NAMED_HOSTS {
         names.push(count(hosts.len() - MAX_NAMED_HOSTS, "other host"));
     }
-    match names.split_last() {
-        Some((last, [])) => last.clone(),
-        Some((last, first)) => format!("{} and {last}", first.join(", ")),
-        None => "this machine".to_owned(),
-    }
+    enumeration(&names)
 }
