@@ -22,7 +22,7 @@ pub fn quote(line: &str) -> String {
 }
 
 /// Removes the escape sequences that set colours and styles. Others stay, and are made visible when they are printed.
-pub(crate) fn without_colours(line: &str) -> Cow<'_, str> {
+pub fn without_colours(line: &str) -> Cow<'_, str> {
     if !line.contains('\x1b') {
         return Cow::Borrowed(line);
     }

@@ -88,7 +88,12 @@ fn credible<'a>(findings: &'a Findings, cause: &Cause) -> Option<&'a Finding> {
 }
 
 fn as_sentence(text: &str) -> String {
-    format!("{}.", on_one_line(text).trim_end_matches('.'))
+    let line = on_one_line(text);
+    if line.ends_with('…') {
+        line
+    } else {
+        format!("{}.", line.trim_end_matches('.'))
+    }
 }
 
 #[cfg(test)]

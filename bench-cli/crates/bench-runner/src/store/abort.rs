@@ -45,13 +45,41 @@ impl AbortReason {
     }
 }
 
-/// Collapses whitespace and truncates to 300 characters, so that `text` fits a table cell.
+/// Collapses whitespace and truncates to 300 characters, so that `text` fits a table cell. An ellipsis marks the cut.
 pub fn on_one_line(text: &str) -> String {
     const MAX_CHARS: usize = 300;
-    text.split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ")
-        .chars()
-        .take(MAX_CHARS)
-        .collect()
+    /// A longer word, such as a message in JSON, is cut instead of being dropped.
+    const MAX_WORD_BYTES: usize = 30;
+
+    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    if line.chars().count() <= MAX_CHARS {
+        return line;
+    }
+
+    let start: String = line.chars().take(MAX_CHARS - 1).collect();
+    match start.rsplit_once(' ') {
+        Some((words, last_word)) if last_word.len() <= MAX_WORD_BYTES => format!("{words} …"),
+        _ => format!("{start}…"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_reason_ends_with_a_whole_word_and_an_ellipsis() {
+        let shortened = on_one_line(&"timeout\n".repeat(50));
+        assert_eq!(shortened, "timeout ".repeat(37) + "…");
+        assert_eq!(on_one_line(&shortened), shortened);
+    }
+
+    #[test]
+    fn a_long_message_keeps_its_start() {
+        let reason = format!("n1 sent {}", "é".repeat(400));
+        assert_eq!(
+            on_one_line(&reason),
+            format!("n1 sent {}…", "é".repeat(291))
+        );
+    }
 }

@@ -27,6 +27,7 @@ use super::linux::Needs;
 use super::project::Project;
 use bench_runner::options::shell;
 use bench_runner::process::orphans;
+use bench_runner::quote::without_colours;
 use bench_runner::signals;
 
 /// One way from source files to a program. A value describes one node.
@@ -118,7 +119,8 @@ fn output(command: &mut Command, copy: Option<&Path>) -> anyhow::Result<String> 
         bail!(
             "the build failed ({}), so nothing was measured:\n{}",
             output.status,
-            text.trim_end()
+            // Maven may colour its errors even in a pipe.
+            without_colours(&text).trim_end()
         );
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
@@ -153,4 +155,19 @@ fn output_until_signal(command: &mut Command) -> io::Result<Output> {
         orphans::end_tools();
     }
     output.unwrap_or_else(|| Err(ErrorKind::Interrupted.into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_errors_of_a_build_are_shown_without_colour_codes() {
+        let script = r"printf '[\033[1;31mERROR\033[m] cannot find symbol\n\033[0m' >&2; exit 1";
+        let error = output(Command::new("sh").args(["-c", script]), None).unwrap_err();
+        assert!(
+            error.to_string().ends_with("\n[ERROR] cannot find symbol"),
+            "{error}"
+        );
+    }
 }
