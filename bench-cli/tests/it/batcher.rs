@@ -49,6 +49,7 @@ fn slow_a_node_that_needs_fewer_messages_gets_a_forecast_that_passes_no_gate() {
         &said,
         &[
             "missed, because your node sends too many messages",
+            "The next runs add a batcher to your node",
             "makes 2 hops",
             forecast,
         ],

@@ -36,7 +36,7 @@ fn a_number_in_a_decorator_is_found_after_the_provisional_verdict() {
     );
 
     let (before_trials, rest) = printed
-        .split_once("doubling tuning.py:3 (1 of")
+        .split_once("doubling the value at tuning.py:3 (1 of")
         .expect(&printed);
     assert!(
         before_trials.contains("Provisional: your current code misses your limits"),

@@ -34,6 +34,7 @@ pub(super) struct Narration<'a> {
     has_offered_to_stop: bool,
     has_told_failure: bool,
     has_told_of_timer: bool,
+    has_introduced_batcher: bool,
 }
 
 /// A value that the user has been told.
@@ -84,6 +85,7 @@ impl<'a> Narration<'a> {
             has_offered_to_stop: false,
             has_told_failure: false,
             has_told_of_timer: false,
+            has_introduced_batcher: false,
         }
     }
 
@@ -153,6 +155,17 @@ impl<'a> Narration<'a> {
         let wait_ms = wait_in_each_node_ms(record)?;
         self.has_told_of_timer = true;
         node.source()?.note_on_untried_wait(wait_ms)
+    }
+
+    /// Explains the batcher before its first run, since the user has not asked for one.
+    fn introduce_batcher(&mut self, plan: &Agenda) {
+        let mut batches = plan.wave.iter().flat_map(|wave| &wave.batches);
+        if !self.has_introduced_batcher && batches.any(|batch| batch.design.batcher) {
+            self.has_introduced_batcher = true;
+            self.screen.note(
+                "The next runs add a batcher to your node, to forecast what batching would gain.",
+            );
+        }
     }
 
     /// Says how the answers have changed since they were last told.
@@ -348,6 +361,7 @@ impl Narrator for Narration<'_> {
             }
         }
 
+        self.introduce_batcher(plan);
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.question.spec.first_run()?.settings);
             self.screen

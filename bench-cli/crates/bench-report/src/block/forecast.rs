@@ -2,7 +2,7 @@
 
 use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Outcome};
 use bench_sweep::analysis::plan::{Abridged, TIMER};
-use bench_sweep::analysis::{Conclusions, MetricDef};
+use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns};
 use bench_sweep::spec::RunSpec;
 
 use super::rejections;
@@ -26,7 +26,11 @@ pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
 
     let mut parts = Vec::new();
     match best(answer) {
-        Some(best) => parts.push(Part::Text(how_to_batch(best, forecast, conclusions))),
+        Some(best) => parts.push(Part::Text(how_to_batch(
+            best,
+            forecast,
+            answer.conclusions.runs(),
+        ))),
         None => {
             parts.extend(why_none(forecast, conclusions, answer).map(Part::Text));
             if !matches!(forecast.outcome(), Outcome::Incorrect { .. }) {
@@ -60,11 +64,7 @@ pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
     parts
 }
 
-fn how_to_batch(
-    best: &Candidate<'_>,
-    forecast: &Decision<'_>,
-    conclusions: &Conclusions<'_>,
-) -> String {
+fn how_to_batch(best: &Candidate<'_>, forecast: &Decision<'_>, sweep: &SweepRuns) -> String {
     let run = best.run();
     let (timer, parameters): (Vec<_>, Vec<_>) = run
         .parameters
@@ -85,15 +85,8 @@ fn how_to_batch(
         "Batching would meet the limits: collect new values, and send each peer one message every {period}."
     );
     if let Some(ms) = timer.first().and_then(|(_, value)| value.size()) {
-        let place = conclusions
-            .runs()
-            .timer
-            .as_ref()
-            .map(|place| format!(" at {place}"));
-        text += &format!(
-            " The forecast also sets your existing timer{} to {ms} ms.",
-            place.unwrap_or_default()
-        );
+        text.push(' ');
+        text += &existing_timer(ms, sweep);
     }
 
     if let Some(messages) = best.median(MetricDef::MSGS_PER_OP) {
@@ -112,6 +105,20 @@ fn how_to_batch(
         );
     }
     text
+}
+
+/// Says whether the node's own timer must change to the `ms` that it had in the forecast.
+fn existing_timer(ms: f64, sweep: &SweepRuns) -> String {
+    let timer = match &sweep.timer {
+        Some(place) => format!("your existing timer at {place}"),
+        None => "your existing timer".to_owned(),
+    };
+
+    if matches!(&sweep.written[..], [(_, current)] if current.size() == Some(ms)) {
+        format!("Leave {timer} unchanged.")
+    } else {
+        format!("The forecast also sets {timer} to {ms} ms.")
+    }
 }
 
 fn why_none(
@@ -272,4 +279,33 @@ fn on_tree(forecast: &Conclusions<'_>) -> Option<String> {
             .collect::<Vec<_>>()
             .join(" "),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use bench_runner::options::template::BATCH_TIMEOUT;
+    use bench_runner::options::value::Value;
+
+    use super::*;
+
+    #[test]
+    fn a_timer_is_only_said_to_change_if_it_does() {
+        let mut sweep = SweepRuns::default();
+        sweep.timer = Some("main.go:3".to_owned());
+        sweep.written = vec![(
+            BATCH_TIMEOUT.to_owned(),
+            Value::Duration(Duration::from_millis(500)),
+        )];
+
+        assert_eq!(
+            existing_timer(500.0, &sweep),
+            "Leave your existing timer at main.go:3 unchanged."
+        );
+        assert_eq!(
+            existing_timer(2000.0, &sweep),
+            "The forecast also sets your existing timer at main.go:3 to 2000 ms."
+        );
+    }
 }

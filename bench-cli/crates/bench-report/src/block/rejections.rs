@@ -1,6 +1,6 @@
 //! Why other values than the best one are not recommended.
 
-use bench_harness::plural::count;
+use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::conclusions::{
     Answer, Candidate, Decision, Objection, Outcome, Recommendation, Rejection,
 };
@@ -15,7 +15,12 @@ use crate::sentences::failures::brief_reason;
 
 /// Names the values that were correct, but beyond a limit or too close to it.
 pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
-    let mut sentences: Vec<String> = decision.rejections().iter().filter_map(rejection).collect();
+    let mut sentences: Vec<String> = decision
+        .rejections()
+        .iter()
+        .filter_map(beyond_limit)
+        .collect();
+    sentences.extend(too_close(decision.rejections()));
     if let Some(tight) = decision.too_tight() {
         sentences.push(format!(
             "{} passes with {:.2} msgs/op, but is too close to a limit to recommend.",
@@ -31,24 +36,46 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
     }
 }
 
-fn rejection(rejection: &Rejection<'_>) -> Option<String> {
-    let value = values(rejection.candidate.run());
-    match rejection.objection {
-        Objection::Failed(_) => None,
-        Objection::Missed {
-            runs,
-            metric,
-            highest,
-        } => Some(format!(
-            "{value} was rejected, because its {} exceeded the limit in {runs} of {}, and reached {}.",
-            metric.noun,
-            count(rejection.fresh_runs, "run"),
-            metric.show(highest)
-        )),
-        Objection::TooClose => Some(format!(
-            "{value} was also tried, but came too close to a limit to be safe."
-        )),
-    }
+fn beyond_limit(rejection: &Rejection<'_>) -> Option<String> {
+    let Objection::Missed {
+        runs,
+        metric,
+        highest,
+    } = rejection.objection
+    else {
+        return None;
+    };
+
+    Some(format!(
+        "{} was rejected, because its {} exceeded the limit in {runs} of {}, and reached {}.",
+        values(rejection.candidate.run()),
+        metric.noun,
+        count(rejection.fresh_runs, "run"),
+        metric.show(highest)
+    ))
+}
+
+fn too_close(rejections: &[Rejection<'_>]) -> Option<String> {
+    let tried: Vec<String> = rejections
+        .iter()
+        .filter(|rejection| rejection.objection == Objection::TooClose)
+        .map(|rejection| values(rejection.candidate.run()))
+        .collect();
+    let verb = match tried.len() {
+        0 => return None,
+        1 => "was",
+        _ => "were",
+    };
+
+    // Commas already separate the parameters of one configuration.
+    let list = if tried.iter().any(|values| values.contains(',')) {
+        tried.join(" and ")
+    } else {
+        enumeration(&tried)
+    };
+    Some(format!(
+        "{list} {verb} also tried, but came too close to a limit to be safe."
+    ))
 }
 
 /// Lists the runs in which the search has seen the node fail with other values than the `best` ones.

@@ -248,7 +248,7 @@ impl Source {
                     .path
                     .file_name()
                     .unwrap_or_default();
-                format!("{verb} {}:{}", file.display(), constant.line)
+                format!("{verb} the value at {}:{}", file.display(), constant.line)
             }
             Trial::Variable(ms) => format!("trying {BATCH_TIMEOUT_VARIABLE}={ms}"),
         }

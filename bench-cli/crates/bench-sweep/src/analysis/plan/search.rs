@@ -210,7 +210,11 @@ impl<'a> Search<'a> {
         if missing.is_empty() {
             return Ok(samples);
         }
-        let timeouts: Vec<String> = timeouts_ms.iter().map(u64::to_string).collect();
+        let timeouts: Vec<String> = missing
+            .iter()
+            .filter_map(RunSpec::batch_timeout_ms)
+            .map(|ms| ms.to_string())
+            .collect();
         let note = format!(
             "Trying {} ms{}",
             timeouts.join(" and "),
