@@ -32,6 +32,7 @@ impl Missing {
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let gaps = &sweep.gaps;
         let question = Question::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
+        let skips_rest = sweep.freedom.is_some_and(|freedom| freedom.skips_rest);
         let mut missing = match (
             gaps.search,
             question.and_then(|question| plan(&question, sweep).ok()),
@@ -40,6 +41,10 @@ impl Missing {
             (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
+            // Without the source, the forecast for a node with a timer cannot be planned.
+            (Some(Searcher::Sweep), _) if skips_rest && !sweep.forecasts.is_empty() => {
+                vec![Missing::Rest]
+            }
             _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
             (Some(Searcher::Sweep), _) => vec![Missing::Rest],
             (None, _) => Vec::new(),

@@ -20,7 +20,7 @@ impl Planner<'_> {
             runs,
             ..
         } = wave.batches[0].clone();
-        if purpose == Purpose::Check {
+        if purpose == Purpose::Check && !self.can_postpone_partitions(&wave.batches[0]) {
             let runs = self.missing_partitions(design, &runs[0], &spec.limits[0]);
             let spec = SweepSpec {
                 seed: self.question.spec.seed,
@@ -43,6 +43,23 @@ impl Planner<'_> {
                 .extend(self.cheap_row(purpose == Purpose::Check)?);
         }
         Ok(())
+    }
+
+    /// Returns whether the runs with partitions can wait until `check` has confirmed its timeout. They can if the search
+    /// has already rejected a timeout that passed them: this one may be rejected too, and is unlikely to fail them.
+    fn can_postpone_partitions(&self, check: &Batch) -> bool {
+        // A forecast is announced as soon as it is confirmed, and Maelstrom's check costs more than these runs.
+        if check.design != Design::OWN || check.spec.engine == EngineKind::Maelstrom {
+            return false;
+        }
+
+        let mut checked = self
+            .sweep
+            .checks
+            .iter()
+            .flat_map(|earlier| earlier.runs.first());
+        self.sweep.confirmations.is_empty()
+            && checked.any(|record| self.sweep.has_passed_partitions(&record.run))
     }
 
     /// Gives the source, as it is written, the partitions in which another value has failed, or may have been lucky.

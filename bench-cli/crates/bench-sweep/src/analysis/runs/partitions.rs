@@ -103,6 +103,15 @@ impl SweepRuns {
         records.find(|record| record.run.configuration() == run.configuration())
     }
 
+    /// Returns whether the configuration that `run` measures without faults was correct with each kind of partitions.
+    pub(crate) fn has_passed_partitions(&self, run: &RunSpec) -> bool {
+        Cuts::ALL.iter().all(|cuts| {
+            cuts.apply(run)
+                .and_then(|run| self.partitioned(&run))
+                .is_some_and(RunRecord::is_ok)
+        })
+    }
+
     /// Iterates over the failures with partitions that count against the design, and not just against one value.
     pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.failed_attempts_with_partitions()

@@ -11,7 +11,7 @@ use self::models::{Model, go_node, measure, with_lost_values};
 use self::rows::Sweep;
 use super::check::FRESH_RUNS;
 use super::{Abridged, Missing, plan};
-use crate::analysis::runs::Purpose;
+use crate::analysis::runs::{Purpose, RunCount, Searcher};
 use crate::record::{Distribution, RunRecord};
 use crate::spec::RunSpec;
 
@@ -19,9 +19,9 @@ fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
     move |run| measure(run, model, 0.003)
 }
 
-/// Forwards each value at once, unless it is behind a batcher.
 const CUTS_AND_ROW: &str = "1 Partitions + 1 Partitions + 1 Grid";
 
+/// Forwards each value at once, unless it is behind a batcher.
 fn unbatched(run: RunSpec) -> RunRecord {
     measure(
         run,
@@ -215,6 +215,51 @@ fn a_node_that_is_only_slower_in_whole_runs_still_gets_a_forecast() {
     );
 }
 
+/// Measures a node whose latency hardly falls with its timeout in full runs, so that several checks are too close to the limit.
+fn close_to_the_limit(run: RunSpec) -> RunRecord {
+    if run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(560) {
+        quiet(|ms| (go_node(ms).0, 985.0))(run)
+    } else {
+        quiet(go_node)(run)
+    }
+}
+
+#[test]
+fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.skips_rest = true;
+    let sweep = sweep.finished(&close_to_the_limit);
+
+    let checks = &sweep.attempts.checks;
+    let tested_ms: Vec<u64> = checks
+        .iter()
+        .filter(|check| sweep.attempts.has_passed_partitions(&check.runs[0].run))
+        .map(|check| check.timeout_ms())
+        .collect();
+    assert!(checks.len() > 2, "{:?}", sweep.waves);
+    assert_eq!(
+        tested_ms,
+        [checks[0].timeout_ms(), sweep.answer_ms().unwrap()]
+    );
+}
+
+#[test]
+fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.skips_rest = true;
+    let lossy_ms = sweep.clone().finished(&close_to_the_limit).answer_ms();
+
+    let sweep = sweep.finished(&|run| {
+        if run.batch_timeout_ms() == lossy_ms && !run.settings.nemesis.faults.is_empty() {
+            with_lost_values(close_to_the_limit(run))
+        } else {
+            close_to_the_limit(run)
+        }
+    });
+    assert!(sweep.answer_ms().is_some(), "{:?}", sweep.waves);
+    assert_ne!(sweep.answer_ms(), lossy_ms);
+}
+
 #[test]
 fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
@@ -330,12 +375,37 @@ fn a_later_run_that_loses_values_withdraws_the_answer() {
     );
 }
 
-#[test]
-fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
-    let retries = |run: RunSpec| match run.parameters.first() {
+/// Measures a node whose only timer is for retransmissions.
+fn retries(run: RunSpec) -> RunRecord {
+    match run.parameters.first() {
         Some(_) => unbatched(run),
         None => measure(run, |ms| (45.0 + 5000.0 / ms, 450.0), 0.003),
-    };
+    }
+}
+
+#[test]
+fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips() {
+    let mut sweep = Sweep::with_timer(100, 1);
+    sweep.question.freedom.skips_rest = true;
+    while sweep.attempts.forecasts.is_empty() {
+        assert!(sweep.step(usize::MAX, &retries));
+    }
+
+    let mut stored = sweep.attempts;
+    stored.freedom = Some(sweep.question.freedom);
+    stored.gaps.search = Some(Searcher::Sweep);
+    stored.gaps.grid = Some(RunCount {
+        done: 1,
+        planned: 18,
+    });
+    assert_eq!(
+        Missing::all(&stored, &sweep.question.limits),
+        [Missing::Rest]
+    );
+}
+
+#[test]
+fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
     let sweep = Sweep::with_timer(100, 1).finished(&retries);
     assert_eq!(
         sweep.abridged,
