@@ -143,12 +143,16 @@ impl Planner<'_> {
                 .attempts()
                 .iter()
                 .any(|attempt| attempt.purpose == Purpose::Check);
-        if will_search && !self.is_answered && !is_checking && !follows_check {
+        if will_search && !self.has_finished_searching() && !is_checking && !follows_check {
             // The last runs are those with partitions, or stand for the probes.
             steps.push((
                 Missing::Search,
                 limits.len() * (FRESH_RUNS as usize + Cuts::ALL.len()),
             ));
+        }
+        let postponed = self.postponed_partitions(wave);
+        if postponed > 0 {
+            steps.push((Missing::Partitions, postponed));
         }
         let (listed, left) = self.listed_step();
         let left = left.saturating_sub(runs_in_wave(|batch| {
@@ -188,6 +192,12 @@ impl Planner<'_> {
             steps.push((Missing::Tree, FRESH_RUNS as usize));
         }
         steps
+    }
+
+    /// Returns whether the answer is known, or lacks only its runs with partitions and the first row.
+    fn has_finished_searching(&self) -> bool {
+        let confirmed = self.found.iter().filter(|found| found.is_confirmed).count();
+        self.is_answered || self.batched.is_none() && confirmed == self.question.limits.len()
     }
 
     fn expects_tree(&self) -> bool {

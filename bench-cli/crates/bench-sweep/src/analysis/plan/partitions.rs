@@ -62,6 +62,16 @@ impl Planner<'_> {
             && checked.any(|record| self.sweep.has_passed_partitions(&record.run))
     }
 
+    /// Counts the runs with partitions that will follow `wave` if it confirms its timeout.
+    pub(super) fn postponed_partitions(&self, wave: &Wave) -> usize {
+        let check = &wave.batches[0];
+        if check.purpose != Purpose::Check || !self.can_postpone_partitions(check) {
+            return 0;
+        }
+        self.missing_partitions(check.design, &check.runs[0], &check.spec.limits[0])
+            .len()
+    }
+
     /// Gives the source, as it is written, the partitions in which another value has failed, or may have been lucky.
     pub(super) fn blame(&self) -> Result<(), Halt> {
         let Question {

@@ -244,6 +244,19 @@ fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
 }
 
 #[test]
+fn postponed_partitions_count_among_the_remaining_runs() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.skips_rest = true;
+    while sweep.attempts.checks.is_empty() {
+        assert!(sweep.step(usize::MAX, &close_to_the_limit));
+    }
+
+    let next = plan(&sweep.question, &sweep.attempts).unwrap();
+    assert_eq!(next.missing, [Missing::Search, Missing::Partitions]);
+    assert_eq!(next.runs_after, 2);
+}
+
+#[test]
 fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
     let mut sweep = Sweep::with_timer(120, 1);
     sweep.question.freedom.skips_rest = true;
@@ -487,6 +500,21 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
             (whole.answer_ms(), whole.run_count())
         );
     }
+}
+
+#[test]
+fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
+    let mut sweep = Sweep::with_timer(120, 1);
+    sweep.question.freedom.skips_rest = true;
+    let total = sweep.clone().finished(&quiet(go_node)).run_count();
+    while sweep.run_count() + 1 < total {
+        assert!(sweep.step(1, &quiet(go_node)));
+    }
+
+    assert_eq!(
+        plan(&sweep.question, &sweep.attempts).unwrap().runs_left(),
+        1
+    );
 }
 
 #[test]
