@@ -71,6 +71,7 @@ fn ctrl_c_during_a_build_leaves_no_copy() {
         // Without --vary, the trials of the constants build first.
         "sweep --out ../out",
         "tune --vary BATCH_MS --max-latency 1s --out ../out",
+        "tune --vary BATCH_MS --max-latency 1s --real-time --out ../out",
         "test -w broadcast",
         "test -w broadcast --batch-timeout 50",
         "soak -w broadcast",

@@ -258,8 +258,11 @@ fn search(
     let ending = search.race_and_check()?;
     let stopped = ending == Ending::Interrupted;
     search.attempts.gaps.search = stopped.then_some(Searcher::Tune);
-    ledger::write(&options.directory, &search.attempts)?;
     let records = search.attempts.grid().to_vec();
+    // A search that is stopped during its first build has not opened its folder yet.
+    if !stopped || !records.is_empty() {
+        ledger::write(&options.directory, &search.attempts)?;
+    }
     Ok(TuneResult {
         recommended: search.confirmed.take().or_else(|| search.still_confirmed()),
         ending,
