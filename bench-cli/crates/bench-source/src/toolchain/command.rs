@@ -48,7 +48,7 @@ impl UserCommand {
     pub fn open(path: &Path, command: Option<&str>, bin: &Path) -> anyhow::Result<Project> {
         let folder = if path.is_file() { parent(path) } else { path }.to_owned();
         let root = UserCommand::working_directory(&folder)?;
-        let bin: PathBuf = root.join(bin).components().collect();
+        let bin = resolve_against(&root, bin);
         ensure!(
             bin.starts_with(&root) && !bin.components().any(|part| part.as_os_str() == ".."),
             UsageError::new(format!(
@@ -240,5 +240,46 @@ impl Toolchain for UserCommand {
             file.starts_with(&project.folder) && Language::from_path(file).is_some()
         };
         Ok([inputs.iter().filter(is_code).cloned().collect(), inputs])
+    }
+}
+
+/// Makes `path` absolute. If it reaches the canonical `root` through a symbolic link, such as `/tmp` on macOS, the result
+/// starts with `root`. The file need not exist yet.
+fn resolve_against(root: &Path, path: &Path) -> PathBuf {
+    let absolute: PathBuf = root.join(path).components().collect();
+    let alias = absolute
+        .ancestors()
+        .filter(|folder| folder.canonicalize().is_ok_and(|real| real == root))
+        .last();
+    match alias.and_then(|alias| absolute.strip_prefix(alias).ok()) {
+        Some(below) => root.join(below),
+        None => absolute,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_program_may_be_named_through_a_link_to_its_project() {
+        let folder = tempfile::tempdir().unwrap();
+        let outside = folder.path().canonicalize().unwrap();
+        let root = outside.join("project");
+        fs::create_dir(&root).unwrap();
+        symlink(&root, outside.join("link")).unwrap();
+
+        assert_eq!(
+            resolve_against(&root, &outside.join("link/bin/node")),
+            root.join("bin/node")
+        );
+        assert_eq!(
+            resolve_against(&root, Path::new("./bin/node")),
+            root.join("bin/node")
+        );
+        assert_eq!(
+            resolve_against(&root, &outside.join("node")),
+            outside.join("node")
+        );
     }
 }
