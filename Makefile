@@ -111,6 +111,10 @@ test-portable: ## Run the tests with the code for macOS, on Linux
 		ulimit -Sn 256 && export TMPDIR=$$work/tmp && $(PORTABLE) --lib --examples --test api --test it -- --test-threads=4 && \
 		$(PORTABLE) --test real_time
 
+.PHONY: check-portable
+check-portable: ## Type-check the code for macOS and its tests, on Linux
+	$(CARGO) check --locked -p bench-cli --features portable --bins --test it --test real_time
+
 # --config skips the build script of mimalloc, whose C code would need Apple's SDK.
 .PHONY: check-apple
 check-apple: ## Type-check all code for both Apple targets (needs their standard libraries)

@@ -11,7 +11,7 @@ use crate::common::built::edited_go_program;
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, kill, records};
-use crate::source::says;
+use crate::source_helpers::says;
 
 const NODE: &str = "--source . --vary FLUSH_MS --engine simulated --seed 1 --rate 50 --time-limit 4 --recovery 4 --out out";
 

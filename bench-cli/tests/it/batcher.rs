@@ -9,7 +9,7 @@ use crate::common::built::edited_go_program;
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, records, stdout};
-use crate::source::says;
+use crate::source_helpers::says;
 
 const SMALL: &str =
     "--engine simulated --seed 1 --rate 30 --time-limit 2 --recovery 3 --no-plots --runs 2";

@@ -42,6 +42,7 @@ mod soak;
 #[cfg(simulated)]
 mod source;
 mod source_choice;
+mod source_helpers;
 mod source_repository;
 #[cfg(simulated)]
 mod source_resume;

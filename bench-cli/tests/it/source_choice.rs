@@ -5,7 +5,7 @@ use std::os::unix::fs::{PermissionsExt as _, symlink};
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, stderr, stdout};
-use crate::source::says;
+use crate::source_helpers::says;
 
 const PYTHON: &str = "import time  # init_ok\ntime.sleep(0.2)\n";
 const GO: &str =

@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, stdout};
-use crate::source::{run, says};
 use crate::source_choice::with_files;
+use crate::source_helpers::{run, says};
 
 const TEST: &str = "test --source . --time-limit 2 --seed 1 --no-plots --challenge";
 

@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::common::Place;
 use crate::common::tool::{Tool, has};
-use crate::source::{python_node, says};
+use crate::source_helpers::{python_node, says};
 
 const SWEEP: &str = "sweep --source node.py --vary WINDOW --engine simulated --seed 1 --node-count 1 --rate 10 \
                      --time-limit 1 --recovery 1 --runs 1 --batch-timeout 200 --out out";

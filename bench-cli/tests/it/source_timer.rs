@@ -5,7 +5,7 @@ use std::fs;
 
 use crate::common::Place;
 use crate::common::tool::{Tool, has};
-use crate::source::{python_node, says};
+use crate::source_helpers::{python_node, says};
 
 const SWEEP: &str = "sweep --source . --engine simulated --seed 1 --node-count 3 --rate 30 --time-limit 3 --recovery 2 \
                      --batch-timeout 300 --runs 1 --no-plots --out out";

@@ -13,7 +13,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, called, fixtures, kill, stderr, stdout};
-use crate::source::says;
+use crate::source_helpers::says;
 
 const SWEEP: &str = "sweep --source . --challenge 3e --rate 50 --time-limit 6 --seed 1 --no-plots \
                      --answer-only --skip-preflight --out out";

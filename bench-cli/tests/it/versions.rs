@@ -9,7 +9,7 @@ use bench_sweep::campaign::sweep::versions::{Lock, Version};
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, built_node, copy_folder, fixtures, records};
-use crate::source::says;
+use crate::source_helpers::says;
 
 pub const SWEEP: &str = "sweep --source . --vary WAIT_MS --engine simulated --node-count 2 --rate 20 --time-limit 2 --recovery 2 \
                      --batch-timeout 300 --runs 2 --max-latency 2s --seed 1";

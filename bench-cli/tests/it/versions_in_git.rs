@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::common::scripts::write_shell_node;
 use crate::common::{Place, built_node, records};
-use crate::source::says;
+use crate::source_helpers::says;
 use crate::versions::{SWEEP, git, write_node};
 
 const REUSED: &str = "This code was measured before";

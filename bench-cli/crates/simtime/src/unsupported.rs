@@ -40,7 +40,8 @@ impl Program {
         match *self {}
     }
 
-    pub(crate) fn stacks(&self) -> Vec<Stack> {
+    #[doc(hidden)]
+    pub fn stacks(&self) -> Vec<Stack> {
         match *self {}
     }
 

@@ -139,7 +139,12 @@ fn the_script_of_maelstrom_without_its_jar_is_not_the_default_runs() {
         stderr(&output) + &stdout(&output)
     };
     let said = runs();
-    assert!(said.contains("inside bench-cli"), "{said}");
+    let own_runner = if cfg!(simulated) {
+        "inside bench-cli"
+    } else {
+        "bench-cli test "
+    };
+    assert!(said.contains(own_runner), "{said}");
     fs::write(place.path("maelstrom/lib/maelstrom.jar"), "").unwrap();
     assert!(runs().contains("maelstrom/maelstrom test "), "{}", runs());
 }

@@ -534,7 +534,7 @@ fn force_removes_only_what_a_sweep_wrote() {
 #[cfg(simulated)]
 fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_changed() {
     use crate::common::tool::{Tool, has};
-    use crate::source::says;
+    use crate::source_helpers::says;
     if !has(Tool::Go) {
         return;
     }
@@ -569,7 +569,7 @@ fn slow_a_sweep_of_a_source_without_source_toml_resumes_unless_the_source_has_ch
 #[cfg(simulated)]
 #[test]
 fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
-    use crate::source::says;
+    use crate::source_helpers::says;
     const ANSWER: &str =
         "1650 ms   your 120 ms     limit\n  msgs/op             0.04          1.09";
     let place = sweep_of("answer");
@@ -607,7 +607,7 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
 #[cfg(simulated)]
 #[test]
 fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
-    use crate::source::says;
+    use crate::source_helpers::says;
     const ANSWER: &str = "send each peer one message every 470 ms";
     let place = sweep_of("forecast");
     let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
@@ -634,7 +634,7 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
 #[cfg(simulated)]
 #[test]
 fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
-    use crate::source::says;
+    use crate::source_helpers::says;
     let place = sweep_of("probes");
     let shown = says(&place, "plot out -o fit.svg", 0, "n0 last sent");
     assert!(

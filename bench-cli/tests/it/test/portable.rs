@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, bench, called, example_node, program, stderr, stdout};
-use crate::source::{python_node, says};
+use crate::source_helpers::{python_node, says};
 
 const FLAGS: &str = "-w broadcast --node-count 1 --time-limit 1 --recovery 0.2 --rate 20";
 
@@ -66,7 +66,8 @@ fn the_container_command_builds_a_go_node_for_linux_and_runs_the_same_test() {
             .output()
             .unwrap();
         assert_eq!(
-            stdout(&pasted),
+            // `Place::bench` adds this flag to some commands.
+            stdout(&pasted).replace(" --no-plots", ""),
             format!("bench-cli {arguments} --bin ./node-linux\n"),
             "{}",
             stderr(&pasted)
