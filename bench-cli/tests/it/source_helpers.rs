@@ -1,4 +1,4 @@
-//! What the tests of `--source` share, also on systems without simulated time.
+//! Helpers for the tests of `--source`. They do not need simulated time.
 
 use std::fs;
 use std::process::Output;

@@ -25,7 +25,7 @@ pub(crate) fn print(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path
     ));
 }
 
-/// Like [`print()`], among the progress lines on stderr.
+/// Like [`print()`], but writes to stderr, between the progress lines.
 pub(crate) fn announce(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
     terminal::styled_to_stderr(
         &(text(

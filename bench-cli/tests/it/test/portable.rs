@@ -65,9 +65,10 @@ fn the_container_command_builds_a_go_node_for_linux_and_runs_the_same_test() {
             .current_dir(&place.0)
             .output()
             .unwrap();
+        // `Place::bench` adds `--no-plots` to `test`.
+        let arguments = arguments.replacen("test ", "test --no-plots ", 1);
         assert_eq!(
-            // `Place::bench` adds this flag to some commands.
-            stdout(&pasted).replace(" --no-plots", ""),
+            stdout(&pasted),
             format!("bench-cli {arguments} --bin ./node-linux\n"),
             "{}",
             stderr(&pasted)

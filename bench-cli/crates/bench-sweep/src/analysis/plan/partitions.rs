@@ -48,7 +48,8 @@ impl Planner<'_> {
     /// Returns whether the runs with partitions can wait until `check` has confirmed its timeout. They can if the search
     /// has already rejected a timeout that passed them: this one may be rejected too, and is unlikely to fail them.
     fn can_postpone_partitions(&self, check: &Batch) -> bool {
-        // A forecast is announced as soon as it is confirmed, and Maelstrom's check costs more than these runs.
+        // A confirmed forecast is announced at once, so its runs with partitions must be done by then. Under Maelstrom,
+        // they come first, because they are much quicker than the check.
         if check.design != Design::OWN || check.spec.engine == EngineKind::Maelstrom {
             return false;
         }

@@ -70,8 +70,7 @@ fn under_maelstrom_the_answer_takes_at_most_ten_runs() {
 
 #[test]
 fn the_listed_values_can_be_skipped_and_made_later() {
-    let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.skips_rest = true;
+    let sweep = Sweep::with_timer(120, 1).answer_only();
     let mut sweep = sweep.finished(&quiet(go_node));
     assert_eq!(
         (sweep.run_count(), sweep.abridged),
@@ -226,8 +225,7 @@ fn close_to_the_limit(run: RunSpec) -> RunRecord {
 
 #[test]
 fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
-    let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.skips_rest = true;
+    let sweep = Sweep::with_timer(120, 1).answer_only();
     let sweep = sweep.finished(&close_to_the_limit);
 
     let checks = &sweep.attempts.checks;
@@ -245,8 +243,7 @@ fn after_a_rejected_check_only_the_answer_is_tested_with_partitions() {
 
 #[test]
 fn postponed_partitions_count_among_the_remaining_runs() {
-    let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.skips_rest = true;
+    let mut sweep = Sweep::with_timer(120, 1).answer_only();
     while sweep.attempts.checks.is_empty() {
         assert!(sweep.step(usize::MAX, &close_to_the_limit));
     }
@@ -258,8 +255,7 @@ fn postponed_partitions_count_among_the_remaining_runs() {
 
 #[test]
 fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
-    let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.skips_rest = true;
+    let sweep = Sweep::with_timer(120, 1).answer_only();
     let lossy_ms = sweep.clone().finished(&close_to_the_limit).answer_ms();
 
     let sweep = sweep.finished(&|run| {
@@ -350,8 +346,7 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
 
 #[test]
 fn a_queue_that_overflows_only_in_whole_runs_still_gets_an_answer() {
-    let mut sweep = Sweep::with_timer(50, 1);
-    sweep.question.freedom.skips_rest = true;
+    let sweep = Sweep::with_timer(50, 1).answer_only();
     let sweep = sweep.finished(&|run| {
         let overflows =
             run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
@@ -398,8 +393,7 @@ fn retries(run: RunSpec) -> RunRecord {
 
 #[test]
 fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips() {
-    let mut sweep = Sweep::with_timer(100, 1);
-    sweep.question.freedom.skips_rest = true;
+    let mut sweep = Sweep::with_timer(100, 1).answer_only();
     while sweep.attempts.forecasts.is_empty() {
         assert!(sweep.step(usize::MAX, &retries));
     }
@@ -504,8 +498,7 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
 
 #[test]
 fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
-    let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.skips_rest = true;
+    let mut sweep = Sweep::with_timer(120, 1).answer_only();
     let total = sweep.clone().finished(&quiet(go_node)).run_count();
     while sweep.run_count() + 1 < total {
         assert!(sweep.step(1, &quiet(go_node)));

@@ -104,6 +104,12 @@ impl Sweep {
         }
     }
 
+    /// Adds `--answer-only`.
+    pub fn answer_only(mut self) -> Sweep {
+        self.question.freedom.skips_rest = true;
+        self
+    }
+
     pub fn finished(mut self, measure: Measure<'_>) -> Sweep {
         while self.step(usize::MAX, measure) {
             assert!(self.waves.len() < 200, "{:#?}", self.waves);
