@@ -34,6 +34,15 @@ STRATEGIES := $(if $(filter --strateg% --bin% --spec% --node-args% strategy=%,$(
 sweep: ## Sweep the bundled node's batch timeout: CSV, plots and a report
 	$(QUICK) sweep $(if $(OUT),--out $(OUT)) $(STRATEGIES) $(SWEEP_FLAGS)
 
+TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
+
+.PHONY: tutorial
+tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
+	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
+	$(QUICK) plot results/tutorial/published/table.csv $(TUTORIAL) --plot trade-off -o $(TUTORIAL)/tutorial.png \
+		--rename "table, unknown settings (published)=the tutorial's table (Maelstrom)"
+	@echo "The published 5.44 msgs/op at 200 ms include the clients' messages; see results/tutorial/README.md."
+
 .PHONY: plot
 plot: ## Redraw plots and report: make plot OUT=results/NAME
 	$(if $(OUT),,$(error no sweep given; use make plot OUT=results/NAME))
@@ -157,7 +166,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= c2a63c0a
+RELEASED ?= 7c18b02d
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)

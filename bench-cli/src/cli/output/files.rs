@@ -119,7 +119,7 @@ pub fn write_all(
     let folder = outputs.absolute_folder();
     let mut shown = pictures.clone();
     if plots != Plots::Skipped {
-        shown.extend(draw_versions(sweep, outputs));
+        shown.extend(draw_for_report(sweep, conclusions, outputs)?);
     }
     let report = SweepReport {
         title,
@@ -142,6 +142,9 @@ pub fn write_all(
         .into_iter()
         .filter(|name| has_latencies && outputs.folder.join(name).exists());
     Ok(Written {
+        csv: csv.clone(),
+        main_picture: plot::main_picture(&pictures, conclusions)
+            .map(|picture| format!("{}.png", picture.name)),
         folder: outputs.folder.clone(),
         files: written
             .into_iter()
@@ -163,6 +166,19 @@ fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<
     }
     let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
     Ok(outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat()))
+}
+
+/// Draws the pictures that only the report has.
+fn draw_for_report(
+    sweep: Sweep<'_>,
+    conclusions: &Conclusions<'_>,
+    outputs: &Outputs,
+) -> anyhow::Result<Vec<Picture>> {
+    let for_phone = Figures::new(conclusions, Page::SCREEN, &[])?.draw_for_phone();
+    Ok(for_phone
+        .into_iter()
+        .chain(draw_versions(sweep, outputs))
+        .collect())
 }
 
 /// Draws the versions up to this one, if there are several. Only the report has the figure, since a file of that name
@@ -198,7 +214,7 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
     let mut pictures = Vec::new();
     if artifacts::has_plots(folder) {
         pictures = draw(&conclusions, &outputs)?;
-        pictures.extend(draw_versions(sweep, &outputs));
+        pictures.extend(draw_for_report(sweep, &conclusions, &outputs)?);
     }
     let Outputs { title, csv, .. } = &outputs;
     let folder = outputs.absolute_folder();
@@ -215,6 +231,8 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
 
 /// The files of a sweep, of which the report is the first.
 pub struct Written {
+    csv: String,
+    main_picture: Option<String>,
     folder: PathBuf,
     files: Vec<String>,
     pictures: Vec<Picture>,
@@ -223,6 +241,18 @@ pub struct Written {
 impl Written {
     pub fn report(&self) -> PathBuf {
         self.folder.join(&self.files[0])
+    }
+
+    /// Returns the files that users take away, each after its label.
+    pub fn main_files(&self) -> Vec<(&'static str, PathBuf)> {
+        let mut files = vec![("CSV", self.folder.join(&self.csv))];
+        files.extend(
+            self.main_picture
+                .iter()
+                .map(|name| ("Plot", self.folder.join(name))),
+        );
+        files.push(("Report", self.report()));
+        files
     }
 
     pub fn print_all(&self) {

@@ -222,32 +222,34 @@ fn print_ending(
         return;
     }
 
-    let closing = &mut ending.closing;
     if conclusions.limits().is_empty() {
-        closing.extend(limits::why_no_verdict(conclusions.records()).map(Part::Text));
+        ending
+            .closing
+            .extend(limits::why_no_verdict(conclusions.records()).map(Part::Text));
     }
     if extent == Extent::Brief
-        && let Some((purpose, command)) = next_steps::most_useful(conclusions, described)
+        && let Some(next) = next_steps::most_useful(conclusions, described)
     {
-        closing.push(Part::Text(format!("{purpose}:")));
-        closing.push(Part::Step(Step::Literal(
-            "Next",
-            invocation::as_typed(&command, start.as_deref()),
-        )));
+        let command = invocation::as_typed(&next.command, start.as_deref());
+        ending.advise(
+            &next.question,
+            [
+                Part::Text(format!("{}:", next.purpose)),
+                Part::Step(Step::Literal("Next", command)),
+            ],
+        );
     }
+
+    let closing = &mut ending.closing;
     if let Some(command) = confirm_command(conclusions, &folder) {
         closing.push(Part::Step(Step::Literal(
             "Confirm",
             invocation::as_typed(&command, start.as_deref()),
         )));
     }
-    closing.extend(written.map(|written| {
-        Part::Step(Step::Literal(
-            "Report",
-            written.report().display().to_string(),
-        ))
-    }));
-
+    for (label, path) in written.iter().flat_map(|written| written.main_files()) {
+        closing.push(Part::Step(Step::Literal(label, path.display().to_string())));
+    }
     answer::print(ending, conclusions, directory);
 }
 

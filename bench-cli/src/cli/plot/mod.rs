@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
-use bench_report::formats::markdown;
+use bench_report::formats::{markdown, terminal};
 use bench_report::plot::page::Page;
 use bench_report::plot::rename::Rename;
 use bench_report::plot::{Figures, page};
@@ -44,6 +44,7 @@ use super::{compare, latest, output};
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
+  bench-cli plot results/hub --plot trade-off --log-x -o wide-range.png
   bench-cli plot results/hub --limit 3d
   bench-cli plot results/hub --fail-if 'msgs_per_op>2'
   bench-cli plot results/gossip --x period
@@ -113,12 +114,24 @@ struct PaperArgs {
     /// Leave other people's solutions out of the frontier. Writes into the folder figures, or the file of -o
     #[arg(long)]
     no_others: bool,
+    /// Put the batch timeout, or the parameter of --x, on a logarithmic axis. Writes into the folder figures, or the
+    /// file of -o
+    #[arg(long)]
+    log_x: bool,
+    /// Draw the lines of p95 and p99 too. Writes into the folder figures, or the file of -o
+    #[arg(long)]
+    all_quantiles: bool,
 }
 
 impl PaperArgs {
     /// Returns whether publication figures were requested.
     fn given(&self) -> bool {
-        self.width.is_some() || self.no_title || self.no_others || !self.rename.is_empty()
+        self.width.is_some()
+            || self.no_title
+            || self.no_others
+            || self.log_x
+            || self.all_quantiles
+            || !self.rename.is_empty()
     }
 
     /// Returns the page layout: the paper's column with `--width`, and the screen otherwise.
@@ -129,6 +142,9 @@ impl PaperArgs {
                 Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?
             }
         };
+        let page = page
+            .with_log_x(self.log_x)
+            .with_all_quantiles(self.all_quantiles);
         Ok(if self.no_others {
             page.without_others()
         } else {
@@ -413,6 +429,17 @@ fn compare_all(
     } else {
         Some(compare::report(&compared, &sweeps, Some(&combined))?)
     };
+    if format == DifferencesFormat::Text && !args.versions {
+        out!(
+            "{}",
+            terminal::lines::render(&combined, args.verbose, output::width())
+        );
+        outln!();
+        for sweep in &sweeps.stored {
+            outln!("read {}", sweep.csv.display());
+        }
+    }
+
     let svg = match (&args.plot, of_versions) {
         (Some(name), _) => figures.draw(name)?,
         (None, Some(figure)) => figure.svg,

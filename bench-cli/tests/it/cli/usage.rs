@@ -210,7 +210,15 @@ fn help_headings_have_only_their_own_flags() {
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
         group("plot", "Figures for a paper"),
-        ["width", "font-size", "no-title", "rename", "no-others"]
+        [
+            "width",
+            "font-size",
+            "no-title",
+            "rename",
+            "no-others",
+            "log-x",
+            "all-quantiles"
+        ]
     );
 }
 

@@ -34,16 +34,13 @@ fn one_line_is_drawn_printed_and_exported() {
             .unwrap(),
     );
     assert!(
-        whole.matches("a line fits poorly").count() == 1 && !whole.contains("fitted on"),
+        whole.matches("the max leaves its line").count() == 1,
         "{whole}"
     );
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
-    for text in [
-        fs::read_to_string(place.path("whole.svg")).unwrap(),
-        compared.split_whitespace().collect::<Vec<_>>().join(" "),
-    ] {
-        assert!(text.contains("a line fits poorly"), "{text}");
-    }
+    assert!(compared.contains("not linear"), "{compared}");
+    let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
+    assert!(figure.contains("the max leaves its line"), "{figure}");
     let verbose = stdout(
         &place
             .bench(&["plot", "out", "-o", "whole.svg", "-v"])

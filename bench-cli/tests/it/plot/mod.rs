@@ -3,3 +3,4 @@
 mod files;
 mod fit;
 mod report;
+mod tutorial;

@@ -97,7 +97,8 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     // In a pipe, only the tables and the fitted lines are wrapped.
     let (measurements, result) = said.split_once("\nChallenge 3d").unwrap();
     assert!(
-        result.lines().count() < 24 && measurements.lines().all(|line| line.chars().count() <= 100),
+        result.split("  CSV:").next().unwrap().lines().count() < 23
+            && measurements.lines().all(|line| line.chars().count() <= 100),
         "{said}"
     );
     let said = stdout(&place.bench(&["plot", "out", "-v"]).output().unwrap());

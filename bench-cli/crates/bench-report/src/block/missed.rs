@@ -137,10 +137,7 @@ fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
     if let Some((name, crossing)) = decision.crossing()
         && !decision.is_settled()
     {
-        sentences.push(format!(
-            "By the fitted line of {name}, {}.",
-            self::crossing(crossing)
-        ));
+        sentences.push(self::crossing(crossing, Some(name)));
     }
     if sweep.is_only_answer() {
         sentences.push(timeouts_tried(sweep));
@@ -148,14 +145,22 @@ fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
     sentences
 }
 
-pub(super) fn crossing(crossing: Crossing) -> String {
+/// Says where a latency reaches its limit, and where that figure comes from.
+pub(super) fn crossing(crossing: Crossing, series: Option<&str>) -> String {
+    let of_series = series.map(|name| format!(" of {name}")).unwrap_or_default();
+    let method = match crossing.interpolated {
+        Some((low, high)) => {
+            format!("Interpolated between the runs{of_series} at {low} and {high} ms")
+        }
+        None => format!("By the fitted line{of_series}"),
+    };
     let reaches = if crossing.is_inside {
         "reaches"
     } else {
         "would reach"
     };
     format!(
-        "the {} latency {reaches} {} ms at a timeout near {} ms",
+        "{method}, the {} latency {reaches} {} ms at a timeout near {} ms.",
         crossing.quantile.label(),
         crossing.limit_ms,
         crossing.timeout_ms

@@ -52,6 +52,8 @@ pub struct Ending {
 /// The result for one challenge: a headline, and the parts below it.
 #[derive(Clone, Debug)]
 pub struct Block {
+    /// The limits and the scenario, as in `3d with 5 nodes`.
+    question: String,
     pub title: String,
     pub verdict: &'static str,
     /// Begins with a space or a comma, unless it is empty.
@@ -113,6 +115,15 @@ impl Ending {
         ending
     }
 
+    /// Adds advice below the block of `question`. That on the last block follows the closing remarks.
+    pub fn advise(&mut self, question: &str, advice: impl IntoIterator<Item = Part>) {
+        let mut earlier = self.blocks.iter_mut().rev().skip(1);
+        match earlier.find(|block| block.question == question) {
+            Some(block) => block.parts.extend(advice),
+            None => self.closing.extend(advice),
+        }
+    }
+
     fn add(&mut self, answer: &Answer<'_, '_>) {
         let mut block = Block::new(answer);
         block.parts.retain(|part| {
@@ -150,6 +161,7 @@ impl Block {
             None => format!("Your limits ({})", answer.title()),
         };
         Block {
+            question: answer.title(),
             title,
             verdict: answer.outcome.name(),
             reason: reason + engine(answer),

@@ -147,10 +147,7 @@ fn room_to_save(
 
     let axis = &answer.conclusions.by_default_axis()[0].axis;
     match decision.crossing() {
-        Some((_, crossing)) => Some(format!(
-            "By the fitted line, {}.",
-            missed::crossing(crossing)
-        )),
+        Some((_, crossing)) => Some(missed::crossing(crossing, None)),
         None if !decision.is_at_edge() => None,
         None if *axis == Parameter::BatchTimeout => {
             Some("A longer timeout may save more messages.".to_owned())

@@ -12,6 +12,7 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::backend::{SvgBackend, to_pixels, to_units};
 use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width};
+use super::page::Page;
 use super::shapes;
 use super::style::{GRID, INK, Look, MUTED};
 use bench_sweep::analysis::MetricDef;
@@ -94,13 +95,17 @@ impl Axis {
 
     /// Creates the axis of a parameter. It is logarithmic if the values multiply, so that half of them would crowd at
     /// the start of a linear axis. A value of 0 then lies at the start.
-    pub(super) fn of_parameter(values: impl IntoIterator<Item = f64>) -> Axis {
+    pub(super) fn of_parameter(values: impl IntoIterator<Item = f64>, page: Page) -> Axis {
         const MIN_RATIO: f64 = 30.0;
         /// The share of a linear axis within which half of the values are crowded.
         const CROWDED: f64 = 1.0 / 7.0;
         let mut values: Vec<f64> = values.into_iter().collect();
         values.sort_by(f64::total_cmp);
         values.dedup();
+        if page.has_log_x {
+            return Axis::logarithmic_from_zero(values);
+        }
+
         let positive = values.strip_prefix(&[0.0]).unwrap_or(&values);
         let &[min, _, .., max] = positive else {
             return Axis::spanning(values);
@@ -109,8 +114,26 @@ impl Axis {
         {
             return Axis::spanning(values);
         }
-        let mut axis = Axis::logarithmic([min, max]);
-        if positive.len() < values.len() {
+        Axis::logarithmic_from_zero(values)
+    }
+
+    /// Creates the axis of a parameter below fitted lines, which look straight only on a linear one.
+    pub(super) fn for_lines(values: Vec<f64>, page: Page) -> Axis {
+        if page.has_log_x {
+            Axis::logarithmic_from_zero(values)
+        } else {
+            Axis::spanning(values)
+        }
+    }
+
+    /// Creates a logarithmic axis that has a value of 0 at its start. Negative values need a linear axis.
+    fn logarithmic_from_zero(values: Vec<f64>) -> Axis {
+        if values.iter().any(|value| *value < 0.0) {
+            return Axis::spanning(values);
+        }
+
+        let mut axis = Axis::logarithmic(values.iter().copied());
+        if values.contains(&0.0) {
             axis.start /= 2.5;
             axis.ticks.insert(
                 0,
@@ -396,21 +419,6 @@ impl Axes {
         }
     }
 
-    /// Writes the title of an `axis` that these axes have without one, `shift` pixels below its usual place.
-    pub(super) fn write_x_title(&self, canvas: &mut Canvas, axis: &Axis, shift: i32) {
-        let at = (
-            f64::from(self.left + self.width / 2),
-            f64::from(self.top + self.height + shift) + X_LABEL_AREA,
-        );
-        canvas.text(
-            at,
-            Pos::new(HPos::Center, VPos::Bottom),
-            &axis.title,
-            TITLE_FONT,
-            INK,
-        );
-    }
-
     /// Builds the plotters chart whose plotting area is this rectangle.
     pub(super) fn context(&self, root: Root) -> Result<Context<'_>, DrawError> {
         let (left, below) = (to_units(Y_LABEL_AREA), to_units(X_LABEL_AREA));
@@ -636,7 +644,7 @@ mod tests {
 
     #[test]
     fn only_values_that_multiply_get_a_logarithmic_axis() {
-        let axis = |values: &[f64]| Axis::of_parameter(values.iter().copied());
+        let axis = |values: &[f64]| Axis::of_parameter(values.iter().copied(), Page::SCREEN);
         assert!(axis(&[1.0, 2.0, 4.0, 8.0, 16.0, 32.0]).is_logarithmic());
         assert_eq!(
             labels(&axis(&[0.0, 1.0, 10.0, 100.0]))[..3],

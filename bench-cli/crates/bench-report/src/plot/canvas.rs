@@ -111,7 +111,7 @@ impl Canvas {
     }
 
     /// Draws elements whose points are in pixels.
-    fn add(&mut self, elements: impl IntoIterator<Item = Element>) {
+    pub(super) fn add(&mut self, elements: impl IntoIterator<Item = Element>) {
         self.with_root(|root| {
             // plotters clamps points to the area, which would bend a line that starts at a negative position.
             let (corner, size) = (-MAX_COORDINATE, 2 * MAX_COORDINATE);

@@ -12,6 +12,7 @@ use super::axes::{self, Axes, Axis};
 use super::canvas::{Canvas, RADIUS, bold, regular, text_width};
 use super::chart::Chart;
 use super::layout::{self, Layout, MARGIN};
+use super::page::Page;
 use super::runs::{self, nothing_to_draw};
 use super::shapes::Point;
 use super::style::{INK, Look, MUTED, PALE};
@@ -244,7 +245,7 @@ impl EffectPanel<'_> {
     fn x_axis(&self) -> Axis {
         let levels = &self.main.levels;
         if self.is_numeric() {
-            Axis::of_parameter(levels.iter().filter_map(|level| level.x))
+            Axis::of_parameter(levels.iter().filter_map(|level| level.x), Page::SCREEN)
         } else {
             Axis::words(levels.iter().map(|level| level.label.clone()))
         }

@@ -11,12 +11,14 @@ use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::plain_name;
 use bench_sweep::spec::{Limits, Parameter};
 
+use super::canvas::without_notes;
 use super::levels::Levels;
 use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, Recommended, heat_map, latency, messages, overlay,
+    PLOTS, Recommended, STACKED_TRADE_OFF, TRADE_OFF, heat_map, latency, messages, overlay,
+    trade_off,
 };
 use crate::Picture;
 
@@ -183,11 +185,7 @@ impl<'c, 'a> Figures<'c, 'a> {
         };
         match name {
             LATENCY_FIT if self.on_words.is_none() => {
-                let (levels, _) = Levels::split(&[&self.series[..], &self.as_written].concat());
-                let with_curves = self.series.iter().cloned().zip(self.curves.iter().cloned());
-                let (series, curves): (Vec<_>, Vec<_>) = with_curves
-                    .filter(|(series, _)| !levels.contains(series))
-                    .unzip();
+                let (series, curves, levels) = self.split_levels();
                 latency::render(
                     Content {
                         series: &series,
@@ -198,12 +196,42 @@ impl<'c, 'a> Figures<'c, 'a> {
                 )
             }
             LATENCY_FIT => latency::render(content, &self.curves, &Levels::default()),
+            TRADE_OFF if self.on_words.is_none() => self.draw_trade_off(trade_off::WIDE),
             HEAT_MAP => heat_map::render(content, &self.curves),
             _ => draw(content),
         }
     }
 
-    /// Returns the name of the main plot: that of the latencies, unless a table has none.
+    /// Separates the series that have an axis, and their curves, from those that are drawn as levels.
+    fn split_levels(&self) -> (Vec<Series<'a>>, Vec<Curve<'a>>, Levels<'a>) {
+        let (levels, _) = Levels::split(&[&self.series[..], &self.as_written].concat());
+        let with_curves = self.series.iter().cloned().zip(self.curves.iter().cloned());
+        let (series, curves) = with_curves
+            .filter(|(series, _)| !levels.contains(series))
+            .unzip();
+        (series, curves, levels)
+    }
+
+    fn draw_trade_off(&self, screen_width: i32) -> anyhow::Result<String> {
+        let (series, curves, levels) = self.split_levels();
+        let content = Content {
+            series: &series,
+            ..self.content()
+        };
+        trade_off::render(content, &curves, &levels, screen_width)
+    }
+
+    /// Draws the trade-off as a report shows it on a phone, if that plot applies.
+    pub fn draw_for_phone(&self) -> Option<Picture> {
+        let svg = self.draw_trade_off(trade_off::NARROW).ok()?;
+        Some(Picture {
+            name: STACKED_TRADE_OFF.to_owned(),
+            caption: String::new(),
+            svg: without_notes(&svg).into_owned(),
+        })
+    }
+
+    /// Returns the name of the plot that `-o` writes by default: that of the latencies, unless a table has none.
     pub fn main_plot(&self) -> &'static str {
         if self.applies(LATENCY_FIT) {
             LATENCY_FIT
@@ -305,6 +333,9 @@ impl<'c, 'a> Figures<'c, 'a> {
         match name {
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
+            TRADE_OFF => {
+                self.on_words.is_none() && trade_off::applies(&Levels::split(&self.series).1)
+            }
             BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
             DISTRIBUTION if is_imported => {

@@ -1,17 +1,38 @@
 //! The legend ("key") of the latency plot. Its entries are the equations of the fitted lines, and they wrap
 //! if the plot is narrow.
 
-use bench_sweep::analysis::advice::Verdict;
-
-use super::canvas::{Canvas, Font, RADIUS, regular, text_width};
+use super::canvas::{Canvas, Font, RADIUS, bold, regular, shortened, text_width};
 use super::layout;
 use super::legend::sample;
 use super::page::Page;
+use super::shapes;
 use super::style::{INK, Look, MUTED};
-use super::verdicts;
 
 /// Pixels from the left edge of a legend to its text.
 pub(super) const INDENT: i32 = 52;
+
+/// The height of one row, in pixels.
+const ROW_HEIGHT: i32 = 22;
+
+/// Returns the pixels from the top of a panel to the end of its title and its legend.
+pub(super) fn height(rows: &[KeyRow]) -> i32 {
+    (rows.len() as i32 + 1) * ROW_HEIGHT + 12
+}
+
+/// Draws the title of a panel that is `width` pixels wide, and its legend below that.
+pub(super) fn draw(
+    canvas: &mut Canvas,
+    (left, top): (i32, i32),
+    width: i32,
+    title: &str,
+    rows: &[KeyRow],
+) {
+    let title = shortened(title, bold(16), width.into());
+    canvas.write((left, top + 12), &title, bold(16), INK);
+    for (line, row) in (1..).zip(rows) {
+        row.draw(canvas, (left, top + 14 + line * ROW_HEIGHT));
+    }
+}
 
 /// One row of the legend. The legend is drawn outside the chart, where it cannot cover a point.
 pub(super) struct KeyRow {
@@ -31,7 +52,9 @@ pub(super) enum KeySymbol {
     Curve(Look),
     Hollow,
     Star,
-    Verdict(Verdict),
+    Ring,
+    Failed,
+    Late,
 }
 
 impl KeyRow {
@@ -146,20 +169,15 @@ impl KeyRow {
         entries.iter().flat_map(rows).collect()
     }
 
-    pub(super) fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
+    fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
+        let centre = (f64::from(x + 22), f64::from(y));
         match self.symbol {
             Some(KeySymbol::Curve(look)) => sample(canvas, (x, y), look),
-            Some(KeySymbol::Hollow) => {
-                canvas.hollow_marker(
-                    (f64::from(x + 22), f64::from(y)),
-                    Look::solid(MUTED),
-                    RADIUS,
-                );
-            }
-            Some(KeySymbol::Star) => canvas.star((f64::from(x + 22), f64::from(y))),
-            Some(KeySymbol::Verdict(verdict)) => {
-                verdicts::symbol(canvas, (f64::from(x + 22), f64::from(y)), verdict)
-            }
+            Some(KeySymbol::Hollow) => canvas.hollow_marker(centre, Look::solid(MUTED), RADIUS),
+            Some(KeySymbol::Star) => canvas.star(centre),
+            Some(KeySymbol::Ring) => canvas.ring(centre),
+            Some(KeySymbol::Failed) => canvas.add([shapes::failure(centre)]),
+            Some(KeySymbol::Late) => canvas.add([shapes::frame(centre)]),
             None => {}
         }
         self.others

@@ -6,6 +6,7 @@ use bench_harness::plural::{count, were};
 use bench_runner::output::wrap;
 use bench_sweep::analysis::{Series, names};
 use bench_sweep::record::RunRecord;
+use bench_sweep::spec::names::first_names;
 
 use super::canvas::{Canvas, Font, bold, regular, text_width};
 use super::page::Page;
@@ -168,12 +169,31 @@ pub fn chart_title(canvas: &mut Canvas, (left, top): (i32, i32), title: &str) {
 
 /// Formats the settings and engines of the runs as a footer.
 pub fn settings<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> String {
+    let (measured, typed): (Vec<&Series<'_>>, Vec<_>) = series
+        .into_iter()
+        .partition(|series| series.records.iter().any(|record| record.run.has_engine()));
+    if measured.is_empty() || typed.is_empty() {
+        return settings_of_series(&[measured, typed].concat());
+    }
+    format!(
+        "Measured: {}. From a table: {}.",
+        settings_of_series(&measured),
+        names_of(&typed)
+    )
+}
+
+fn settings_of_series(series: &[&Series<'_>]) -> String {
     settings_of_runs(
         series
-            .into_iter()
+            .iter()
             .flat_map(|series| series.records.iter().copied())
             .collect(),
     )
+}
+
+fn names_of(series: &[&Series<'_>]) -> String {
+    let names: Vec<String> = series.iter().map(|series| series.name.clone()).collect();
+    first_names(&names, 3)
 }
 
 pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {

@@ -18,6 +18,7 @@ pub(super) struct LimitLine {
     /// The text next to the line, such as `3e: median < 1000 ms`.
     pub(super) label: String,
     look: Look,
+    is_quiet: bool,
 }
 
 impl LimitLine {
@@ -41,6 +42,7 @@ impl LimitLine {
             Some(LimitLine {
                 value,
                 label: label.trim_end().to_owned(),
+                is_quiet: false,
                 look: Look {
                     dash: Some(DOTS),
                     ..Look::solid(colour)
@@ -51,13 +53,26 @@ impl LimitLine {
     }
 
     pub(super) fn level(value: f64, label: String, look: Look) -> LimitLine {
-        LimitLine { value, label, look }
+        LimitLine {
+            value,
+            label,
+            look,
+            is_quiet: false,
+        }
+    }
+
+    /// Makes the line thin, and moves its label to the right, so that it does not compete with fitted lines.
+    pub(super) fn quiet(self) -> LimitLine {
+        LimitLine {
+            is_quiet: true,
+            ..self
+        }
     }
 
     /// Draws the line, and marks it as an obstacle that labels must not cover.
     pub(super) fn draw(&self, chart: &mut Chart<'_>) {
         let ends = [chart.axes.x.start, chart.axes.x.end].map(|x| (x, self.value));
-        chart.line(&ends, self.look, 1.3);
+        chart.line(&ends, self.look, if self.is_quiet { 0.9 } else { 1.3 });
         chart.avoid_line(&ends);
     }
 
@@ -91,12 +106,12 @@ impl LimitLine {
 
     fn places(&self, chart: &Chart<'_>) -> Vec<Position> {
         const STEPS: u32 = 24;
-        chart
-            .axes
-            .x
-            .steps(STEPS)
-            .map(|x| chart.position((x, self.value)))
-            .collect()
+        let steps = chart.axes.x.steps(STEPS);
+        let mut places: Vec<Position> = steps.map(|x| chart.position((x, self.value))).collect();
+        if self.is_quiet {
+            places.reverse();
+        }
+        places
     }
 
     fn write_at_any(

@@ -13,6 +13,7 @@ use super::legend::{Entry, Legend, Symbol};
 use super::levels::Levels;
 use super::limits::LimitLine;
 use super::multiples::multiples;
+use super::page::Page;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
@@ -121,7 +122,12 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     };
     let mut limits = LimitLine::all(limits, metric, MUTED);
     limits.extend(levels.lines(metric, "", INK));
-    let (x, y) = axes_around(&all().collect::<Vec<_>>(), &limits, series[0].axis_title());
+    let (x, y) = axes_around(
+        &all().collect::<Vec<_>>(),
+        &limits,
+        series[0].axis_title(),
+        page,
+    );
     let y = y.titled(axes::cost_title(metric));
     let total_width = layout::width(page, layout::COLUMN);
     let entries = |panel: &Vec<MessageCurve<'_>>| {
@@ -185,7 +191,12 @@ fn curves<'a>(series: &'a [Series<'_>], metric: &'static MetricDef) -> Vec<Messa
 }
 
 /// Returns axes that cover every run and limit, and each model's prediction at the longest timeout.
-fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String) -> (Axis, Axis) {
+fn axes_around(
+    curves: &[&MessageCurve<'_>],
+    limits: &[LimitLine],
+    title: String,
+    page: Page,
+) -> (Axis, Axis) {
     let runs = || {
         curves
             .iter()
@@ -203,7 +214,7 @@ fn axes_around(curves: &[&MessageCurve<'_>], limits: &[LimitLine], title: String
             .chain(limits.iter().map(|limit| limit.value)),
     );
     (
-        Axis::of_parameter(runs().map(|at| at.0)).titled(title),
+        Axis::of_parameter(runs().map(|at| at.0), page).titled(title),
         messages,
     )
 }

@@ -1,6 +1,6 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
+//! [`trade_off`], [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
 //! [`overlay`] compares several, [`versions`] shows what each edit gave, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
@@ -8,7 +8,8 @@
 //! | [`figures`] | which plots apply to a sweep, and what each shows |
 //! | [`layout`] | title, subtitle and footer |
 //! | [`legend`] | the legend |
-//! | [`key`] | the legend of [`latency`], with the equations |
+//! | [`fitted`] | the chart of latencies with fitted lines |
+//! | [`key`] | the legend of that chart, with the equations |
 //! | [`chart`] | one chart: lines, bands, markers, tooltips and labels in data coordinates |
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
@@ -41,6 +42,7 @@ pub mod distribution;
 pub mod effects;
 mod figures;
 mod file;
+mod fitted;
 mod frontier;
 mod heat_map;
 mod key;
@@ -62,7 +64,7 @@ mod shapes;
 mod side_by_side;
 pub mod store;
 pub mod style;
-mod verdicts;
+mod trade_off;
 #[doc(hidden)]
 pub mod versions;
 
@@ -74,6 +76,8 @@ pub use self::file::{check_output, write};
 pub use self::heat_map::has_heat_map;
 use self::page::Page;
 pub use self::recommended::Recommended;
+use crate::Picture;
+use crate::sentences::fitted_lines::has_skipped_lines;
 use bench_sweep::analysis::{Conclusions, FitRange, Series};
 use bench_sweep::spec::Limits;
 
@@ -117,6 +121,12 @@ pub type PlotKind = (
 /// The file name of the plot with the fitted lines. A plot of only one series has `-SERIES` appended.
 #[doc(hidden)]
 pub const LATENCY_FIT: &str = "latency-fit";
+
+/// The file name of the plot with latency and messages side by side.
+pub(crate) const TRADE_OFF: &str = "trade-off";
+
+/// The name of [`TRADE_OFF`] with its charts stacked. Only the report has it, for narrow screens.
+pub(crate) const STACKED_TRADE_OFF: &str = "trade-off-stacked";
 
 /// The file name of the plot of messages.
 pub(crate) const MESSAGES: &str = "msgs-per-op";
@@ -171,4 +181,25 @@ pub const PLOTS: &[PlotKind] = &[
         "Bytes between nodes per operation",
         messages::draw_bytes,
     ),
+    (
+        TRADE_OFF,
+        "Latency with fitted lines, beside the messages",
+        trade_off::draw,
+    ),
 ];
+
+/// Chooses the plot that says most about a sweep. The names of `pictures` may be prefixed with that of the CSV.
+#[doc(hidden)]
+pub fn main_picture<'p>(
+    pictures: &'p [Picture],
+    conclusions: &Conclusions<'_>,
+) -> Option<&'p Picture> {
+    let names: &[&str] = if has_skipped_lines(conclusions) {
+        &[FRONTIER]
+    } else {
+        &[TRADE_OFF, LATENCY_FIT, MESSAGES]
+    };
+    names
+        .iter()
+        .find_map(|name| pictures.iter().find(|picture| picture.name.ends_with(name)))
+}

@@ -141,7 +141,7 @@ pub(super) fn render(
         |canvas, top| {
             legend.draw(canvas, (MARGIN, top));
             let top = top + legend.height() + CHART_TITLE;
-            for (index, (title, x, y)) in charts(&curves, &metrics, limits, &lines)
+            for (index, (title, x, y)) in charts(&curves, &metrics, limits, &lines, page)
                 .into_iter()
                 .enumerate()
             {
@@ -216,12 +216,13 @@ fn charts(
     metrics: &[&MetricDef],
     limits: &[Limits],
     lines: &[Vec<LimitLine>],
+    page: Page,
 ) -> Vec<(String, Axis, Axis)> {
     let first = curves[0].series;
     let runs = curves
         .iter()
         .flat_map(|curve| curve.charts.iter().flatten());
-    let x = Axis::of_parameter(runs.map(|run| run.at.0)).titled(first.axis_title());
+    let x = Axis::of_parameter(runs.map(|run| run.at.0), page).titled(first.axis_title());
     let latency = Series::latency_name(std::slice::from_ref(first));
     let mut charts = Vec::new();
     for (index, metric) in metrics.iter().enumerate() {

@@ -23,6 +23,10 @@ pub struct Page {
     pub is_titled: bool,
     /// Whether to draw the published results of other people's nodes.
     pub(super) has_others: bool,
+    /// Whether the user wants the parameter on a logarithmic axis.
+    pub(super) has_log_x: bool,
+    /// Whether the 95th and 99th percentiles are drawn beside the median and the maximum.
+    pub(super) has_all_quantiles: bool,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -42,6 +46,8 @@ impl Page {
             paper: None,
             is_titled,
             has_others: true,
+            has_log_x: false,
+            has_all_quantiles: false,
         }
     }
 
@@ -49,6 +55,21 @@ impl Page {
     pub const fn without_others(self) -> Page {
         Page {
             has_others: false,
+            ..self
+        }
+    }
+
+    /// Chooses whether the parameter, usually the batch timeout, always gets a logarithmic axis.
+    #[doc(hidden)]
+    pub const fn with_log_x(self, has_log_x: bool) -> Page {
+        Page { has_log_x, ..self }
+    }
+
+    /// Chooses whether the plots with fitted lines also show the 95th and 99th percentiles.
+    #[doc(hidden)]
+    pub const fn with_all_quantiles(self, has_all_quantiles: bool) -> Page {
+        Page {
+            has_all_quantiles,
             ..self
         }
     }

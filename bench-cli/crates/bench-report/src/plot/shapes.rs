@@ -7,13 +7,13 @@
 use std::f64::consts::PI;
 
 use plotters::element::{
-    Circle, Cross, DynElement, EmptyElement, IntoDynElement as _, Polygon, Rectangle,
+    Circle, Cross, DynElement, EmptyElement, IntoDynElement as _, PathElement, Polygon, Rectangle,
 };
 use plotters::series::{DashedLineSeries, LineSeries};
 use plotters::style::{Color as _, RGBColor, ShapeStyle};
 
 use super::backend::{SvgBackend, to_units};
-use super::style::{Colour, INK, Look, Marker, PALE, WHITE};
+use super::style::{CRIMSON, Colour, INK, Look, Marker, PALE, WHITE};
 
 /// The default radius of a marker.
 pub const RADIUS: f64 = 4.2;
@@ -123,6 +123,26 @@ pub(super) fn star_hole(at: Point) -> Element {
 pub(super) fn cross(at: Point) -> Element {
     let cross = |colour, width| Cross::new(CENTRE, to_units(4), stroke(colour, width));
     (EmptyElement::at(at) + cross(WHITE, 3.4) + cross(PALE, 1.6)).into_dyn()
+}
+
+/// Builds the cross that marks a configuration with a failed run.
+pub(super) fn failure(at: Point) -> Element {
+    let rim = Cross::new(CENTRE, to_units(6), stroke(WHITE, 5.0));
+    let cross = Cross::new(CENTRE, to_units(5), stroke(CRIMSON, 2.4));
+    (EmptyElement::at(at) + rim + cross).into_dyn()
+}
+
+/// Builds the frame around a run that was late.
+pub(super) fn frame(at: Point) -> Element {
+    let half = to_units(RADIUS + 2.8);
+    let corners = [
+        (-half, -half),
+        (half, -half),
+        (half, half),
+        (-half, half),
+        (-half, -half),
+    ];
+    (EmptyElement::at(at) + PathElement::new(corners, stroke(INK, 1.0))).into_dyn()
 }
 
 /// Scales `outline` by `radius`, and puts it over a white copy scaled by `radius + rim`.

@@ -83,17 +83,16 @@ const PINK: Colour = Colour(0xcc, 0x79, 0xa7);
 const TEAL: Colour = Colour(0x11, 0x4b, 0x4b);
 const BROWN: Colour = Colour(0x7f, 0x4f, 0x24);
 const OLIVE: Colour = Colour(0x7f, 0xa0, 0x1e);
-const CRIMSON: Colour = Colour(0xb3, 0x12, 0x3f);
+pub(super) const CRIMSON: Colour = Colour(0xb3, 0x12, 0x3f);
 const INDIGO: Colour = Colour(0x45, 0x45, 0xd0);
 
-/// Returns the look of a quantile: darker for higher quantiles, in a hue that no series uses. Lines are solid
-/// because dashes mark a poor fit.
+/// Returns the look of a quantile. The median and the maximum have the two colours that differ most.
 pub const fn of(quantile: Quantile) -> Look {
     let (colour, marker) = match quantile {
-        Quantile::P50 => (Colour(0xc0, 0x92, 0xd6), Marker::Circle),
-        Quantile::P95 => (Colour(0x93, 0x4f, 0xb5), Marker::Square),
-        Quantile::P99 => (Colour(0x6c, 0x2d, 0x8c), Marker::Diamond),
-        Quantile::Max => (Colour(0x3f, 0x0f, 0x5c), Marker::Triangle),
+        Quantile::P50 => (BLUE, Marker::Circle),
+        Quantile::P95 => (PINK, Marker::Square),
+        Quantile::P99 => (TEAL, Marker::Diamond),
+        Quantile::Max => (VERMILION, Marker::Triangle),
     };
     Look {
         colour,
@@ -103,27 +102,40 @@ pub const fn of(quantile: Quantile) -> Look {
 }
 
 /// Assigns looks to the series of one plot. The first series of a strategy gets that strategy's look, which
-/// is the same in every plot. All other series cycle through a second palette.
+/// is the same in every plot. The other series get the remaining colours, the strongest first. A single series is solid.
 pub fn of_series<'a>(series: impl IntoIterator<Item = &'a Series<'a>>) -> Vec<Look> {
     let series: Vec<&Series<'_>> = series.into_iter().collect();
     let has_timeouts = !series.iter().all(|series| series.is_unbatched());
-    let mut taken = BTreeSet::new();
-    let mut others = 0;
-    let look = |series: &Series<'_>| {
-        // It takes no colour, so that the others have the same ones in plots that draw it as a level.
-        if has_timeouts && series.is_unbatched() {
-            return Look::solid(INK);
-        }
-        let own = series
-            .strategy()
-            .filter(|strategy| taken.insert(strategy.name()))
-            .and_then(of_strategy);
-        own.unwrap_or_else(|| {
-            others += 1;
-            of_other(others - 1)
-        })
-    };
-    series.into_iter().map(look).collect()
+
+    let mut strategies = BTreeSet::new();
+    let mut fixed_looks = Vec::new();
+    for series in &series {
+        fixed_looks.push(match series.strategy() {
+            // It takes no colour, so that the others have the same ones in plots that draw it as a level.
+            _ if has_timeouts && series.is_unbatched() => Some(Look::solid(INK)),
+            Some(strategy) if strategies.insert(strategy.name()) => of_strategy(strategy),
+            _ => None,
+        });
+    }
+
+    let mut free_colours = PALETTE.to_vec();
+    free_colours.retain(|colour| {
+        fixed_looks
+            .iter()
+            .flatten()
+            .all(|look| look.colour != *colour)
+    });
+    // The hub has the marker and the solid line that would come first.
+    let first_pattern = usize::from(!free_colours.contains(&BLUE));
+    let mut free_looks = (0..).map(|index| of_other(index, &free_colours, first_pattern));
+    let mut looks: Vec<Look> = fixed_looks
+        .into_iter()
+        .filter_map(|fixed| fixed.or_else(|| free_looks.next()))
+        .collect();
+    if let [only] = &mut looks[..] {
+        only.dash = None;
+    }
+    looks
 }
 
 /// Returns the fixed look of a strategy, if it has one.
@@ -141,21 +153,25 @@ pub const fn of_strategy(strategy: StrategyKind) -> Option<Look> {
     })
 }
 
-fn of_other(index: usize) -> Look {
-    const COLOURS: [Colour; MAX_COLOURS] = [ORANGE, SKY, BROWN, PINK, TEAL, OLIVE, CRIMSON, INDIGO];
+/// The colours of series. Those that resemble an earlier one come last.
+const PALETTE: [Colour; 11] = [
+    BLUE, VERMILION, GREEN, PINK, BROWN, SKY, TEAL, ORANGE, OLIVE, CRIMSON, INDIGO,
+];
+
+fn of_other(index: usize, colours: &[Colour], first_pattern: usize) -> Look {
     const MARKERS: [Marker; 4] = [
-        Marker::Diamond,
-        Marker::Triangle,
-        Marker::Square,
         Marker::Circle,
+        Marker::Diamond,
+        Marker::Square,
+        Marker::Triangle,
     ];
-    const DASHES: [Option<(i32, i32)>; 4] = [Some((2, 3)), Some((12, 4)), Some((5, 4)), None];
+    const DASHES: [Option<(i32, i32)>; 4] = [None, Some((8, 3)), Some((2, 3)), Some((12, 4))];
     // A colour that comes back gets another marker.
-    let of_four = (index + index / COLOURS.len()) % MARKERS.len();
+    let pattern = (first_pattern + index + index / MAX_COLOURS) % MARKERS.len();
     Look {
-        colour: COLOURS[index % COLOURS.len()],
-        marker: MARKERS[of_four],
-        dash: DASHES[of_four],
+        colour: colours[index % MAX_COLOURS],
+        marker: MARKERS[pattern],
+        dash: DASHES[pattern],
     }
 }
 
@@ -198,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strategy_looks_the_same_whatever_it_is_drawn_with() {
+    fn a_strategy_keeps_its_colour_and_marker_and_is_solid_alone() {
         let with = |strategy| of_strategy(strategy, 50);
         let [hub, tree, direct] = [StrategyKind::Hub, StrategyKind::Tree, StrategyKind::Direct];
         let all = looks(&[
@@ -208,15 +224,20 @@ mod tests {
             with(tree),
         ]);
         for alone in [tree, hub, direct] {
-            assert!(
-                all.contains(&looks(&[with(alone)])[0]),
-                "{alone:?}: {all:?}"
+            let (name, look) = looks(&[with(alone)]).remove(0);
+            let (_, among_others) = all.iter().find(|(other, _)| *other == name).unwrap();
+            assert_eq!(
+                look,
+                Look {
+                    dash: None,
+                    ..*among_others
+                }
             );
         }
     }
 
     #[test]
-    fn no_two_series_of_a_picture_and_no_quantile_look_alike() {
+    fn no_two_series_of_a_picture_look_alike() {
         let record = |strategy, node_count| {
             of_strategy(strategy, 50).with(|record| record.run.settings.node_count = node_count)
         };
@@ -225,16 +246,15 @@ mod tests {
             .flat_map(|strategy| (2..6).map(move |node_count| record(strategy, node_count)))
             .collect();
         let all = looks(&records);
-        let mut seen: Vec<Look> = Quantile::ALL.map(of).to_vec();
+        let mut seen: Vec<Look> = Vec::new();
         for (name, look) in all {
             assert!(!seen.contains(&look), "{name}: {look:?}");
             seen.push(look);
         }
-        let of_quantile = |look: &Look| {
-            Quantile::ALL
-                .iter()
-                .any(|quantile| of(*quantile).colour == look.colour)
-        };
-        assert!(!seen[Quantile::ALL.len()..].iter().any(of_quantile));
+    }
+
+    #[test]
+    fn a_users_only_series_is_solid_blue() {
+        assert_eq!(looks(&[of_program("mine.py", 50)])[0].1, Look::solid(BLUE));
     }
 }

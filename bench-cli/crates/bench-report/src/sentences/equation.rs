@@ -1,7 +1,8 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
-use bench_sweep::analysis::caveat;
+use bench_sweep::analysis::caveat::{self, Caveat};
 use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Parameter;
@@ -43,30 +44,12 @@ pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
     ))
 }
 
-/// Formats the slope and its margin. An uncertain slope keeps two digits, since -130 rounded to `0 ± 4000` would read as
-/// no dependence.
 pub(crate) fn slope(fit: &Fit) -> String {
-    let (slope, margin) = (fit.line.slope, fit.line.slope_margin());
-    if fit.is_uncertain() {
-        rounded(
-            slope,
-            margin,
-            (slope.abs() / 10.0).clamp(margin / 1000.0, margin / 3.0),
-        )
-    } else {
-        interval(slope, margin)
-    }
+    Rounded::slope(fit).to_string()
 }
 
-/// Formats the intercept and its margin. However wide that is, the intercept keeps two digits or its tens, so that the equation is the drawn line.
 pub(crate) fn intercept(fit: &Fit) -> String {
-    let margin = fit.line.intercept_margin();
-    let max_step = (fit.line.intercept.abs() / 10.0).max(10.0);
-    if margin / 3.0 > max_step {
-        rounded(fit.line.intercept, margin, max_step)
-    } else {
-        interval(fit.line.intercept, margin)
-    }
+    Rounded::intercept(fit).to_string()
 }
 
 /// Formats a latency that is the same in all runs, as `max: 99 ms in every run`.
@@ -87,50 +70,60 @@ fn axis(series: &Series<'_>) -> String {
     }
 }
 
-/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.4`. The margin is rounded up,
-/// to two digits if it begins with 1 or 2, and else to one. That adds at most a third.
+/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.4`.
 pub(crate) fn interval(value: f64, margin: f64) -> String {
-    // An exact line has a margin of 0, or of floating-point error.
-    let is_exact = margin <= 1e-9 * value.abs().max(1e-3);
-    if is_exact {
-        rounded(value, 0.0, value.abs().max(1e-3) / 100.0)
+    Rounded::new(value, margin).to_string()
+}
+
+pub(crate) fn r_squared(fit: &Fit) -> String {
+    format!("R² = {:.3}", fit.line.r_squared)
+}
+
+/// Returns the median and the maximum, to which limits apply. A table that lacks one of them shows all that it has.
+pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
+    let limited = [Quantile::P50, Quantile::Max];
+    if limited.iter().any(|quantile| series.lacks(*quantile)) {
+        Quantile::ALL
+            .into_iter()
+            .filter(|quantile| !series.lacks(*quantile))
+            .collect()
     } else {
-        rounded(value, margin, margin / 3.0)
+        limited.to_vec()
     }
 }
 
-/// Formats an estimate in steps of the largest power of ten up to `max_step`.
-fn rounded(value: f64, margin: f64, max_step: f64) -> String {
-    let exponent = max_step.log10().floor() as i32;
-    let (step, decimals) = (10_f64.powi(exponent), (-exponent).max(0) as usize);
-    let margin = (margin / step - 1e-9).ceil() * step + 0.0;
-    // Adding zero turns -0 into 0.
-    format!(
-        "{:.decimals$} ± {margin:.decimals$}",
-        (value / step).round() * step + 0.0
-    )
+/// Says where the runs leave their line, and by which share of their latency. Returns `None` for any other caveat.
+pub(crate) fn departure(quantile: Quantile, caveat: &Caveat) -> Option<String> {
+    let Caveat::Off {
+        range,
+        at,
+        line_ms,
+        runs_ms,
+    } = caveat
+    else {
+        return None;
+    };
+    let range = range
+        .as_ref()
+        .map(|range| format!(" {range}"))
+        .unwrap_or_default();
+    let excess = runs_ms - line_ms;
+    let share = if *runs_ms >= 1.0 {
+        format!(", by up to {:.0} %", 100.0 * excess.abs() / runs_ms)
+    } else {
+        String::new()
+    };
+    Some(format!(
+        "the {} leaves its line{range}{share} ({excess:+.0} ms at {at})",
+        quantile.label()
+    ))
 }
 
-/// Says where the lines of the median and the max hold, or else on which range they were fitted. The terminal, the plot
-/// and a comparison all use these words. Returns `None` if there is no line.
+/// Says on which range the lines were fitted. Returns `None` if there is no line.
 pub(crate) fn range_of_lines(curve: &Curve<'_>) -> Option<String> {
-    let series = curve.series();
-    let mut fits: Vec<(Quantile, &Fit)> = curve.lines().collect();
-    if fits
-        .iter()
-        .any(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile))
-    {
-        fits.retain(|(quantile, _)| [Quantile::P50, Quantile::Max].contains(quantile));
-    }
-    let (_, first) = fits.first()?;
-    let fitted = format!("fitted on {} {}", range(first), series.axis_unit())
-        .trim_end()
-        .to_owned();
-    Some(match caveat::where_lines_hold(series, &fits) {
-        Some(linear) if first.left_out() > 0 => format!("{fitted}; {linear}"),
-        Some(linear) => linear,
-        None => fitted,
-    })
+    let (_, fit) = curve.lines().next()?;
+    let fitted = format!("fitted on {} {}", range(fit), curve.series().axis_unit());
+    Some(fitted.trim_end().to_owned())
 }
 
 /// Formats the fitted range without a unit. The ends are not rounded, since a parameter may be a fraction.

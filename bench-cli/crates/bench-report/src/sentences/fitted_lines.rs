@@ -13,7 +13,7 @@ const MAX_SERIES: usize = 3;
 /// The fitted lines of one series, and what explains them.
 pub(crate) struct Lines<'a> {
     pub(crate) series: &'a str,
-    /// The equations of the median and the maximum, the two quantiles that limits apply to.
+    /// The equations of the median and the maximum, and then where the runs leave these lines.
     pub(crate) equations: Vec<String>,
     pub(crate) cause: Option<String>,
 }
@@ -26,32 +26,33 @@ impl<'a> Lines<'a> {
             Ok(fit) => {
                 let doubt = Caveat::of(series, quantile, fit)
                     .filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
-                let mut clauses = vec![equation::equation(series, quantile, fit)];
+                let mut clauses = vec![
+                    equation::equation(series, quantile, fit),
+                    equation::r_squared(fit),
+                ];
                 clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
                 Some(clauses.join("; "))
             }
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
         };
-        let present = |quantiles: [Quantile; 2]| {
-            quantiles
-                .into_iter()
-                .filter(|quantile| !series.lacks(*quantile))
-        };
-        let mut quantiles: Vec<Quantile> = present([Quantile::P50, Quantile::Max]).collect();
-        if quantiles.len() < 2 {
-            quantiles.extend(present([Quantile::P95, Quantile::P99]));
-            quantiles.sort();
-        }
-        let mut equations: Vec<String> = match quantiles.is_empty() {
-            true => equation::of_messages(series).into_iter().collect(),
-            false => quantiles.into_iter().filter_map(line).collect(),
+        let quantiles = equation::main_quantiles(series);
+        let mut equations: Vec<String> = if quantiles.is_empty() {
+            equation::of_messages(series).into_iter().collect()
+        } else {
+            quantiles.iter().copied().filter_map(line).collect()
         };
         equations.dedup();
         // A reader who stops at the first line must see the range too.
         if let Some((first, range)) = equations.first_mut().zip(equation::range_of_lines(curve)) {
             *first = format!("{first}; {range}");
         }
+
+        // The lines usually bend together, so only the first departure is named.
+        equations.extend(quantiles.into_iter().find_map(|quantile| {
+            let caveat = Caveat::of(series, quantile, curve.fit(quantile).ok()?)?;
+            equation::departure(quantile, &caveat)
+        }));
         Lines {
             series: &series.name,
             equations,
@@ -83,4 +84,9 @@ pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Op
         .then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
     all.truncate(MAX_SERIES);
     (all, more)
+}
+
+/// Returns whether the sweep has no line because of `--answer-only`.
+pub(crate) fn has_skipped_lines(conclusions: &Conclusions<'_>) -> bool {
+    conclusions.runs().is_only_answer() && !has_lines(conclusions.with_lines())
 }

@@ -61,7 +61,12 @@ pub(super) fn all(
                 command,
             ));
         }
-        for next in &decision.advice().next {
+        let mut sweeps: Vec<&NextSweep> = decision.advice().next.iter().collect();
+        if let Outcome::Undecided(Doubt::Unproven(candidate, _)) = decision.outcome() {
+            // The series that the headline names comes first.
+            sweeps.sort_by_key(|next| next.series != candidate.assessed.series);
+        }
+        for next in sweeps {
             let series = scenario
                 .series()
                 .iter()
@@ -83,12 +88,21 @@ pub(super) fn all(
     steps
 }
 
-/// Returns the one command that a short summary suggests, after its purpose: to meet any limits at all, to decide a cheaper
+/// A command that tells more about one result of a sweep.
+#[derive(Clone, Debug)]
+pub struct NextStep {
+    /// The [title](Decision::title) of that result.
+    pub question: String,
+    pub purpose: String,
+    pub command: String,
+}
+
+/// Returns the one command that a short summary suggests: to meet any limits at all, to decide a cheaper
 /// configuration, or to find the best value. An unfinished answer has named its own.
 pub fn most_useful(
     conclusions: &Conclusions<'_>,
     sweep: Option<Described<'_>>,
-) -> Option<(String, String)> {
+) -> Option<NextStep> {
     let is_flaky = conclusions
         .failures()
         .iter()
@@ -111,15 +125,21 @@ pub fn most_useful(
             Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
         )
     });
-    for (scenario, decision) in conclusions.decisions() {
+    // The last result is the main one, by default that of 3e.
+    let by_limits = (0..conclusions.limits().len()).rev();
+    for (scenario, decision) in by_limits.flat_map(|index| conclusions.decisions_on(index)) {
         let is_open = decision.contender().is_some()
             || matches!(decision.outcome(), Outcome::Undecided(Doubt::Unproven(..)));
         if (is_open || !is_any_met)
-            && let Some(step) = all(scenario, decision, conclusions, sweep)
+            && let Some((purpose, command)) = all(scenario, decision, conclusions, sweep)
                 .into_iter()
                 .next()
         {
-            return Some(step);
+            return Some(NextStep {
+                question: decision.title().to_owned(),
+                purpose,
+                command,
+            });
         }
     }
     if conclusions.scenarios().len() > 1 {
@@ -127,9 +147,14 @@ pub fn most_useful(
     }
     conclusions
         .decisions()
-        .filter_map(|(_, decision)| tune_command(decision, sweep?))
+        .filter_map(|(_, decision)| {
+            Some(NextStep {
+                question: decision.title().to_owned(),
+                purpose: TO_TUNE.to_owned(),
+                command: tune_command(decision, sweep?)?,
+            })
+        })
         .last()
-        .map(|command| (TO_TUNE.to_owned(), command))
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.

@@ -1,5 +1,6 @@
 //! The slopes of two sweeps, side by side.
 
+use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::compare::{name, pairs};
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Conclusions, caveat};
@@ -62,7 +63,16 @@ fn slope(curve: &Curve<'_>, quantile: Quantile, range: Option<&str>) -> Option<S
         return caveat::constant(curve.series(), quantile)
             .map(|ms| format!("0 ({ms} ms in every run)"));
     };
-    let range = range.map(|range| format!(" ({range})")).unwrap_or_default();
+    let bend = match Caveat::of(curve.series(), quantile, fit) {
+        Some(Caveat::Off {
+            range: Some(range), ..
+        }) => format!("; not linear {range}"),
+        Some(Caveat::Off { range: None, .. }) => "; not linear".to_owned(),
+        _ => String::new(),
+    };
+    let range = range
+        .map(|range| format!(" ({range}{bend})"))
+        .unwrap_or_default();
     Some(format!("{}{range}", equation::slope(fit)))
 }
 

@@ -154,14 +154,11 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
 }
 
 /// Returns a better word than "undecided", if there is one.
-pub(crate) fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
+fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
-    } else if row.judgement == Judgement::WithinSoFar
-        && row.is_single_reference
-        && !row.has_unfit_design
-    {
-        Some("ok (1 run)")
+    } else if row.judgement == Judgement::WithinSoFar && !row.has_unfit_design {
+        Some("within limits")
     } else {
         None
     }
@@ -217,7 +214,8 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     }
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); missed: the next run would miss \
+            " passed: the next run would meet the limits (95 % confidence); within limits: every run met them, \
+             but more runs are needed; missed: the next run would miss \
              this limit, or every run did; failed: a run was not correct. Limits:",
         );
     }

@@ -125,53 +125,6 @@ impl fmt::Display for Caveat {
     }
 }
 
-/// Says in one clause where all of `fits` hold, unless that is everywhere. Runs that are too noisy to tell do not count.
-#[doc(hidden)]
-pub fn where_lines_hold(series: &Series<'_>, fits: &[(Quantile, &Fit)]) -> Option<String> {
-    let label = |x: f64| {
-        series
-            .at(x)
-            .next()
-            .map_or_else(|| x.to_string(), |run| series.axis.label(&run.run))
-    };
-    let is_off = |(quantile, fit): &&(Quantile, &Fit)| {
-        matches!(Caveat::of(series, *quantile, fit), Some(Caveat::Off { .. }))
-    };
-    let whole = fits.iter().find(is_off)?.1.range();
-    let mut shared = vec![whole.clone()];
-    for misses in fits
-        .iter()
-        .filter(is_off)
-        .filter_map(|(_, fit)| fit.misses.as_ref())
-    {
-        let pairs = shared
-            .iter()
-            .flat_map(|part| misses.holds.iter().map(move |other| (part, other)));
-        let overlaps = pairs.map(|(a, b)| a.start().max(*b.start())..=a.end().min(*b.end()));
-        shared = overlaps.filter(|part| part.start() < part.end()).collect();
-    }
-    // Two timeouts always lie on a line.
-    let points = series.points(fits[0].0);
-    shared.retain(|part| {
-        points
-            .iter()
-            .any(|(x, _)| part.start() < x && x < part.end())
-    });
-    let width = |part: &RangeInclusive<f64>| part.end() - part.start();
-    let Some(widest) = shared.iter().max_by(|a, b| width(a).total_cmp(&width(b))) else {
-        return Some("a line fits poorly".to_owned());
-    };
-    let start = label(*widest.start());
-    let end = label(*widest.end());
-    Some(
-        match (widest.start() == whole.start(), widest.end() == whole.end()) {
-            (true, _) => format!("linear up to {end}"),
-            (_, true) => format!("linear from {start} on"),
-            _ => format!("linear from {start} to {end}"),
-        },
-    )
-}
-
 /// Returns the configuration whose scatter causes over half of the slope's variance, if there is one.
 fn noisiest<'a>(groups: &'a Groups, line: &Line) -> Option<&'a Group> {
     let weight = |group: &Group| {

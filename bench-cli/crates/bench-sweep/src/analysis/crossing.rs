@@ -6,6 +6,7 @@ use bench_runner::options::durations::milliseconds;
 
 use super::advice::Advice;
 use super::fit::Fits;
+use super::rounding::Rounded;
 use super::{Fit, Metric, Series};
 use crate::record::Quantile;
 use crate::spec::Parameter;
@@ -20,6 +21,8 @@ pub struct Crossing {
     pub timeout_ms: f64,
     /// Whether the timeout lies between measured ones.
     pub is_inside: bool,
+    /// The two timeouts between which it is interpolated. `None` if it follows from the fitted line.
+    pub interpolated: Option<(f64, f64)>,
 }
 
 impl Crossing {
@@ -78,15 +81,20 @@ impl Crossing {
         let between = below.map_or(0.0, |at| at.0)..=above.map_or(f64::INFINITY, |at| at.0);
         let of_line = fit
             .filter(|fit| fit.line.slope > fit.line.slope_margin())
-            .map(|fit| (limit_ms - fit.line.intercept) / fit.line.slope)
+            .map(|fit| (limit_ms - Rounded::intercept(fit).value) / Rounded::slope(fit).value)
             .filter(|x| between.contains(x));
         let is_straight = fit.is_some_and(|fit| fit.is_linear() != Some(false));
+        let mut interpolated = None;
         let timeout = match (below, above) {
             (Some(low), Some(high)) => {
                 let of_runs = low.0 + (high.0 - low.0) * (limit_ms - low.1) / (high.1 - low.1);
-                of_line
-                    .filter(|x| is_straight && (x - of_runs).abs() <= NEGLIGIBLE * of_runs)
-                    .unwrap_or(of_runs)
+                match of_line {
+                    Some(x) if is_straight && (x - of_runs).abs() <= NEGLIGIBLE * of_runs => x,
+                    _ => {
+                        interpolated = Some((low.0, high.0));
+                        of_runs
+                    }
+                }
             }
             (None, Some(_)) => of_line.unwrap_or(0.0),
             (_, None) => of_line?,
@@ -98,6 +106,7 @@ impl Crossing {
             limit_ms,
             timeout_ms: (timeout / step).round() * step,
             is_inside,
+            interpolated,
         })
     }
 }

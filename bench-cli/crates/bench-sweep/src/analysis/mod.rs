@@ -16,6 +16,7 @@
 //! | [`fit`] | how a series' latency grows with the batch timeout |
 //! | [`breakdown`] | where that latency comes from |
 //! | [`caveat`] | where a line holds, and why its slope is uncertain |
+//! | [`rounding`] | which digits of a line are printed |
 //! | [`crossing`] | where a line meets a limit |
 //! | [`advice`] | which timeouts reliably meet limits, and what to measure next |
 //! | [`compare`] | which differences between sweeps are significant |
@@ -53,6 +54,8 @@ pub mod passing;
 #[doc(hidden)]
 pub mod plan;
 pub mod published;
+#[doc(hidden)]
+pub mod rounding;
 #[doc(hidden)]
 pub mod runs;
 pub mod series;

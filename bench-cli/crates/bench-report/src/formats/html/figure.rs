@@ -27,6 +27,26 @@ pub(crate) fn picture(picture: &Picture, embedded: bool) -> Markup {
     }
 }
 
+/// Like [`picture`], but a narrow screen shows the layout `narrow` instead.
+pub(super) fn responsive(wide: &Picture, narrow: Option<&Picture>) -> Markup {
+    let Some(narrow) = narrow else {
+        return picture(wide, true);
+    };
+    let svg = wide
+        .svg
+        .replacen("<svg ", r#"<svg class="wide-layout" "#, 1)
+        + &narrow
+            .svg
+            .replacen("<svg ", r#"<svg class="narrow-layout" "#, 1);
+    picture(
+        &Picture {
+            svg,
+            ..wide.clone()
+        },
+        true,
+    )
+}
+
 /// Returns the first `width` attribute of `svg`, in pixels, or 0 if there is none.
 fn width(svg: &str) -> u32 {
     let digits = svg

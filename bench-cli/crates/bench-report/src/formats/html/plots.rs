@@ -3,8 +3,11 @@
 use bench_sweep::analysis::Conclusions;
 use maud::{Markup, html};
 
-use super::{figure, top};
-use crate::plot::{FRONTIER, LATENCY_FIT, MESSAGES, versions};
+use super::figure;
+use crate::plot::{
+    FRONTIER, LATENCY_FIT, MESSAGES, STACKED_TRADE_OFF, TRADE_OFF, main_picture, versions,
+};
+use crate::sentences::fitted_lines::has_skipped_lines;
 use crate::{Picture, SweepReport};
 
 /// The maximum total size of the plots embedded in one section. Further plots are only linked.
@@ -14,6 +17,8 @@ pub(super) const MAX_PLOT_BYTES: usize = 2_000_000;
 pub(super) struct Plots<'a> {
     /// The plot beside the result.
     pub main: Option<&'a Picture>,
+    /// The layout of `main` for a narrow screen.
+    pub stacked: Option<&'a Picture>,
     pub messages: Option<&'a Picture>,
     pub versions: Option<&'a Picture>,
     pub frontier: Option<&'a Picture>,
@@ -23,27 +28,36 @@ pub(super) struct Plots<'a> {
 impl<'a> Plots<'a> {
     pub(super) fn new(report: &SweepReport<'a>, conclusions: &Conclusions<'_>) -> Plots<'a> {
         let mut others: Vec<&Picture> = report.pictures.iter().collect();
-        let latency = if top::has_skipped_lines(conclusions) {
-            others.retain(|picture| !picture.name.contains(LATENCY_FIT));
-            None
-        } else {
-            top::fit_plot(report)
-        };
-
+        let stacked = take_named(&mut others, STACKED_TRADE_OFF);
         let mut versions = report
             .pictures
             .iter()
             .find(|picture| picture.name == versions::NAME);
-        others.retain(|picture| ![latency, versions].contains(&Some(picture)));
-        let mut messages = take_named(&mut others, MESSAGES);
-        let frontier = take_named(&mut others, FRONTIER);
+        others.retain(|picture| Some(*picture) != versions);
 
-        // A sweep without fitted lines has few timeouts, so its versions say more than its messages.
-        let main = latency
-            .or_else(|| versions.take())
-            .or_else(|| messages.take());
+        // Without fitted lines, the plots against the timeout are nearly empty.
+        let has_skipped_lines = has_skipped_lines(conclusions);
+        let main = if has_skipped_lines {
+            others.retain(|picture| !picture.name.contains(LATENCY_FIT));
+            versions.take()
+        } else {
+            match main_picture(report.pictures, conclusions) {
+                Some(with_latency) if !with_latency.name.ends_with(MESSAGES) => Some(with_latency),
+                messages => versions.take().or(messages),
+            }
+        };
+        others.retain(|picture| Some(*picture) != main);
+
+        let is_trade_off = main.is_some_and(|picture| picture.name.ends_with(TRADE_OFF));
+        let messages = if is_trade_off || has_skipped_lines {
+            None
+        } else {
+            take_named(&mut others, MESSAGES)
+        };
+        let frontier = take_named(&mut others, FRONTIER);
         Plots {
             main,
+            stacked: if is_trade_off { stacked } else { None },
             messages,
             versions,
             frontier,

@@ -51,7 +51,7 @@ pub fn render(
     let body = html! {
         (header::render(report, conclusions))
         main {
-            (top::section(conclusions, answer, plots.main))
+            (top::section(conclusions, answer, &plots))
             nav aria-label="Sections" {
                 @for section in featured.iter().chain(&folded) { (section.link()) " " }
             }

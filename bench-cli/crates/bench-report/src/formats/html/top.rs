@@ -6,39 +6,16 @@ use maud::{Markup, html};
 
 use super::figure;
 use crate::block::{Ending, MAX_BLOCKS, Part};
-use crate::plot::LATENCY_FIT;
+
+use super::plots::Plots;
 use crate::sentences::findings::Answer;
-use crate::sentences::fitted_lines::{self, Lines};
-use crate::{Picture, SweepReport};
-
-/// Chooses the plot: that of all series if there are two, and else that of the first, since more panels would be too
-/// small.
-pub(crate) fn fit_plot<'a>(report: &SweepReport<'a>) -> Option<&'a Picture> {
-    let separate = || {
-        report
-            .pictures
-            .iter()
-            .filter(|picture| picture.name.contains(&format!("{LATENCY_FIT}-")))
-    };
-    let of_one_series = separate().next().filter(|_| separate().count() > 2);
-    of_one_series.or_else(|| {
-        report
-            .pictures
-            .iter()
-            .find(|picture| picture.name.ends_with(LATENCY_FIT))
-    })
-}
-
-/// Returns whether the sweep has no line because of `--answer-only`.
-pub(crate) fn has_skipped_lines(conclusions: &Conclusions<'_>) -> bool {
-    conclusions.runs().is_only_answer() && !fitted_lines::has_lines(conclusions.with_lines())
-}
+use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
 
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
 pub(crate) fn section(
     conclusions: &Conclusions<'_>,
     checked: Option<&Answer>,
-    plot: Option<&Picture>,
+    plots: &Plots<'_>,
 ) -> Markup {
     let ending = match checked {
         Some(answer) => Ending {
@@ -49,7 +26,7 @@ pub(crate) fn section(
     };
     let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
-        section class=[plot.map(|_| "first")] aria-label="Summary" {
+        section class=[plots.main.map(|_| "first")] aria-label="Summary" {
             div {
                 @for block in &ending.blocks {
                     div class="result" {
@@ -72,7 +49,7 @@ pub(crate) fn section(
                     p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
                 }
             }
-            @if let Some(plot) = plot { (figure::picture(plot, true)) }
+            @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
         }
     }
 }

@@ -6,6 +6,7 @@ mod columns;
 pub mod comparison;
 pub mod failures;
 pub mod full;
+pub mod lines;
 pub mod parity;
 pub mod short;
 

@@ -296,7 +296,7 @@ mod tests {
         };
         let longer = run(2)
             .with(|record| record.run.batch_timeout = record.run.batch_timeout.map(|one| one * 2));
-        let text = shown_in(&[run(2), run(5), longer], 90);
+        let text = shown_in(&[run(2), run(5), longer], 100);
         assert!(
             text.split_whitespace().take(2).eq(["series", "fanout"]),
             "{text}"

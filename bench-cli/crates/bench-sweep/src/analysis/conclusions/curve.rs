@@ -46,8 +46,6 @@ pub struct RowVerdict {
     pub is_recommended: bool,
     /// Whether the design fails with partitions, so that the row has not passed, whatever its figures.
     pub has_unfit_design: bool,
-    /// Whether it is the source's own value, and has a single run beside the answer.
-    pub is_single_reference: bool,
     /// Whether a check has rejected it, although its runs alone leave it undecided.
     pub is_rejected: bool,
 }
@@ -58,7 +56,7 @@ impl RowVerdict {
         missed: Vec::new(),
         is_recommended: false,
         has_unfit_design: false,
-        is_single_reference: false,
+
         is_rejected: false,
     };
 
@@ -71,9 +69,6 @@ impl RowVerdict {
         {
             missed.push(MetricDef::MSGS_PER_OP);
         }
-        let written = decision
-            .recommendation()
-            .and_then(|answer| answer.instead_of.as_ref());
         let judgement = match decision.outcome() {
             // These doubts apply to every configuration.
             Outcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_)) => {
@@ -86,8 +81,6 @@ impl RowVerdict {
             judgement,
             has_unfit_design: candidate.has_unfit_design,
             is_rejected: decision.has_only_rejected(candidate),
-            is_single_reference: candidate.runs.len() == 1
-                && written.is_some_and(|written| written.is(candidate)),
             missed: MetricDef::ALL
                 .iter()
                 .copied()

@@ -1,0 +1,76 @@
+//! A fitted line and its confidence band.
+
+use std::ops::Range;
+
+use bench_sweep::analysis::{Fit, Line};
+
+use crate::plot::axes::{Axes, Axis};
+use crate::plot::chart::Chart;
+use crate::plot::shapes::Point;
+use crate::plot::style::Look;
+
+/// Draws the line over the range on which it was fitted.
+pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
+    // The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.
+    if !fit.is_uncertain() && fit.holds() == std::slice::from_ref(fit.range()) {
+        draw_band(chart, fit, look);
+    }
+
+    let range = visible(
+        *fit.range().start()..*fit.range().end(),
+        &fit.line,
+        &chart.axes,
+    );
+    if range.is_empty() {
+        return;
+    }
+    let xs = if chart.axes.x.is_logarithmic() {
+        steps(range, &chart.axes.x)
+    } else {
+        vec![range.start, range.end]
+    };
+    let points: Vec<Point> = xs.into_iter().map(|x| (x, fit.line.at(x))).collect();
+    chart.line(&points, look, 2.0);
+    chart.avoid_line(&points);
+}
+
+fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
+    let xs = steps(*fit.range().start()..*fit.range().end(), &chart.axes.x);
+    let upper = band_edge(&fit.line, &xs, 1.0);
+    let lower = band_edge(&fit.line, &xs, -1.0);
+    chart.band([&upper, &lower], look.colour, 0.14);
+}
+
+/// Returns the upper edge of the confidence band if `sign` is 1, and the lower edge if it is -1.
+fn band_edge(line: &Line, xs: &[f64], sign: f64) -> Vec<Point> {
+    xs.iter()
+        .map(|&x| (x, line.at(x) + sign * line.band_margin(x)))
+        .collect()
+}
+
+/// Returns the ends of `range`, and between them enough x for a smooth curve on `axis`.
+fn steps(range: Range<f64>, axis: &Axis) -> Vec<f64> {
+    const STEPS: u32 = 60;
+    let between = axis
+        .steps(STEPS)
+        .filter(|&x| range.start < x && x < range.end);
+    [range.start]
+        .into_iter()
+        .chain(between)
+        .chain([range.end])
+        .collect()
+}
+
+/// Returns the part of the x `range` in which the line is within the y axis.
+fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
+    if line.slope == 0.0 {
+        return range;
+    }
+    let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);
+    let [low, high] = if line.slope > 0.0 {
+        crossings
+    } else {
+        [crossings[1], crossings[0]]
+    };
+    range.start.max(low)..range.end.min(high)
+}

@@ -1,0 +1,356 @@
+//! The runs, the fitted lines and the legend of one series.
+
+use bench_harness::plural::count;
+use bench_runner::options::durations::milliseconds;
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::caveat::Caveat;
+use bench_sweep::analysis::conclusions::{Curve, Row};
+use bench_sweep::record::{Quantile, RunRecord};
+
+use super::{Scales, line};
+use crate::plot::Content;
+use crate::plot::chart::Chart;
+use crate::plot::key::{INDENT, KeyRow, KeySymbol};
+use crate::plot::limits::LimitLine;
+use crate::plot::page::Page;
+use crate::plot::recommended::{self, LABEL_SIZE, Recommended};
+use crate::plot::runs::{self, RunPoint};
+use crate::plot::shapes::{self, Point, RADIUS};
+use crate::plot::style::{self, INK, Look, MUTED};
+use crate::sentences::equation;
+
+pub(in crate::plot) struct LatencyPanel<'a> {
+    /// The series of `curve`, perhaps under another name.
+    pub series: &'a Series<'a>,
+    curve: &'a Curve<'a>,
+    /// In ascending order.
+    quantiles: Vec<Quantile>,
+    recommended: Vec<Recommended>,
+    /// A typed table, whose figures are drawn as rings over the runs.
+    pub reference: Option<&'a Series<'a>>,
+}
+
+impl<'a> LatencyPanel<'a> {
+    /// Creates a panel for each series of `content`, whose lines are in `curves`.
+    pub fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
+        let mut panels = Vec::new();
+        for (series, curve) in content.series.iter().zip(curves) {
+            let mut quantiles = if content.page.has_all_quantiles {
+                Quantile::ALL.to_vec()
+            } else {
+                equation::main_quantiles(series)
+            };
+            quantiles.retain(|quantile| !series.lacks(*quantile));
+            let mut recommended = content.recommended.to_vec();
+            recommended.retain(|star| star.series == series.name && !star.is_unclear);
+            panels.push(LatencyPanel {
+                series,
+                curve,
+                quantiles,
+                recommended,
+                reference: None,
+            });
+        }
+        panels
+    }
+
+    /// Iterates over the runs of the grid, and then over those that followed it.
+    pub fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
+        self.series
+            .records
+            .iter()
+            .chain(self.curve.further())
+            .copied()
+    }
+
+    pub fn has_runs(&self) -> bool {
+        self.latencies().next().is_some()
+    }
+
+    pub fn has_star(&self) -> bool {
+        !self.recommended.is_empty()
+    }
+
+    /// Iterates over the x of every mark, including those of failed runs.
+    pub fn xs(&self) -> impl Iterator<Item = f64> {
+        self.records()
+            .chain(self.reference_rows())
+            .filter_map(|record| self.series.x(record))
+    }
+
+    /// Iterates over every latency that is drawn.
+    pub fn latencies(&self) -> impl Iterator<Item = f64> {
+        self.quantiles
+            .iter()
+            .flat_map(|&quantile| self.values(latency(quantile)))
+    }
+
+    /// Returns the values that [`LatencyPanel::draw_runs`] draws for `metric`.
+    pub fn values(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<f64> {
+        let points = self.points(self.records().chain(self.reference_rows()), metric);
+        points.iter().map(|run| run.at.1).collect()
+    }
+
+    /// Returns a point for each correct run that has `metric`.
+    pub fn runs(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<RunPoint<'a>> {
+        self.points(self.records(), metric)
+    }
+
+    fn reference_rows(&self) -> impl Iterator<Item = &'a RunRecord> {
+        self.reference
+            .into_iter()
+            .flat_map(|table| table.records.iter().copied())
+    }
+
+    fn points(
+        &self,
+        records: impl Iterator<Item = &'a RunRecord>,
+        metric: impl Fn(&RunRecord) -> Option<f64>,
+    ) -> Vec<RunPoint<'a>> {
+        records
+            .filter(|record| record.is_ok())
+            .filter_map(|record| {
+                Some(RunPoint {
+                    at: (self.series.x(record)?, metric(record)?),
+                    record,
+                })
+            })
+            .collect()
+    }
+
+    pub fn title(&self) -> String {
+        let total = self.records().count();
+        let correct = self.records().filter(|record| record.is_ok()).count();
+        let runs = if correct == total {
+            count(total, "run")
+        } else {
+            format!("{correct} of {} correct", count(total, "run"))
+        };
+
+        let name = &self.series.name;
+        if name.ends_with(')') {
+            format!("{name}, {runs}")
+        } else {
+            format!("{name} ({runs})")
+        }
+    }
+
+    /// Draws the limits, the lines, the runs and their stars.
+    pub fn draw(&self, chart: &mut Chart<'_>, scales: &Scales) {
+        for limit in &scales.lines {
+            limit.draw(chart);
+        }
+        for &quantile in &self.quantiles {
+            if let Ok(fit) = self.curve.fit(quantile) {
+                line::draw(chart, fit, style::of(quantile));
+            }
+        }
+
+        for &quantile in &self.quantiles {
+            let look = style::of(quantile);
+            self.draw_runs(chart, latency(quantile), look, scales.max_points);
+            let hollow = chart.thin(&self.hollow_points(quantile), scales.max_points);
+            chart.draw(hollow.into_iter().map(|at| shapes::hole(at, look, RADIUS)));
+        }
+        self.draw_failures(chart);
+        for &quantile in &self.quantiles {
+            self.draw_stars(chart, &self.runs(latency(quantile)));
+        }
+        LimitLine::label_all(&scales.lines, chart);
+    }
+
+    /// Draws a point for each run, a frame around each late one, and a ring for each row of the reference.
+    pub fn draw_runs(
+        &self,
+        chart: &mut Chart<'_>,
+        metric: impl Fn(&RunRecord) -> Option<f64>,
+        look: Look,
+        max_points: usize,
+    ) {
+        let runs = self.runs(&metric);
+        runs::draw(chart, (look, RADIUS, max_points), &runs, |record| {
+            runs::note(self.series, record)
+        });
+
+        let late: Vec<Point> = runs
+            .iter()
+            .filter(|run| run.record.is_late())
+            .map(|run| run.at)
+            .collect();
+        chart.draw(chart.thin(&late, max_points).into_iter().map(shapes::frame));
+
+        let reference = self.points(self.reference_rows(), &metric);
+        chart.draw(runs::medians(&reference).into_iter().map(shapes::ring));
+        recommended::avoid_runs(chart, runs.iter().chain(&reference));
+    }
+
+    /// Draws a cross on the axis for each configuration with a failed run, since such a run has no figures.
+    pub fn draw_failures(&self, chart: &mut Chart<'_>) {
+        for row in self.failed_rows() {
+            let at = (row.point.x, chart.axes.y.start);
+            chart.draw([shapes::failure(at)]);
+            chart.avoid(at, 7.0);
+        }
+    }
+
+    /// Draws a star on the median of the recommended configuration's `runs`.
+    pub fn draw_stars(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
+        let stars = recommended::locate(&self.recommended, &[(self.series, runs)]);
+        recommended::reserve(chart, &stars);
+        for (_, at) in stars {
+            chart.canvas.star(chart.position(at));
+        }
+    }
+
+    /// Labels the recommended value and that of the user's code, on the highest latency.
+    pub fn label_values(&self, chart: &mut Chart<'_>) {
+        if let Some(&highest) = self.quantiles.last() {
+            self.label_values_on(chart, &self.runs(latency(highest)));
+        }
+    }
+
+    /// Like [`LatencyPanel::label_values`], on the points of any metric.
+    pub fn label_values_on(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
+        let mut labels: Vec<_> = self
+            .recommended
+            .iter()
+            .map(|star| (Some(star.x), star.label.clone(), INK))
+            .collect();
+        if let Some(record) = self.curve.as_written() {
+            let label = format!("your {}", self.series.axis.label(&record.run));
+            labels.push((self.series.x(record), label, MUTED));
+        }
+
+        let medians = runs::medians(runs);
+        for (x, label, colour) in labels {
+            if let Some(&median) = medians.iter().find(|median| Some(median.0) == x) {
+                let at = chart.position(median);
+                chart
+                    .labels
+                    .write_important(chart.canvas, at, &label, LABEL_SIZE, colour);
+            }
+        }
+    }
+
+    fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
+        self.curve
+            .rows()
+            .iter()
+            .filter(|row| row.point.ok < row.point.runs + row.other_failures)
+    }
+
+    /// Returns the runs that the line leaves out. Recommended ones stay filled, since they matter most.
+    fn hollow_points(&self, quantile: Quantile) -> Vec<Point> {
+        let Ok(fit) = self.curve.fit(quantile) else {
+            return Vec::new();
+        };
+        let mut unfitted = self.points(self.series.records.iter().copied(), latency(quantile));
+        unfitted.retain(|run| !fit.range().contains(&run.at.0));
+        unfitted.extend(self.points(self.curve.further().iter().copied(), latency(quantile)));
+        unfitted.retain(|run| self.recommended.iter().all(|star| star.x != run.at.0));
+        unfitted.iter().map(|run| run.at).collect()
+    }
+
+    /// Lays out the legend within `width` pixels: the equations, the other symbols, and remarks.
+    pub fn key(&self, scales: &Scales, width: i32, page: Page) -> Vec<KeyRow> {
+        let width = width - INDENT;
+        let mut rows = KeyRow::equations(&self.equations(), (width, page));
+
+        let symbols = self.symbols();
+        rows.extend(KeyRow::side_by_side(
+            symbols
+                .iter()
+                .map(|(symbol, text)| (*symbol, text.as_str())),
+            width,
+        ));
+        for remark in self.remarks(scales) {
+            rows.extend(KeyRow::wrapped(None, "", &remark, width));
+        }
+        rows
+    }
+
+    /// Returns the look, the equation and the remark of each line, highest first as in the chart.
+    fn equations(&self) -> Vec<(Look, String, String)> {
+        let mut entries: Vec<(Look, String, String)> = Vec::new();
+        for &quantile in self.quantiles.iter().rev() {
+            let label = quantile.label().to_owned();
+            let (text, remark) = match (
+                self.curve.fit(quantile),
+                equation::constant(self.series, quantile),
+            ) {
+                (Ok(fit), _) => (
+                    equation::equation(self.series, quantile, fit),
+                    equation::r_squared(fit),
+                ),
+                (Err(_), Some(constant)) => (constant, String::new()),
+                // The fits of all quantiles usually fail for the same reason.
+                (Err(error), None) if entries.iter().any(|entry| entry.2 == error.to_string()) => {
+                    (label, String::new())
+                }
+                (Err(error), None) => (label, error.to_string()),
+            };
+            entries.push((style::of(quantile), text, remark));
+        }
+        entries
+    }
+
+    fn symbols(&self) -> Vec<(KeySymbol, String)> {
+        let mut entries = Vec::new();
+        if let Some(table) = self.reference {
+            entries.push((KeySymbol::Ring, table.name.clone()));
+        }
+        if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
+            entries.push((KeySymbol::Star, star.name));
+        }
+        if self
+            .quantiles
+            .iter()
+            .any(|&quantile| !self.hollow_points(quantile).is_empty())
+        {
+            entries.push((KeySymbol::Hollow, "not fitted".to_owned()));
+        }
+        if self
+            .records()
+            .any(|record| record.is_ok() && record.is_late())
+        {
+            entries.push((KeySymbol::Late, "late run".to_owned()));
+        }
+        if self.failed_rows().next().is_some() {
+            let meaning = if self.records().all(RunRecord::is_result) {
+                "a run failed"
+            } else {
+                "a run failed or gave no result"
+            };
+            entries.push((KeySymbol::Failed, meaning.to_owned()));
+        }
+        entries
+    }
+
+    fn remarks(&self, scales: &Scales) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if self.curve.lines().any(|(_, fit)| fit.left_out() > 0) {
+            remarks.extend(equation::range_of_lines(self.curve));
+        }
+        // The lines usually share their caveat, so only that of the lowest is shown.
+        remarks.extend(self.quantiles.iter().find_map(|&quantile| {
+            let caveat = Caveat::of(self.series, quantile, self.curve.fit(quantile).ok()?)?;
+            Some(
+                equation::departure(quantile, &caveat)
+                    .unwrap_or_else(|| format!("{}: {caveat}", quantile.label())),
+            )
+        }));
+        if !scales.above.is_empty() {
+            let labels: Vec<&str> = scales
+                .above
+                .iter()
+                .map(|limit| limit.label.as_str())
+                .collect();
+            remarks.push(format!("above the chart: {}", labels.join("; ")));
+        }
+        remarks
+    }
+}
+
+fn latency(quantile: Quantile) -> impl Fn(&RunRecord) -> Option<f64> {
+    move |record| record.latency(quantile).map(milliseconds)
+}

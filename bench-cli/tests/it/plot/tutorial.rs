@@ -1,0 +1,94 @@
+//! The bundled `tree` against the table that the tutorial's author measured under Maelstrom.
+
+use std::fs;
+use std::path::PathBuf;
+
+use bench_sweep::analysis::MetricDef;
+
+use crate::common::{Place, bench, bench_with_plots, repository, stdout};
+
+const SWEEP: &str = "sweep --engine simulated --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --seed 1 --out out";
+
+/// At 200 ms, the table includes the clients' messages. The tutorial's text has this figure between servers.
+const BETWEEN_SERVERS_AT_200_MS: f64 = 3.391;
+
+fn published_table() -> PathBuf {
+    repository().join("results/tutorial/published/table.csv")
+}
+
+#[test]
+fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
+    let place = Place::new();
+    let screen = stdout(&bench(&place.path(""), SWEEP));
+    let records = place.records();
+
+    let mut table = csv::Reader::from_path(published_table()).unwrap();
+    let rows: Vec<(u64, f64, f64, f64)> = table.deserialize().map(Result::unwrap).collect();
+    assert_eq!(rows.len(), 8);
+    for (timeout, messages, _, median) in rows {
+        let messages = if timeout == 200 {
+            BETWEEN_SERVERS_AT_200_MS
+        } else {
+            messages
+        };
+        for (metric, published) in [
+            (MetricDef::MSGS_PER_OP, messages),
+            (MetricDef::MEDIAN, median),
+        ] {
+            let runs = records
+                .iter()
+                .filter(|run| run.batch_timeout_ms() == Some(timeout));
+            let ours = metric.spread(runs).unwrap().median;
+            assert!(
+                (ours / published - 1.0).abs() < 0.1,
+                "{timeout} ms: {ours} against {published}"
+            );
+        }
+    }
+    assert!(
+        screen.contains("Interpolated between the runs at 200 and 500 ms"),
+        "{screen}"
+    );
+}
+
+#[test]
+fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
+    let place = Place::new();
+    let screen = stdout(&bench_with_plots(
+        &place.path(""),
+        &format!("{SWEEP} --runs 1"),
+    ));
+
+    let row = screen.lines().find(|line| line.contains(" 200 ")).unwrap();
+    assert!(row.ends_with("within limits"), "{row}");
+    let ending: Vec<&str> = screen.lines().rev().take(4).map(str::trim).collect();
+    assert_eq!(
+        ending[..3],
+        [
+            "Report:  out/report.html",
+            "Plot:    out/trade-off.png",
+            "CSV:     out/sweep.csv"
+        ]
+    );
+    assert!(ending[3].contains(",200 --runs 5"), "{screen}");
+}
+
+#[test]
+fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() {
+    let place = Place::new();
+    let mut plot = place.bench(&["plot", "--plot", "trade-off", "-o", "both.svg"]);
+    plot.arg(published_table())
+        .arg(repository().join("results/tutorial/maelstrom"));
+    let screen = stdout(&plot.output().unwrap());
+
+    for text in [
+        "median = (3.97 ± 0.24)",
+        "median = (3.9 ± 0.7)",
+        "738 → 808   +9 %",
+    ] {
+        assert!(screen.contains(text), "{text}: {screen}");
+    }
+    let figure = fs::read_to_string(place.path("both.svg")).unwrap();
+    assert!(figure.contains("From a table: published"));
+    assert!(!figure.contains("log scale"));
+}
