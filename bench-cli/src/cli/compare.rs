@@ -190,13 +190,13 @@ impl DifferencesFormat {
 const SCREEN_LINES: usize = 20;
 
 /// What remains of a comparison after its report.
-pub(super) struct Outcome {
+pub(super) struct ComparisonEnding {
     status: ExitCode,
     /// The verdicts, if they would have scrolled out of sight at the top.
     closing: Option<String>,
 }
 
-impl Outcome {
+impl ComparisonEnding {
     /// Ends the output with the verdicts, and returns the exit status.
     pub(super) fn finish(self) -> ExitCode {
         self.closing
@@ -261,7 +261,7 @@ pub(super) fn report(
     args: &CompareArgs,
     all: &Sweeps,
     combined: Option<&Combined<'_>>,
-) -> anyhow::Result<Outcome> {
+) -> anyhow::Result<ComparisonEnding> {
     if args.subset.subset && !args.fail_on_regression {
         no_effect::warn("--subset", "without --fail-on-regression");
     }
@@ -541,7 +541,7 @@ pub(super) fn report(
         // The document usually goes into a file, and the job's log should say why it failed.
         errln!("{}", answers(gate::text).trim_end());
     }
-    Ok(Outcome {
+    Ok(ComparisonEnding {
         status: gate::exit_status(&gates),
         closing,
     })

@@ -3,18 +3,18 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use bench_report::block::Ending;
+use bench_report::block::{Block, Ending};
 use bench_report::formats::markdown;
 use bench_report::sentences;
 use bench_report::tables::confirmation::{self, Confirmation, LEGEND};
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::conclusions::Answer;
-use bench_sweep::analysis::runs::FailureKind;
+use bench_sweep::analysis::conclusions::Grade;
 use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
 use bench_sweep::campaign::sweep::{CSV_FILE, folder};
+use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
 use clap::Args;
@@ -26,7 +26,7 @@ use super::flags::runs::RunArgs;
 use super::gate::{UNDECIDED, print_killed};
 use super::output;
 use super::output::artifacts::CONFIRMATION;
-use super::output::files::Outputs;
+use super::output::files;
 use super::output::{answer, answer_files, artifacts, invocation};
 use super::signals::INTERRUPTED;
 use super::sweep::derived::{ensure_separate_folder, measure_derived};
@@ -42,7 +42,7 @@ use super::sweep::read;
 
 For each set of limits, confirm runs the configuration with the fewest messages and the one with the lowest latency.
 
-Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not or nothing is \
+Exit status: 0 if every run of the recommended configurations stays below its limits; 1 if one does not, the node has failed, or nothing is \
 recommended; 2 if the flags are wrong; 4 if a run was killed undecided, or failed but not when repeated; 130 if it was interrupted.")]
 pub struct ConfirmArgs {
     /// The folder of the sweep that recommends, or its CSV
@@ -152,9 +152,22 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         );
     }
     let fresh = SweepRuns::read_folder(&directory, Some(&spec), &records);
-    let reservation = confirmation::reservation(&conclusions.answers());
+
+    // The new runs count for the sweep's result, and may have refuted its patch.
+    let runs = SweepRuns::read(&recorded);
+    if let Err(error) = files::rewrite_all(&recorded, &runs) {
+        errln!("warning: {error:#}");
+    }
+    let updated = conclude(&runs, View::new(&limits))
+        .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
+    let results = updated.answers();
+    let failure = results
+        .iter()
+        .find(|result| result.outcome.grade() == Grade::Failed)
+        .map(|result| Block::new(result).headline());
+
     let mut failed = sentences::failures::in_short("these runs", Path::new(""), &fresh);
-    failed.extend(reservation.map(str::to_owned));
+    failed.extend(failure.clone());
     let command = invocation::resume(&invocation::command_line(), &directory);
     artifacts::write(
         &directory,
@@ -167,26 +180,18 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         "wrote {CSV_FILE} and {CONFIRMATION} into {}",
         directory.display()
     );
-    let undecided = records
-        .iter()
-        .filter(|record| record.is_undecided())
-        .count();
-    if undecided > 0
-        && records
-            .iter()
-            .all(|record| record.is_ok() || record.is_undecided())
-    {
-        print_killed(undecided);
-        return Ok(ExitCode::from(UNDECIDED));
-    }
 
-    // The new runs count for the sweep's result, and may have refuted its patch.
-    let runs = SweepRuns::read(&recorded);
-    let stored_limits = LimitArgs::default().for_runs(&recorded.records, recorded.spec.as_ref());
-    let outputs = Outputs::next_to(&recorded.csv);
-    if let Err(error) = answer_files::update(&conclude(&runs, View::new(&stored_limits)), &outputs)
-    {
-        errln!("warning: {error:#}");
+    let are_within_limits = confirmations.iter().all(Confirmation::is_confirmed);
+    let status = exit_status(
+        Task::Confirm {
+            fresh: &fresh,
+            are_within_limits,
+        },
+        &updated,
+    );
+    if status == UNDECIDED && records.iter().any(RunRecord::is_undecided) {
+        print_killed(&records);
+        return Ok(ExitCode::from(status));
     }
 
     output::print_failures(
@@ -194,39 +199,14 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         &directory,
         args.runs.extent(),
     );
-    let updated = conclude(&runs, View::new(&limits));
-    let mut answers = updated.answers();
-    // Runs on another engine, or in another folder, can refute a pass without being part of its sweep.
-    answers.retain(|answer| !is_refuted(answer, &records));
-    answer::print(Ending::from_answers(&answers), &updated, &folder);
-    outln!();
-
-    if !confirmations.iter().all(Confirmation::is_confirmed) {
-        outln!("{}", confirmation::verdict(&confirmations));
-        return Ok(ExitCode::FAILURE);
-    }
-    if fresh
-        .failures()
-        .iter()
-        .any(|failure| failure.kind == FailureKind::Flaky)
-    {
-        outln!("undecided: a run failed, but not when repeated");
-        return Ok(ExitCode::from(UNDECIDED));
-    }
-
-    outln!(
-        "{}",
-        reservation.unwrap_or(confirmation::verdict(&confirmations))
-    );
-    Ok(ExitCode::SUCCESS)
-}
-
-fn is_refuted(answer: &Answer<'_, '_>, fresh: &[RunRecord]) -> bool {
-    let Some(best) = answer.outcome.passed() else {
-        return false;
+    answer::print(Ending::from_answers(&results), &updated, &folder);
+    let verdict = if status == UNDECIDED {
+        "undecided: a run failed, but not when repeated"
+    } else if are_within_limits && failure.is_some() {
+        "not confirmed: the node has failed, whatever its figures"
+    } else {
+        confirmation::verdict(&confirmations)
     };
-    let mut repeated = fresh
-        .iter()
-        .filter(|record| record.run.configuration() == best.run().configuration());
-    repeated.any(|record| !answer.limits.are_met_by(record))
+    outln!("\n{verdict}");
+    Ok(ExitCode::from(status))
 }

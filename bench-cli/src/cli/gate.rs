@@ -8,13 +8,13 @@ use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
-use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required};
+use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required, Task};
+use bench_sweep::record::RunRecord;
 use clap::Args;
 use serde_json::json;
 
-use super::flags::limits::LimitArgs;
 use super::output::{self, invocation};
 
 /// The exit status of a gate that fails, distinct from those for errors.
@@ -30,7 +30,8 @@ pub(super) struct FailIfArgs {
     /// The exit status is then 3, or 4 if runs or values are missing. The condition is about the median of each
     /// configuration, or about each run: 'every:stable_max_ms > 600'. It may name any fixed column of sweep.csv.
     /// `unmet` is true if no configuration meets the limits in all of its runs, and `unmet-anywhere` if that is so for
-    /// some combination of settings, such as one of several node counts. Repeatable.
+    /// some combination of settings, such as one of several node counts. `unmet-without-patch` is true unless your
+    /// code passes as it is, which suits CI. Repeatable.
     #[arg(long = "fail-if", id = "fail_if", value_name = "CONDITION")]
     conditions: Vec<Condition>,
 }
@@ -45,21 +46,25 @@ impl FailIfArgs {
         self.conditions.iter().all(Condition::is_per_run)
     }
 
+    /// Returns whether a condition is about the code without its patch.
+    pub fn judges_unpatched(&self) -> bool {
+        self.conditions
+            .iter()
+            .any(|condition| matches!(condition, Condition::UnmetWithoutPatch))
+    }
+
     /// Evaluates the conditions, if there are any. `adjust` tells the gate what only the caller knows of the sweep.
     pub fn evaluate(
         &self,
         sweep: &StoredSweep,
-        runs: &SweepRuns,
-        limits: &LimitArgs,
+        conclusions: &Conclusions<'_>,
         adjust: impl FnOnce(GatedSweep<'_>) -> GatedSweep<'_>,
     ) -> Option<Gate> {
         self.given().then(|| {
-            let limits = limits.for_runs(&sweep.records, sweep.spec.as_ref());
-            let conclusions = conclude(runs, View::new(&limits));
             gate::conditions(
-                &adjust(GatedSweep::new(&name(sweep), sweep, runs)),
+                &adjust(GatedSweep::new(&name(sweep), sweep, conclusions.runs())),
                 &self.conditions,
-                &conclusions,
+                conclusions,
             )
         })
     }
@@ -119,36 +124,37 @@ pub(super) fn exit_status<'a>(gates: impl IntoIterator<Item = &'a Gate>) -> Exit
     ExitCode::from(status)
 }
 
-pub(super) fn exit_status_of(runs: &SweepRuns, gate: &Gate) -> ExitCode {
-    ExitCode::from(gate.exit_status_of(runs))
-}
-
 /// Returns the exit status of a sweep that has ended. Prints the answer of its `gate`, or why it is undecided without one.
 pub(super) fn finish(
     sweep: &StoredSweep,
     conclusions: &Conclusions<'_>,
     gate: Option<Gate>,
+    lacks_runs: bool,
 ) -> ExitCode {
     let runs = conclusions.runs();
     let is_gated = gate.is_some();
     let gate =
         gate.or_else(|| gate::unexplained_failure(&GatedSweep::new(&name(sweep), sweep, runs)));
-    let status = gate::exit_status(runs, &conclusions.answers(), gate.as_ref());
-
-    let killed = sweep
-        .records
-        .iter()
-        .filter(|record| record.is_undecided())
-        .count();
-    if is_gated || status == UNDECIDED && killed == 0 {
+    let status = gate::exit_status(
+        Task::Measure {
+            gate: gate.as_ref(),
+            lacks_runs,
+        },
+        conclusions,
+    );
+    if is_gated || status == UNDECIDED && !sweep.records.iter().any(RunRecord::is_undecided) {
         gate.iter().for_each(print);
     } else if status == UNDECIDED {
-        print_killed(killed);
+        print_killed(&sweep.records);
     }
     ExitCode::from(status)
 }
 
-pub(super) fn print_killed(runs: usize) {
+pub(super) fn print_killed(records: &[RunRecord]) {
+    let runs = records
+        .iter()
+        .filter(|record| record.is_undecided())
+        .count();
     let killed = format!("{} {} killed", count(runs, "run"), were(runs));
     outln!("undecided: {killed}; to decide, resume with a longer --run-timeout");
 }

@@ -10,6 +10,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
+use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
 use clap::Args;
@@ -119,18 +120,13 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     let lacks_runs = sweep.stopped;
     let stored = gate::stored(merged.sweep, out);
     let runs = SweepRuns::read(&stored);
-    if let Some(answer) = args
-        .fail_if
-        .evaluate(&stored, &runs, &args.limits, |sweep| sweep)
-    {
+    let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
+    let conclusions = conclude(&runs, View::new(&limits));
+    if let Some(answer) = args.fail_if.evaluate(&stored, &conclusions, |sweep| sweep) {
         gate::print(&answer);
-        return Ok(gate::exit_status_of(&runs, &answer));
+        return Ok(exit_status(Task::Check(&answer), &conclusions).into());
     }
-    Ok(if lacks_runs {
-        ExitCode::FAILURE
-    } else {
-        gate::finish(&stored, &conclude(&runs, View::new(&[])), None)
-    })
+    Ok(gate::finish(&stored, &conclusions, None, lacks_runs))
 }
 
 /// Lists the missing runs, with the command that executes them if they belong to a known shard.

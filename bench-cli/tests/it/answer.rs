@@ -64,7 +64,7 @@ fn slow_a_long_cut_names_a_loss_whether_or_not_the_checker_sees_it() {
     let statuses = ["n0", "n1"].map(|forgetful| {
         let place = flood(&[("if !resends {", &format!("if me == {forgetful:?} {{"))]);
         let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 120 --runs 3");
-        let said = unwrapped(&says(&place, &sweep, 0, ""));
+        let said = unwrapped(&says(&place, &sweep, 1, ""));
         assert!(
             said.contains("loses values under network partitions"),
             "{said}"
@@ -141,7 +141,7 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     assert!(
         fs::read_to_string(place.path("fit.svg"))
             .unwrap()
-            .contains(">not fitted<")
+            .contains(">recommended: passes<")
     );
 
     says(
@@ -154,9 +154,9 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
         &place,
         "plot out --max-latency 750ms",
         0,
-        "git apply out/best.patch",
+        "git apply out/answer/patches/batch_timeout-500ms.patch",
     );
-    assert!(read("best.patch").contains("+FLUSH_MS=500\n"));
+    assert!(!read("best.patch").contains("+FLUSH_MS=500\n"));
 
     for own_file in ["best-old.patch", "answer/notes.md"] {
         fs::write(place.path("out").join(own_file), "mine").unwrap();
@@ -176,7 +176,7 @@ fn slow_no_patch_is_worse_than_the_source_and_a_loss_in_partitions_is_shown() {
     }
     let place = flood(&[NO_RESENDING]);
     let sweep = format!("sweep {NODE} --node-count 2 --limit 3e --batch-timeout 50");
-    let said = says(&place, &sweep, 0, "loses values under network partitions");
+    let said = says(&place, &sweep, 1, "loses values under network partitions");
     assert!(
         unwrapped(&said).contains("figures: your 120 ms limit")
             && !place.path("out/best.patch").exists(),

@@ -207,7 +207,7 @@ fn slow_any_other_node_without_a_timeout_is_told_where_it_stands() {
     let short = says(
         &place,
         &sweep("--node-count 9 --latency 300 --limit 3d"),
-        0,
+        1,
         "--time-limit 20",
     );
     assert!(

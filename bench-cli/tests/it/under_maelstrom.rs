@@ -136,44 +136,42 @@ fn if_maelstrom_agrees_it_makes_five_runs() {
 }
 
 #[test]
-fn slow_if_maelstrom_is_slower_or_loses_a_value_the_search_goes_on_without_short_runs() {
-    for (percent, reason) in [
-        ("133", "missed a limit"),
-        ("BATCH_MS > 1000 ? 100000 : 100", "failed"),
-    ] {
-        let place = place_with_node(percent);
-        let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
-        let stored = Stored::read(&place);
-        let answer_ms = stored.answer_ms.expect(&said);
-        assert!(
-            status == Some(0) && answer_ms < stored.proposed_ms && stored.has_patch_for(answer_ms),
-            "{said}"
-        );
-        let withdrawal = format!(
-            "Maelstrom disagrees, and {} ms is withdrawn, since a later run {reason}",
-            stored.proposed_ms
-        );
-        assert!(said.contains(&withdrawal), "{said}");
-        assert!(
-            stored
-                .runs_of_maelstrom()
-                .iter()
-                .all(|attempt| attempt.purpose != Purpose::Probe),
-            "{said}"
-        );
-    }
+fn slow_if_maelstrom_is_slower_the_search_goes_on_without_short_runs() {
+    let place = place_with_node("133");
+    let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
+    let stored = Stored::read(&place);
+    let answer_ms = stored.answer_ms.expect(&said);
+    assert!(
+        status == Some(0) && answer_ms < stored.proposed_ms && stored.has_patch_for(answer_ms),
+        "{said}"
+    );
+    let withdrawal = format!(
+        "Maelstrom disagrees, and {} ms is withdrawn, since a later run missed a limit",
+        stored.proposed_ms
+    );
+    assert!(said.contains(&withdrawal), "{said}");
+    assert!(
+        stored
+            .runs_of_maelstrom()
+            .iter()
+            .all(|attempt| attempt.purpose != Purpose::Probe),
+        "{said}"
+    );
 }
 
 #[test]
 fn slow_a_node_that_fails_only_under_maelstrom_keeps_no_patch() {
-    let place = place_with_node("10000000");
-    let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
-    let stored = Stored::read(&place);
-    assert_eq!(
-        (status, stored.answer_ms, stored.patch.as_str()),
-        (Some(1), None, ""),
-        "{said}"
-    );
+    // The second node fails only at long timeouts, where a longer recovery does not help it.
+    for percent in ["10000000", "BATCH_MS > 1000 ? 100000 : 100"] {
+        let place = place_with_node(percent);
+        let (status, said) = sweep(&place, "--vary BATCH_MS --node-count 3");
+        let stored = Stored::read(&place);
+        assert_eq!(
+            (status, stored.answer_ms, stored.patch.as_str()),
+            (Some(1), None, ""),
+            "{said}"
+        );
+    }
 }
 
 /// Stops the sweep once it has said that Maelstrom begins. Returns what it has printed until then.

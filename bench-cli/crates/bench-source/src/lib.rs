@@ -54,6 +54,8 @@ use bench_runner::signals;
 pub use self::cache::clean_up;
 pub use self::commit::Commit;
 use self::constant::Constant;
+#[doc(hidden)]
+pub use self::experiment::RepeatedCrash;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
 #[doc(hidden)]
 pub use self::git_log::GitLog;

@@ -8,4 +8,4 @@ pub mod limits;
 mod new_folder;
 pub(crate) mod no_effect;
 pub mod runs;
-mod source;
+pub(super) mod source;

@@ -181,6 +181,7 @@ impl RunArgs {
         Mode {
             is_quiet: self.verbosity.quiet,
             is_dry_run,
+            measures_crash: false,
         }
     }
 

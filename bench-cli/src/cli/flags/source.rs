@@ -10,7 +10,8 @@ use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
-    Conditions, Effort, Found, Profile, Purpose, Recipe, Repository, Source, Timer, Vary,
+    Conditions, Effort, Found, Profile, Purpose, Recipe, RepeatedCrash, Repository, Source, Timer,
+    Vary,
 };
 use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
@@ -29,6 +30,8 @@ pub(crate) struct Mode {
     pub is_quiet: bool,
     /// Nothing of the user's is executed.
     pub is_dry_run: bool,
+    /// Whether a node that crashes in its first short run is measured as it is, so that the crash becomes the result.
+    pub measures_crash: bool,
 }
 
 /// What the command line says about the source, beyond the description.
@@ -230,11 +233,19 @@ fn find_timeout(
         node: &node,
         values: &run.values(),
     };
-    source.find_timeout_and_estimate(&conditions, effort, &|estimate| {
+    let found = source.find_timeout_and_estimate(&conditions, effort, &|estimate| {
         if is_typical && !mode.is_quiet {
             provisional::announce(estimate, &limits);
         }
-    })
+    });
+    match found {
+        Err(error) if mode.measures_crash && error.is::<RepeatedCrash>() => Ok(Found {
+            timer: Timer::None,
+            notes: vec!["Your code crashes in short runs, so it is measured as it is.".to_owned()],
+            ..Found::default()
+        }),
+        found => found,
+    }
 }
 
 /// Checks that each varied constant has values, and finds a constant for each `--param` that nothing else uses.

@@ -6,16 +6,23 @@ use std::sync::Once;
 
 use bench_report::formats::data;
 use bench_runner::errln;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Answer;
+use bench_sweep::analysis::conclusions::ChallengeResult;
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::patch_file;
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::spec::Limits;
 
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;
+use crate::cli::flags::limits::LimitArgs;
 
 /// Makes the files agree with `conclusions`. That removes the patch of a value which no longer passes.
 pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<()> {
+    if conclusions.has_foreign_limits() {
+        let runs = conclusions.runs();
+        return update(&conclude(runs, View::new(&own_limits(runs))), outputs);
+    }
+
     let answers = conclusions.answers();
     if conclusions.runs().patch_base.is_some() {
         update_patches(&answers, &outputs.folder)?;
@@ -30,8 +37,41 @@ pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow
     replace_file(&file, &data::answer::json(&answers)?)
 }
 
+/// Returns whether the sweep has a result of its own, for other than these `limits`. A look must leave that as it is.
+pub(crate) fn are_foreign(limits: &[Limits], runs: &SweepRuns) -> bool {
+    let own_limits = own_limits(runs);
+    let was_asked = runs
+        .spec
+        .as_ref()
+        .is_some_and(|spec| !spec.limits.is_empty() || spec.has_source());
+    was_asked && !own_limits.is_empty() && Limits::flags(limits) != Limits::flags(&own_limits)
+}
+
+fn own_limits(runs: &SweepRuns) -> Vec<Limits> {
+    LimitArgs::default().for_runs(runs.grid(), runs.spec.as_ref())
+}
+
+/// Removes the `answer.json` in `folder` if the node has changed since. A script must not take it for the result of a
+/// sweep that could not begin.
+pub(crate) fn withdraw_if_outdated(folder: &Path) {
+    let file = folder.join(ANSWER);
+    if artifacts::is_own_answer(&file)
+        && SweepRuns::read_so_far(folder)
+            .is_ok_and(|runs| !runs.with_changed_files(folder).changed_files.is_empty())
+        && let Err(error) = fs::remove_file(&file)
+    {
+        errln!(
+            "warning: cannot remove the outdated {}: {error}",
+            file.display()
+        );
+    }
+}
+
 /// Pairs the name of each patch with the stored patch of its configuration.
-pub(super) fn patches<'a>(answers: &'a [Answer<'_, '_>], folder: &Path) -> Vec<(&'a str, PathBuf)> {
+pub(super) fn patches<'a>(
+    answers: &'a [ChallengeResult<'_, '_>],
+    folder: &Path,
+) -> Vec<(&'a str, PathBuf)> {
     let mut patches = Vec::new();
     for answer in answers {
         if let Some(best) = answer.outcome.passed() {
@@ -47,7 +87,7 @@ pub(super) fn patches<'a>(answers: &'a [Answer<'_, '_>], folder: &Path) -> Vec<(
     patches
 }
 
-fn update_patches(answers: &[Answer<'_, '_>], folder: &Path) -> anyhow::Result<()> {
+fn update_patches(answers: &[ChallengeResult<'_, '_>], folder: &Path) -> anyhow::Result<()> {
     let mut current = Vec::new();
     for (name, stored) in patches(answers, folder) {
         let patch = match fs::read(&stored) {

@@ -6,7 +6,7 @@ use bench_report::sentences::{answer, change};
 use bench_runner::options::shell;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::compare::answers::{Answer, Basis, NoAnswer, Unpaired, changes};
+use bench_sweep::analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use bench_sweep::campaign::sweep::versions::{Flaw, History, Member, Request};
 use bench_sweep::spec::Limits;
@@ -88,7 +88,7 @@ impl Earlier {
     pub fn answer_ms(&self, limits: &[Limits]) -> Option<u64> {
         let mut lenders = self.alike().filter(|version| version.lends_answer);
         lenders
-            .find_map(|version| Answer::new(&version.runs, limits.last()?).ok())?
+            .find_map(|version| DesignAtBest::new(&version.runs, limits.last()?).ok())?
             .timeout_ms
     }
 

@@ -23,7 +23,7 @@ use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
     SUMMARY_CSV,
 };
-use super::{absolute, artifacts, width};
+use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
 
@@ -98,7 +98,7 @@ fn folder_name(folder: &Path) -> String {
     )
 }
 
-/// Writes the plots, the report and the requested `formats`. An existing
+/// Writes every output of a result: `answer.json`, the patches, the plots, the reports and the requested `formats`. An existing
 /// `sweep.json` or `benchmark.json` is rewritten even if it was not requested, so that it does not go stale.
 pub fn write_all(
     sweep: Sweep<'_>,
@@ -107,6 +107,8 @@ pub fn write_all(
     formats: &FormatArgs,
     plots: Plots,
 ) -> anyhow::Result<Written> {
+    answer_files::update(conclusions, outputs)?;
+
     let records = sweep.records;
     let pictures = if plots == Plots::Skipped {
         // Plots from before the sweep was resumed would not show its new runs.
@@ -200,7 +202,11 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
         return Ok(());
     }
     let stored = StoredSweep::read(folder)?;
-    let runs = SweepRuns::read(&stored);
+    rewrite_all(&stored, &SweepRuns::read(&stored))
+}
+
+/// Writes the outputs of a stored sweep again, for its own limits. It gets plots only if it has had some.
+pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Result<()> {
     let spec = stored.spec.as_ref();
     let limits = LimitArgs::default().for_runs(&stored.records, spec);
     let sweep = Sweep {
@@ -209,24 +215,14 @@ pub(crate) fn rewrite_reports(folder: &Path) -> anyhow::Result<()> {
         axis: spec.and_then(|spec| spec.axis.as_ref()),
         limits: &limits,
     };
-    let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
+    let conclusions = conclude(runs, sweep.view(FitRange::ALL));
     let outputs = Outputs::next_to(&stored.csv);
-    let mut pictures = Vec::new();
-    if artifacts::has_plots(folder) {
-        pictures = draw(&conclusions, &outputs)?;
-        pictures.extend(draw_for_report(sweep, &conclusions, &outputs)?);
-    }
-    let Outputs { title, csv, .. } = &outputs;
-    let folder = outputs.absolute_folder();
-    let report = SweepReport {
-        title,
-        folder: &folder,
-        csv,
-        sweep,
-        pictures: &pictures,
-        progress: None,
+    let plots = if artifacts::has_plots(&outputs.folder) {
+        Plots::Drawn
+    } else {
+        Plots::Skipped
     };
-    write_texts(&report, &conclusions, &outputs, &FormatArgs::default()).map(drop)
+    write_all(sweep, &conclusions, &outputs, &FormatArgs::default(), plots).map(drop)
 }
 
 /// The files of a sweep, of which the report is the first.

@@ -99,7 +99,7 @@ impl Reports<'_> {
         })
     }
 
-    /// Writes the patches of a sweep that has any runs. `show` gets its conclusions, and a function that writes the other
+    /// Concludes from a sweep that has any runs. `show` gets its conclusions, and a function that writes its
     /// files, which takes long for a large sweep.
     pub fn conclude(
         &self,
@@ -120,7 +120,7 @@ impl Reports<'_> {
         };
         let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
         let outputs = Outputs::in_folder(self.directory);
-        answer_files::update(&conclusions, &outputs)?;
+
         show(&conclusions, &|| {
             write_all(sweep, &conclusions, &outputs, self.formats, self.plots)
         })
@@ -133,7 +133,9 @@ pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Re
     let Some(spec) = &runs.spec else {
         return Ok(());
     };
-    let conclusions = conclude(&runs, View::new(&limits.for_spec(spec)?));
+    let limits = limits.for_spec(spec)?;
+    let conclusions = conclude(&runs, View::new(&limits))
+        .with_foreign_limits(answer_files::are_foreign(&limits, &runs));
 
     answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
     print_failures(&conclusions, directory, Extent::Brief);

@@ -18,6 +18,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::campaign::sweep::folder::has_rows;
+use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 use clap::Args;
@@ -28,6 +29,7 @@ use super::compare::{CompareArgs, DifferencesFormat};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::gate::{self, FailIfArgs, SubsetArgs};
+use super::output::answer_files::are_foreign;
 use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
 use super::output::files::{
     Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture,
@@ -257,10 +259,15 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
 
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
     let runs = SweepRuns::read(&stored);
-    let Some(answer) = args
+    let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
+    let gated = args
         .fail_if
-        .evaluate(&stored, &runs, &args.limits, |sweep| sweep)
-    else {
+        .given()
+        .then(|| conclude(&runs, View::new(&limits)));
+    let answer = gated
+        .as_ref()
+        .and_then(|gated| args.fail_if.evaluate(&stored, gated, |sweep| sweep));
+    let Some((answer, gated)) = answer.zip(gated) else {
         return redraw(args, &stored, &runs, own_axis, page, output_file)
             .map(|()| ExitCode::SUCCESS);
     };
@@ -272,7 +279,7 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     } else {
         gate::print(&answer);
     }
-    Ok(gate::exit_status_of(&runs, &answer))
+    Ok(exit_status(Task::Check(&answer), &gated).into())
 }
 
 /// Prints the tables of one sweep, and writes its plots.
@@ -298,13 +305,11 @@ fn redraw(
         axis: axis.as_ref(),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()));
+    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
+        .with_foreign_limits(are_foreign(&limits, runs));
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
     let extent = Extent::from_verbose(args.verbose);
     let is_table = args.formats.has_markdown() && !args.paper.given();
-    if args.output.is_none() && !args.paper.given() && !records.is_empty() {
-        output::answer_files::update(&conclusions, &outputs)?;
-    }
     if runs.patch_base.is_none()
         && !args.limits.given().is_empty()
         && outputs.folder.join("best.patch").exists()
@@ -324,7 +329,7 @@ fn redraw(
         .chain(conclusions.with_lines().records())
         .any(RunRecord::is_ok);
     let mut written = Ok(None);
-    if has_figures && args.output.is_none() && !args.paper.given() {
+    if !records.is_empty() && args.output.is_none() && !args.paper.given() {
         written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn).map(Some);
     }
     // The table is all that is printed, so that it can be redirected into a file.
@@ -459,7 +464,7 @@ fn compare_all(
             &PICTURE_FORMATS,
         )?),
     }
-    Ok(outcome.map_or(ExitCode::SUCCESS, compare::Outcome::finish))
+    Ok(outcome.map_or(ExitCode::SUCCESS, compare::ComparisonEnding::finish))
 }
 
 /// Writes a figure of several sweeps to the file of `-o`, or else next to `last_csv`.

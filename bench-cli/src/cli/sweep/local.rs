@@ -21,6 +21,7 @@ use super::shard::ShardChoice;
 use super::{SweepArgs, done, versions};
 use crate::cli::flags::description::{Request, Resumed};
 use crate::cli::flags::limits::LimitArgs;
+use crate::cli::flags::source::Mode;
 use crate::cli::flags::{description, no_effect};
 use crate::cli::output::earlier::Earlier;
 use crate::cli::output::invocation::Commands;
@@ -87,7 +88,10 @@ impl LocalSweep {
                 &args.limits,
                 &args.build,
                 resumed,
-                args.runs.mode(args.dry_run),
+                Mode {
+                    measures_crash: true,
+                    ..args.runs.mode(args.dry_run)
+                },
             )?
             .with_own_timeout();
         let default_seed = if shard.is_some() {
@@ -193,6 +197,7 @@ impl LocalSweep {
         freedom.skips_rest = args.answer_only;
         freedom.of_runs &= !args.fail_if.given();
         let mut question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        question.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
         {

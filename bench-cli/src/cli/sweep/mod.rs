@@ -15,6 +15,7 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
+use bench_runner::options::usage::UsageError;
 
 use bench_runner::options::engine::ClockKind;
 
@@ -45,7 +46,7 @@ use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
-use super::output::{Reports, artifacts, invocation};
+use super::output::{Reports, answer_files, artifacts, invocation};
 use super::signals::INTERRUPTED;
 
 /// Find a node's best batch timeout, or vary other parameters
@@ -88,7 +89,8 @@ To extend a sweep, repeat the command with more runs or other values. If the nod
 earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
 was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
 
-Exit status: 0 if every run in sweep.csv passed; 1 if such a run or a run of your unmodified code failed, or nothing \
+Exit status: 0 if every run in sweep.csv passed; 1 if such a run, a run of your unmodified code or a requested \
+challenge failed, or nothing \
 could be measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is \
 undecided, a failed run passed when tried alone, or a run was stopped before it could be checked; 130 if it was \
 interrupted."
@@ -148,7 +150,15 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
-    let sweep = LocalSweep::new(args)?;
+    let sweep = LocalSweep::new(args).inspect_err(|error| {
+        if args.place.given()
+            && !args.dry_run
+            && !error.is::<UsageError>()
+            && let Ok(folder) = args.directory()
+        {
+            answer_files::withdraw_if_outdated(&folder);
+        }
+    })?;
     if args.dry_run {
         return dry_run::run(&sweep, args);
     }
@@ -172,7 +182,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     })?;
 
     if plan.abridged == Some(Abridged::Fails) {
-        screen.note("The sweep has stopped, because your unmodified node fails. To make all runs anyway, add --skip-preflight.");
+        screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
     }
     sweep.report(args, &ended, &screen)?;
 
@@ -239,18 +249,19 @@ fn finish(
 ) -> anyhow::Result<ExitCode> {
     let limits = args.limits.for_spec(&ended.spec)?;
     let has_named_limits = !ended.spec.limits.is_empty();
+    let lacks_runs = ended.stopped;
     let stored = gate::stored(ended, directory);
     let runs = SweepRuns::read(&stored);
     let conclusions = conclude(&runs, View::new(&limits));
 
     let gate = args
         .fail_if
-        .evaluate(&stored, &runs, &args.limits, |sweep| match resume {
+        .evaluate(&stored, &conclusions, |sweep| match resume {
             Some(resume) => sweep.finished_by(resume),
             None if args.shard.is_some() && args.fail_if.are_per_run() => sweep.as_whole(),
             None => sweep,
         });
-    let status = gate::finish(&stored, &conclusions, gate);
+    let status = gate::finish(&stored, &conclusions, gate, lacks_runs);
 
     let could_be_gated = has_named_limits && !args.fail_if.given() && args.shard.is_none();
     if could_be_gated

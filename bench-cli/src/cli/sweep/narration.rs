@@ -3,7 +3,7 @@
 use bench_harness::plural::count;
 use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
-use bench_sweep::analysis::conclusions::{Answer, Basis, Outcome};
+use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::analysis::runs::Length;
@@ -46,11 +46,13 @@ struct Announced {
 
 impl Announced {
     /// Returns `None` unless a check has confirmed a value for a correct node, or for its forecast.
-    fn new(answer: &Answer<'_, '_>) -> Option<Announced> {
+    fn new(answer: &ChallengeResult<'_, '_>) -> Option<Announced> {
         let best = match &answer.outcome {
-            Outcome::Passed(pass) => pass.recommendation(),
-            Outcome::Incorrect { .. } => return None,
-            Outcome::Missed(_) | Outcome::Undecided(_) => answer.forecast?.outcome().passed()?,
+            ChallengeOutcome::Passed(pass) => pass.recommendation(),
+            ChallengeOutcome::Incorrect { .. } => return None,
+            ChallengeOutcome::Missed(_) | ChallengeOutcome::Undecided(_) => {
+                answer.forecast?.outcome().passed()?
+            }
         };
         best.confirmation?;
 
@@ -61,7 +63,7 @@ impl Announced {
         })
     }
 
-    fn is_about(&self, answer: &Answer<'_, '_>) -> bool {
+    fn is_about(&self, answer: &ChallengeResult<'_, '_>) -> bool {
         self.limits == answer.limits && self.run.settings == answer.scenario.settings
     }
 }
@@ -115,7 +117,7 @@ impl<'a> Narration<'a> {
         )
     }
 
-    fn show(&self, answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) {
+    fn show(&self, answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) {
         if !self.args.runs.verbosity.quiet {
             answer::announce(
                 Ending::from_answers(answers),
@@ -128,7 +130,7 @@ impl<'a> Narration<'a> {
     /// Says at once that the unmodified node fails with partitions. The rest of the sweep cannot change that.
     fn tell_failure(&mut self, conclusions: &Conclusions<'_>) {
         for answer in conclusions.answers() {
-            if let Outcome::Incorrect {
+            if let ChallengeOutcome::Incorrect {
                 failure,
                 cuts: Some(_),
                 ..
@@ -244,7 +246,7 @@ impl<'a> Narration<'a> {
         let answers = conclusions.answers();
         self.show(&answers, &conclusions);
         for answer in answers {
-            self.has_told_failure |= matches!(answer.outcome, Outcome::Incorrect { .. });
+            self.has_told_failure |= matches!(answer.outcome, ChallengeOutcome::Incorrect { .. });
             self.announced.extend(Announced::new(&answer));
         }
         Ok(())

@@ -168,13 +168,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             commands.resume
         );
     }
-    let lacks_runs = ended.stopped;
-    let status = finish(args, ended, &directory, Some(commands.resume))?;
-    Ok(if lacks_runs {
-        ExitCode::FAILURE
-    } else {
-        status
-    })
+    finish(args, ended, &directory, Some(commands.resume))
 }
 
 /// Prints the scripts that would be submitted.

@@ -10,12 +10,13 @@ use std::time::Duration;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::Metric;
+use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::versions::Lock;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
 use bench_sweep::engine::Backend;
+use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::supervise::stop::Stop;
 use bench_test::flags::settings_args::{self, SettingsArgs};
@@ -212,7 +213,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     )?;
     let Searches { found, searched } = &searches;
     if !searched.stopped {
-        answer::adopt(&searches, spec.limits, &options, &mut screen)?;
+        answer::adopt(&searches, spec.limits, &options)?;
     }
     drop(screen);
     if args.force && given.is_some() {
@@ -255,20 +256,16 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         }
         Ok(())
     })?;
-    if found.iter().all(|(_, found)| found.recommended.is_some()) {
-        return Ok(ExitCode::SUCCESS);
+
+    let runs = SweepRuns::read_folder(&directory, Some(&searched.spec), &searched.records);
+    let task = Task::Tune {
+        has_recommendation: found.iter().all(|(_, found)| found.recommended.is_some()),
+    };
+    let status = exit_status(task, &conclude(&runs, View::new(&[spec.limits])));
+    if status == gate::UNDECIDED {
+        gate::print_killed(&searched.records);
     }
-    let undecided = searched
-        .records
-        .iter()
-        .filter(|record| record.is_undecided())
-        .count();
-    Ok(if undecided > 0 {
-        gate::print_killed(undecided);
-        ExitCode::from(gate::UNDECIDED)
-    } else {
-        ExitCode::FAILURE
-    })
+    Ok(ExitCode::from(status))
 }
 
 /// Returns whether the duration of a run depends on the speed of the node program, as in simulated time.

@@ -185,29 +185,7 @@ pub(super) fn print_answer(
             "no candidate was confirmed; all runs are in {}",
             directory.display()
         );
-        let rejected = conclusions.answers().into_iter().filter(|result| {
-            let Some(decision) = result.decision.or(result.forecast) else {
-                return false;
-            };
-            let mut checked = decision
-                .rejections()
-                .iter()
-                .map(|rejection| rejection.candidate.run());
-            checked.any(|run| {
-                found
-                    .searched
-                    .records
-                    .iter()
-                    .any(|record| record.run == *run)
-            })
-        });
-        for result in rejected {
-            output::answer::print(
-                block::Ending::from_answers(&[result]),
-                conclusions,
-                directory,
-            );
-        }
+        print_results(found, conclusions, directory);
         return;
     }
     outln!("no configuration reliably meets {limits}");
@@ -240,13 +218,18 @@ pub(super) fn print_answer(
         extent,
     );
 
+    print_results(found, conclusions, directory);
+}
+
+/// Prints the blocks of the scenario that `found` has searched.
+fn print_results(found: &TuneResult, conclusions: &Conclusions<'_>, directory: &Path) {
     let mut results = conclusions.answers();
     results.retain(|result| {
         found
             .searched
             .records
-            .first()
-            .is_some_and(|record| *record.settings() == result.scenario.settings)
+            .iter()
+            .any(|record| *record.settings() == result.scenario.settings)
     });
     output::answer::print(
         block::Ending::from_answers(&results),

@@ -179,9 +179,7 @@ impl Case {
 
     /// Returns whether the source fails with partitions as it is written. Otherwise only a patch does.
     fn is_design_unfit(&self, failed: Configuration) -> bool {
-        failed.has_partitions
-            && !failed.has_batcher
-            && (self.loses_again || self.command == Command::Tune)
+        failed.has_partitions && !failed.has_batcher && self.loses_again
     }
 
     fn healthy(&self) -> Cluster {

@@ -147,9 +147,10 @@ fn slow_a_timeout_that_does_not_build_changes_no_verdict() {
 fn slow_a_sweep_that_stops_before_its_partitions_is_undecided() {
     let project = Project::new(true);
     let (_, runs) = sweep(&project, folder_in_memory().path(), Mishap::None);
-    let last = runs
+    // The two runs of the recommended timeout come before those of the unmodified code.
+    let last = 1 + runs
         .iter()
-        .rposition(|run| !run.settings.nemesis.faults.is_empty())
+        .position(|run| !run.settings.nemesis.faults.is_empty())
         .unwrap();
 
     for index in 0..last {
@@ -164,13 +165,13 @@ fn slow_a_sweep_that_stops_before_its_partitions_is_undecided() {
 
 #[test]
 fn runs_with_partitions_are_not_repeated() {
-    for (project, mishap) in [
-        (Project::new(true).under_maelstrom(), Mishap::None),
-        (Project::new(false), Mishap::NeverResends),
+    for (project, mishap, timeouts) in [
+        (Project::new(true).under_maelstrom(), Mishap::None, 2),
+        (Project::new(false), Mishap::NeverResends, 1),
     ] {
         let (_, mut runs) = sweep(&project, folder_in_memory().path(), mishap);
         runs.retain(|run| !run.settings.nemesis.faults.is_empty());
-        assert_eq!(runs.len(), 2, "{mishap:?}");
+        assert_eq!(runs.len(), 2 * timeouts, "{mishap:?}");
     }
 }
 

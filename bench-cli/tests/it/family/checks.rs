@@ -78,7 +78,7 @@ impl Examination {
         );
         self.expect(fails || !always_loses, "the plain sweep misses its loss");
         self.expect(
-            has_failed(&default.runs) == fails,
+            has_failed(&default.runs) == fails || fails && default.has_failed_challenge(),
             "the default disagrees on whether it fails",
         );
         let mut failed_rows = plain.runs.grid().iter().filter(|row| !row.is_ok());
@@ -107,6 +107,25 @@ impl Examination {
             })
         });
         let gated = unabridged.as_ref().unwrap_or(default);
+        // The plain sweep has no runs with partitions, so it cannot know of such a failure.
+        if [gated, default, answer_only]
+            .iter()
+            .any(|swept| swept.has_failed_challenge())
+        {
+            self.expect(
+                self.design.bug.is_some() || !self.design.resends(),
+                "a correct node has failed",
+            );
+            for swept in [gated, default, answer_only] {
+                self.expect(
+                    swept.exit_status("msgs_per_op > 100000") == 1
+                        && swept.exit_status("unmet") == 1,
+                    "a failed node passes a gate",
+                );
+            }
+            return;
+        }
+
         let most = plain
             .runs
             .grid()
@@ -181,7 +200,8 @@ impl Examination {
         });
         let Some(answer) = answer else {
             return self.expect(
-                !has_roomy_value(plain, subject),
+                !has_roomy_value(plain, subject)
+                    || self.design.bug.is_some() && !swept.runs.faults().is_empty(),
                 &format!(
                     "{name} finds no value, though one has room:\n{}",
                     swept.last_screen()
@@ -199,7 +219,7 @@ impl Examination {
         }
         fresh.settings.nemesis.faults = Faults::partition();
         fresh.settings.nemesis.interval = fresh.settings.time_limit / 5;
-        if !answer.has_unfit_design {
+        if !answer.has_unfit_design() {
             let record = subject.whole_run(fresh);
             let timeout = record.run.batch_timeout;
             self.expect(

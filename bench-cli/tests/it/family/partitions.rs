@@ -2,7 +2,7 @@
 
 use bench_harness::settings::Faults;
 use bench_runner::parallel::{cores, in_parallel};
-use bench_sweep::analysis::conclusions::Outcome;
+use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::plan::Freedom;
 use bench_sweep::spec::{Limits, RunSpec};
 use test_family::{Bug, Design, Sends};
@@ -40,7 +40,7 @@ fn examine(design: Design, seed: u64) -> Option<Finding> {
     let conclusions = swept.conclusions();
     let (_, decision) = conclusions.decisions().next()?;
     let mut run = decision.outcome().within_limits()?.run().clone();
-    if let Outcome::Incorrect { failure, .. } = decision.outcome() {
+    if let ChallengeOutcome::Incorrect { failure, .. } = decision.outcome() {
         run.batch_timeout = failure.run.batch_timeout;
     }
     run.settings.nemesis.faults = Faults::partition();
@@ -53,7 +53,7 @@ fn examine(design: Design, seed: u64) -> Option<Finding> {
     let losses = runs.filter(|record| record.has_lost_values()).count();
     Some(Finding {
         design,
-        is_accused: matches!(decision.outcome(), Outcome::Incorrect { .. }),
+        is_accused: matches!(decision.outcome(), ChallengeOutcome::Incorrect { .. }),
         losses,
     })
 }

@@ -235,6 +235,13 @@ impl Swept {
         conclude(&self.runs, View::new(&self.limits))
     }
 
+    pub fn has_failed_challenge(&self) -> bool {
+        self.conclusions()
+            .answers()
+            .iter()
+            .any(|answer| answer.outcome.name() == "failed")
+    }
+
     pub fn last_screen(&self) -> String {
         short::render(&self.conclusions(), Path::new("out"), 10_000)
     }
@@ -242,7 +249,8 @@ impl Swept {
     /// Returns the exit status of `--fail-if condition`.
     pub fn exit_status(&self, condition: &str) -> u8 {
         let gated = GatedSweep::new("out", &self.stored, &self.runs);
-        gate::conditions(&gated, &[condition.parse().unwrap()], &self.conclusions())
-            .exit_status_of(&self.runs)
+        let conclusions = self.conclusions();
+        let gate = gate::conditions(&gated, &[condition.parse().unwrap()], &conclusions);
+        gate::exit_status(gate::Task::Check(&gate), &conclusions)
     }
 }

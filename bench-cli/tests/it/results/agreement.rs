@@ -32,7 +32,7 @@ const KINDS: [Kind; 6] = [
         node: "loses",
         flags: &[SEARCH],
         result: "failed",
-        statuses: [0, 0],
+        statuses: [1, 1],
     },
     Kind {
         node: "crashes",

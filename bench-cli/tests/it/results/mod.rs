@@ -2,6 +2,7 @@
 
 mod agreement;
 mod stored;
+mod truth;
 
 use std::process::Command;
 

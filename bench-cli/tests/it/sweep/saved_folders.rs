@@ -652,7 +652,7 @@ fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
     .unwrap();
     let sweep = "sweep . --challenge 3e --node-count 2 --rate 40 --time-limit 12 --recovery 4 --answer-only --out out";
     let rows = place.records();
-    says(&place, sweep, 0, "loses values under network partitions");
+    says(&place, sweep, 1, "loses values under network partitions");
     assert_eq!(place.records(), rows);
     fs::write(place.path("main.go"), code).unwrap();
     says(&place, sweep, 0, "since the last version: ");

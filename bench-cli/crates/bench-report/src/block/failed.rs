@@ -1,10 +1,9 @@
 //! The block of a node that loses values, hangs or crashes.
 
-use bench_runner::causes::Habit;
 use bench_sweep::analysis::Goal;
-use bench_sweep::analysis::conclusions::Answer;
+use bench_sweep::analysis::conclusions::{ChallengeResult, Reason};
 use bench_sweep::analysis::runs::Cuts;
-use bench_sweep::record::{RunRecord, Status};
+use bench_sweep::record::{RunRecord, Validity};
 
 use super::figures::table;
 use super::{Part, Step, forecast, missed, sentence, the_node};
@@ -14,7 +13,7 @@ use crate::sentences::failures::brief_reason;
 pub(super) fn describe(
     failure: &RunRecord,
     cuts: Option<Cuts>,
-    answer: &Answer<'_, '_>,
+    answer: &ChallengeResult<'_, '_>,
 ) -> (String, Vec<Part>) {
     let sweep = answer.conclusions.runs();
     let circumstance = match cuts {
@@ -38,6 +37,19 @@ pub(super) fn describe(
             Cuts::describe(&failure.run)
         );
     }
+    if failure.causes().fatal().is_some()
+        && failure
+            .metrics()
+            .is_some_and(|metrics| metrics.validity == Validity::Valid)
+    {
+        explanation += " Maelstrom would accept this run, since its checker only looks at the reads that were answered.";
+    }
+    let is_at_other_timeout =
+        failure.run.batch_timeout.is_some() && !sweep.is_as_written(&failure.run);
+    if is_at_other_timeout && sweep.faults().contains(&failure) {
+        explanation += " The network was healthy, and the timeout does not explain this, so another timeout would only hide it.";
+    }
+
     let mut parts = vec![Part::Cause(explanation)];
     parts.extend(
         sweep
@@ -53,19 +65,21 @@ pub(super) fn describe(
 
 /// Says what the node does in a failed run, after a subject such as "your node".
 pub(super) fn symptom(failure: &RunRecord) -> &'static str {
-    match failure.causes().fatal().map(|cause| cause.habit) {
-        Some(Habit::Hangs) => "stops answering",
-        Some(_) => "crashes",
-        None if failure.has_lost_values() => "loses values",
-        None if failure.measured.status == Status::Crashed => "crashes",
-        None => "does not work correctly",
+    match Reason::from_failure(failure) {
+        Reason::Hangs => "stops answering",
+        Reason::Crashes => "crashes",
+        Reason::LosesValues => "loses values",
+        _ => "does not work correctly",
     }
 }
 
 /// Returns the cause that the run proves, or else what the checker has said.
 pub(super) fn explain(failure: &RunRecord) -> String {
     match (
-        Goal::default().cause_of_miss(failure),
+        failure
+            .causes()
+            .fatal()
+            .or(Goal::default().cause_of_miss(failure)),
         brief_reason(failure),
     ) {
         (Some(cause), _) => cause.text.clone(),
@@ -75,7 +89,7 @@ pub(super) fn explain(failure: &RunRecord) -> String {
 }
 
 /// Says how the node would stand once it survives partitions.
-fn without_partitions(answer: &Answer<'_, '_>) -> Vec<Part> {
+fn without_partitions(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     if let Some(best) = answer.outcome.within_limits() {
         let mut parts = vec![Part::Text("Without partitions, the node can meet the limits. Measure it again after your fix, which may change these figures:".to_owned())];
         parts.extend(table(
@@ -88,7 +102,7 @@ fn without_partitions(answer: &Answer<'_, '_>) -> Vec<Part> {
     let Some(subject) = answer.subject() else {
         return Vec::new();
     };
-    let lead = match missed::shortcoming(subject, answer) {
+    let lead = match missed::shortcoming(&answer.missed_limits()) {
         Some(shortcoming) => sentence(&format!(
             "apart from that, {} {shortcoming}",
             the_node(answer)

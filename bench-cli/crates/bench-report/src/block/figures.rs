@@ -2,7 +2,8 @@
 
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision};
+use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Decision};
+use bench_sweep::record::RunRecord;
 
 use super::{Part, the_node};
 use crate::sentences::answer::values;
@@ -10,36 +11,44 @@ use crate::sentences::answer::values;
 /// Builds a column for each of `candidates`. Returns `None` if none of them has a figure.
 pub(super) fn table<'c, 'a: 'c>(
     candidates: impl IntoIterator<Item = &'c Candidate<'a>>,
-    answer: &Answer<'_, '_>,
+    answer: &ChallengeResult<'_, '_>,
+) -> Option<Part> {
+    let mut candidates = Vec::from_iter(candidates);
+    candidates.dedup_by(|a, b| a.is(b));
+    let columns = candidates
+        .iter()
+        .map(|candidate| (heading(candidate, answer), &candidate.runs[..]));
+    table_of_runs(columns.collect(), answer)
+}
+
+/// Like [`table`], for the heading and the runs of each column.
+pub(super) fn table_of_runs(
+    mut columns: Vec<(String, &[&RunRecord])>,
+    answer: &ChallengeResult<'_, '_>,
 ) -> Option<Part> {
     let goal = answer.limits.goal();
     let mut metrics = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
     if goal.bound(MetricDef::BYTES_PER_OP).is_some() {
         metrics.push(MetricDef::BYTES_PER_OP);
     }
-
-    let mut candidates = Vec::from_iter(candidates);
-    candidates.dedup_by(|a, b| a.is(b));
-    candidates.retain(|candidate| {
+    columns.retain(|(_, runs)| {
         metrics
             .iter()
-            .any(|metric| candidate.median(metric).is_some())
+            .any(|metric| metric.spread(runs.iter().copied()).is_some())
     });
-    if candidates.is_empty() {
+    if columns.is_empty() {
         return None;
     }
 
     let mut sheet = Sheet::new(&[""]);
-    sheet.header.extend(
-        candidates
-            .iter()
-            .map(|candidate| heading(candidate, answer)),
-    );
+    sheet
+        .header
+        .extend(columns.iter().map(|(heading, _)| heading.clone()));
     sheet.header.push("limit".to_owned());
     for metric in metrics {
-        let measured = candidates
+        let measured = columns
             .iter()
-            .map(|candidate| Some(metric.show(candidate.median(metric)?)));
+            .map(|(_, runs)| Some(metric.show(metric.spread(runs.iter().copied())?.median)));
         let limit = goal
             .bound(metric)
             .map(|limit| format!("{limit} {}", metric.unit).trim_end().to_owned());
@@ -53,7 +62,7 @@ pub(super) fn table<'c, 'a: 'c>(
     Some(Part::Figures(sheet))
 }
 
-fn heading(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+fn heading(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     let run = candidate.run();
     let sweep = answer.conclusions.runs();
     let has_idle_timer = sweep.batches == Some(false) && sweep.is_as_written(run);
@@ -70,7 +79,7 @@ fn heading(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
 }
 
 /// Names a configuration by its values, and also by its series if only that tells it from another.
-pub(super) fn name(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+pub(super) fn name(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     let run = candidate.run();
     let mut others = answer.decision.into_iter().flat_map(Decision::candidates);
     if others.any(|other| other.run().series() != run.series()) {

@@ -1,6 +1,8 @@
 //! What a batcher or another topology would give.
 
-use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Outcome};
+use bench_sweep::analysis::conclusions::{
+    Candidate, ChallengeOutcome, ChallengeResult, Decision, Doubt,
+};
 use bench_sweep::analysis::plan::{Abridged, TIMER};
 use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns};
 use bench_sweep::spec::RunSpec;
@@ -10,12 +12,12 @@ use super::{Part, Step, cause, failed, missed, undecided};
 use crate::sentences::answer::{medians, values};
 
 /// Returns the configuration with a batcher that would meet the limits.
-pub(super) fn best<'c, 'a>(answer: &Answer<'c, 'a>) -> Option<&'c Candidate<'a>> {
+pub(super) fn best<'c, 'a>(answer: &ChallengeResult<'c, 'a>) -> Option<&'c Candidate<'a>> {
     Some(&answer.forecast?.outcome().within_limits()?.best)
 }
 
 /// Words the forecast with a batcher, below the table that has its figures.
-pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
+pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let Some(forecast) = answer.forecast else {
         return Vec::new();
     };
@@ -33,7 +35,7 @@ pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
         ))),
         None => {
             parts.extend(why_none(forecast, conclusions, answer).map(Part::Text));
-            if !matches!(forecast.outcome(), Outcome::Incorrect { .. }) {
+            if !matches!(forecast.outcome(), ChallengeOutcome::Incorrect { .. }) {
                 parts.extend(cause::of_miss(forecast, conclusions).map(Part::Cause));
             }
         }
@@ -41,8 +43,8 @@ pub(super) fn describe(answer: &Answer<'_, '_>) -> Vec<Part> {
 
     parts.extend(rejections::near_misses(forecast).map(Part::Text));
 
-    if let Outcome::Incorrect { failure, cuts, .. } = forecast.outcome()
-        && !matches!(answer.outcome, Outcome::Incorrect { .. })
+    if let ChallengeOutcome::Incorrect { failure, cuts, .. } = forecast.outcome()
+        && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. })
     {
         let circumstance = if cuts.is_some() {
             " under network partitions"
@@ -124,28 +126,29 @@ fn existing_timer(ms: f64, sweep: &SweepRuns) -> String {
 fn why_none(
     forecast: &Decision<'_>,
     conclusions: &Conclusions<'_>,
-    answer: &Answer<'_, '_>,
+    answer: &ChallengeResult<'_, '_>,
 ) -> Option<String> {
     let is_starving = conclusions.runs().grid().is_empty() && forecast.rejections().len() > 1;
     Some(match forecast.outcome() {
-        Outcome::Undecided(Doubt::NoForecast(cause)) => format!("There is no forecast, because batching would hold up the clients. {}", cause.text),
+        ChallengeOutcome::Undecided(Doubt::NoForecast(cause)) => format!("There is no forecast, because batching would hold up the clients. {}", cause.text),
         _ if is_starving => "No forecast can be made for batching, because the node fell behind in longer runs. That happens if it waits for replies before it sends more.".to_owned(),
-        Outcome::Undecided(Doubt::Unproven(candidate, why)) => format!("The forecast for batching every {} {}.", values(candidate.run()), undecided::obstacle(candidate, *why)),
-        Outcome::Missed(_) => {
+        ChallengeOutcome::Undecided(Doubt::Unproven(candidate, why)) => format!("The forecast for batching every {} {}.", values(candidate.run()), undecided::obstacle(candidate, *why)),
+        ChallengeOutcome::Missed(_) => {
             let closest = forecast.subject(conclusions.runs())?;
-            let shortcoming = missed::shortcoming(closest, answer)?;
+            let shortcoming = missed::shortcoming(&closest.missed(&answer.limits))?;
             let finding = format!("With batches every {}, the node {shortcoming}", values(closest.run()));
             format!("Batching alone would not meet the limits. {}.", medians(&finding, &closest.runs))
         }
-        Outcome::Passed(_) | Outcome::Incorrect { .. } | Outcome::Undecided(_) => return None,
+        ChallengeOutcome::Passed(_) | ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => return None,
     })
 }
 
 /// Says what a tree would give, and how to get the forecasts that the sweep has not made.
-pub(super) fn further_designs(answer: &Answer<'_, '_>) -> Vec<Part> {
+pub(super) fn further_designs(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let conclusions = answer.conclusions;
     let mut parts = Vec::new();
-    if conclusions.with_batcher().is_none() && !matches!(answer.outcome, Outcome::Incorrect { .. })
+    if conclusions.with_batcher().is_none()
+        && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. })
     {
         parts.extend(offer_batcher(answer));
     }
@@ -153,13 +156,13 @@ pub(super) fn further_designs(answer: &Answer<'_, '_>) -> Vec<Part> {
     let base = conclusions.with_batcher().unwrap_or(conclusions);
     match base.on_tree() {
         Some(forecast) => parts.extend(on_tree(forecast).map(Part::Text)),
-        None if matches!(answer.outcome, Outcome::Incorrect { .. }) => {}
+        None if matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) => {}
         None => parts.extend(offer_tree(base)),
     }
     parts
 }
 
-fn offer_batcher(answer: &Answer<'_, '_>) -> Vec<Part> {
+fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let sweep = answer.conclusions.runs();
     let Some((decision, node)) = answer.decision.zip(answer.subject()) else {
         return Vec::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use bench_harness::plural::count;
 use bench_runner::runner::budget::Ending;
-use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Remedy, Shortfall};
+use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Remedy, Shortfall};
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::{MetricDef, SweepRuns};
@@ -14,15 +14,12 @@ use super::figures::table;
 use super::{Part, cause, forecast, rejections, sentence, the_node};
 use crate::sentences::answer::values;
 
-pub(super) fn describe(answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> (String, Vec<Part>) {
     let witness = answer
         .decision
         .and_then(Decision::remedy)
         .map(|remedy| &remedy.witness);
-    let reason = match witness
-        .or(answer.subject())
-        .and_then(|closest| shortcoming(closest, answer))
-    {
+    let reason = match shortcoming(&answer.missed_limits()) {
         Some(shortcoming) => format!(", because {} {shortcoming}", the_node(answer)),
         None => ", because no measured configuration meets the limits".to_owned(),
     };
@@ -36,9 +33,8 @@ pub(super) fn describe(answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
     (reason, parts)
 }
 
-/// Says which limits `candidate` misses, after a subject such as "your node".
-pub(super) fn shortcoming(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> Option<String> {
-    let missed = answer.limits.goal().missed_by(&candidate.runs);
+/// Says which limits are missed, after a subject such as "your node".
+pub(super) fn shortcoming(missed: &[&'static MetricDef]) -> Option<String> {
     let mut faults = Vec::new();
     if missed.contains(&MetricDef::MSGS_PER_OP) {
         faults.push("sends too many messages");
@@ -57,7 +53,7 @@ pub(super) fn shortcoming(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) ->
 }
 
 /// Says why nothing meets the limits, and what would.
-pub(super) fn remedies(answer: &Answer<'_, '_>) -> Vec<Part> {
+pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let Some(decision) = answer.decision else {
         return forecast::describe(answer);
     };
@@ -201,7 +197,10 @@ fn on_hops(remedy: &Remedy<'_>) -> Option<String> {
 }
 
 /// Says what a run proves that was stopped because of its messages.
-pub(super) fn describe_storm(storm: &RunRecord, answer: &Answer<'_, '_>) -> (String, Vec<Part>) {
+pub(super) fn describe_storm(
+    storm: &RunRecord,
+    answer: &ChallengeResult<'_, '_>,
+) -> (String, Vec<Part>) {
     let reason = format!(
         ", because {} floods the network with messages",
         the_node(answer)

@@ -11,7 +11,7 @@
 //!   Apply:   git apply results/mine/best.patch                        what to do next
 //! ```
 //!
-//! Each variant of [`Outcome`] has a module. None of them decides anything.
+//! Each variant of [`ChallengeOutcome`] has a module. None of them decides anything.
 
 mod cause;
 mod failed;
@@ -29,7 +29,7 @@ mod undecided;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{Answer, Basis, Doubt, Miss, Outcome};
+use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Node;
 use bench_sweep::spec::names::first_names;
@@ -80,8 +80,12 @@ impl Ending {
         };
         if answers.iter().any(is_confirmed) {
             // `tune` has chosen among the topologies, each of which is a scenario.
-            answers
-                .retain(|answer| !matches!(answer.outcome, Outcome::Undecided(Doubt::Unconfirmed)));
+            answers.retain(|answer| {
+                !matches!(
+                    answer.outcome,
+                    ChallengeOutcome::Undecided(Doubt::Unconfirmed)
+                )
+            });
         }
 
         let mut shown: Vec<usize> = (0..answers.len()).collect();
@@ -109,7 +113,7 @@ impl Ending {
     }
 
     /// Builds the blocks of `answers` without the closing advice, for a command that is still running.
-    pub fn from_answers(answers: &[Answer<'_, '_>]) -> Ending {
+    pub fn from_answers(answers: &[ChallengeResult<'_, '_>]) -> Ending {
         let mut ending = Ending::default();
         answers.iter().for_each(|answer| ending.add(answer));
         ending
@@ -124,7 +128,7 @@ impl Ending {
         }
     }
 
-    fn add(&mut self, answer: &Answer<'_, '_>) {
+    fn add(&mut self, answer: &ChallengeResult<'_, '_>) {
         let mut block = Block::new(answer);
         block.parts.retain(|part| {
             let is_about_node = matches!(part, Part::Cause(_) | Part::Step(Step::Replay(_)));
@@ -139,15 +143,18 @@ impl Ending {
 }
 
 impl Block {
-    pub fn new(answer: &Answer<'_, '_>) -> Block {
+    pub fn new(answer: &ChallengeResult<'_, '_>) -> Block {
         let (reason, mut parts) = match &answer.outcome {
-            Outcome::Passed(pass) => passed::describe(pass.recommendation(), answer),
-            Outcome::Incorrect { failure, cuts, .. } => failed::describe(failure, *cuts, answer),
-            Outcome::Missed(Miss::Limits) => missed::describe(answer),
-            Outcome::Missed(Miss::Storm(storm)) => missed::describe_storm(storm, answer),
-            Outcome::Undecided(doubt) => undecided::describe(doubt, answer),
+            ChallengeOutcome::Passed(pass) => passed::describe(pass.recommendation(), answer),
+            ChallengeOutcome::Incorrect { failure, cuts, .. } => {
+                failed::describe(failure, *cuts, answer)
+            }
+            ChallengeOutcome::Missed(Miss::Limits) => missed::describe(answer),
+            ChallengeOutcome::Missed(Miss::Storm(storm)) => missed::describe_storm(storm, answer),
+            ChallengeOutcome::Undecided(doubt) => undecided::describe(doubt, answer),
         };
 
+        parts.extend(rejections::refutations(answer).map(Part::Text));
         parts.extend(note_on_maelstrom(answer).map(Part::Text));
         parts.extend(
             answer
@@ -175,33 +182,37 @@ impl Block {
 }
 
 /// Lists the failed or stopped runs whose reason the block of `answer` gives.
-pub(crate) fn explained_runs<'a>(answer: &Answer<'_, 'a>) -> Vec<&'a RunRecord> {
+pub(crate) fn explained_runs<'a>(answer: &ChallengeResult<'_, 'a>) -> Vec<&'a RunRecord> {
     match (&answer.outcome, answer.basis) {
         (
-            Outcome::Incorrect { failure: run, .. }
-            | Outcome::Missed(Miss::Storm(run))
-            | Outcome::Undecided(Doubt::Storm(run)),
+            ChallengeOutcome::Incorrect { failure: run, .. }
+            | ChallengeOutcome::Missed(Miss::Storm(run))
+            | ChallengeOutcome::Undecided(Doubt::Storm(run)),
             _,
         ) => vec![run],
-        (&Outcome::Undecided(Doubt::Machine(trouble)), _) | (_, Basis::Unchecked(trouble)) => {
+        (&ChallengeOutcome::Undecided(Doubt::Machine(trouble)), _)
+        | (_, Basis::Unchecked(trouble)) => {
             vec![trouble.example]
         }
-        (Outcome::Passed(pass), _) => rejections::failed_elsewhere(pass.recommendation(), answer)
-            .into_iter()
-            .take(1)
-            .collect(),
-        (Outcome::Missed(Miss::Limits) | Outcome::Undecided(_), _) => Vec::new(),
+        (ChallengeOutcome::Passed(pass), _) => {
+            rejections::failed_elsewhere(pass.recommendation(), answer)
+                .into_iter()
+                .take(1)
+                .collect()
+        }
+        (ChallengeOutcome::Missed(Miss::Limits) | ChallengeOutcome::Undecided(_), _) => Vec::new(),
     }
 }
 
 /// Names the engine, as the end of a headline.
-fn engine(answer: &Answer<'_, '_>) -> &'static str {
+fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
     let record = match answer.outcome {
-        Outcome::Incorrect { failure: run, .. } | Outcome::Missed(Miss::Storm(run)) => Some(run),
-        Outcome::Passed(_) | Outcome::Missed(Miss::Limits) => {
+        ChallengeOutcome::Incorrect { failure: run, .. }
+        | ChallengeOutcome::Missed(Miss::Storm(run)) => Some(run),
+        ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits) => {
             answer.subject().map(|subject| subject.runs[0])
         }
-        Outcome::Undecided(_) => None,
+        ChallengeOutcome::Undecided(_) => None,
     };
     let Some(record) = record.filter(|record| record.run.has_engine()) else {
         return "";
@@ -215,7 +226,7 @@ fn engine(answer: &Answer<'_, '_>) -> &'static str {
     }
 }
 
-fn note_on_maelstrom(answer: &Answer<'_, '_>) -> Option<String> {
+fn note_on_maelstrom(answer: &ChallengeResult<'_, '_>) -> Option<String> {
     match answer.basis {
         Basis::Measured | Basis::Confirmed | Basis::AwaitsMaelstrom => None,
         Basis::Unchecked(trouble) => Some(format!(
@@ -231,7 +242,7 @@ fn note_on_maelstrom(answer: &Answer<'_, '_>) -> Option<String> {
 }
 
 /// Returns the subject of sentences about the node.
-fn the_node(answer: &Answer<'_, '_>) -> &'static str {
+fn the_node(answer: &ChallengeResult<'_, '_>) -> &'static str {
     if answer.scenario.node == Node::Bundled {
         "the node"
     } else {
@@ -250,13 +261,13 @@ fn sentence(clause: &str) -> String {
     text
 }
 
-fn is_confirmed(answer: &Answer<'_, '_>) -> bool {
+fn is_confirmed(answer: &ChallengeResult<'_, '_>) -> bool {
     answer
         .value()
         .is_some_and(|(_, best)| best.confirmation.is_some())
 }
 
-fn closing(answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
+fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
     let mut parts = Vec::from_iter(value_for_all_limits(answers, conclusions).map(Part::Text));
     if let Some(last) = answers.last() {
         parts.extend(forecast::further_designs(last));
@@ -276,7 +287,7 @@ fn closing(answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Par
     {
         let awaits_maelstrom = answers.iter().any(|answer| {
             matches!(answer.basis, Basis::AwaitsMaelstrom)
-                && !matches!(answer.outcome, Outcome::Undecided(_))
+                && !matches!(answer.outcome, ChallengeOutcome::Undecided(_))
         });
         if awaits_maelstrom {
             parts.push(Part::Text(
@@ -295,7 +306,7 @@ fn closing(answers: &[Answer<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Par
 
 /// Says which of the different answers to two challenges passes both.
 fn value_for_all_limits(
-    answers: &[Answer<'_, '_>],
+    answers: &[ChallengeResult<'_, '_>],
     conclusions: &Conclusions<'_>,
 ) -> Option<String> {
     let ([first, last], [_]) = (answers, conclusions.scenarios()) else {

@@ -2,7 +2,9 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::conclusions::{Answer, Decision, OPERATIONS_ON_A_MAC, Recommendation};
+use bench_sweep::analysis::conclusions::{
+    ChallengeResult, Decision, OPERATIONS_ON_A_MAC, Recommendation,
+};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
 
@@ -16,7 +18,7 @@ const TIGHT: f64 = 0.98;
 
 pub(super) fn describe<'a>(
     best: &Recommendation<'a>,
-    answer: &Answer<'_, 'a>,
+    answer: &ChallengeResult<'_, 'a>,
 ) -> (String, Vec<Part>) {
     let mut parts = Vec::from_iter(table(
         [&best.best].into_iter().chain(&best.instead_of),
@@ -49,7 +51,7 @@ pub(super) fn describe<'a>(
 }
 
 /// Names the configuration, after the word "passed".
-fn configuration(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> String {
+fn configuration(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     let name = name(&best.best, answer);
     let is_only_timeout = best
         .run()
@@ -68,7 +70,7 @@ fn configuration(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> String {
     }
 }
 
-fn evidence(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Vec<String> {
+fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<String> {
     let goal = answer.limits.goal();
     let mut sentences = Vec::new();
 
@@ -112,7 +114,10 @@ fn evidence(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Vec<String> {
 }
 
 /// Keeps the user from thinking that the limits require the patch.
-fn own_value_within_limits(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Option<String> {
+fn own_value_within_limits(
+    best: &Recommendation<'_>,
+    answer: &ChallengeResult<'_, '_>,
+) -> Option<String> {
     let own = best.instead_of.as_ref()?;
     let goal = answer.limits.goal();
     let is_within_limits = !own.runs.is_empty() && own.runs.iter().all(|run| goal.is_met_by(run));
@@ -131,7 +136,7 @@ fn own_value_within_limits(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -
 fn room_to_save(
     best: &Recommendation<'_>,
     decision: &Decision<'_>,
-    answer: &Answer<'_, '_>,
+    answer: &ChallengeResult<'_, '_>,
 ) -> Option<String> {
     if best.confirmation.is_some() {
         return None;
@@ -159,7 +164,7 @@ fn room_to_save(
 fn reservations(
     best: &Recommendation<'_>,
     decision: &Decision<'_>,
-    answer: &Answer<'_, '_>,
+    answer: &ChallengeResult<'_, '_>,
 ) -> Vec<String> {
     let mut sentences = Vec::new();
     if let Some(msgs_per_op) = decision.miss_on_a_mac() {
@@ -176,7 +181,10 @@ fn reservations(
 }
 
 /// Says what is wrong with the value in the user's code, where the figures do not show it.
-fn fault_of_own_value(best: &Recommendation<'_>, answer: &Answer<'_, '_>) -> Option<String> {
+fn fault_of_own_value(
+    best: &Recommendation<'_>,
+    answer: &ChallengeResult<'_, '_>,
+) -> Option<String> {
     let Some(own) = &best.instead_of else {
         return missed::flood_of_own_value(answer.conclusions.runs());
     };

@@ -2,7 +2,7 @@
 
 use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::conclusions::{
-    Answer, Candidate, Decision, Objection, Outcome, Recommendation, Rejection,
+    Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
 };
 use bench_sweep::analysis::runs::{Cuts, FailureKind};
 use bench_sweep::record::RunRecord;
@@ -34,6 +34,15 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
     } else {
         Some(sentences.join(" "))
     }
+}
+
+/// Says which values `confirm` has found beyond a limit on another engine.
+pub(super) fn refutations(answer: &ChallengeResult<'_, '_>) -> impl Iterator<Item = String> {
+    answer.decision.into_iter().flat_map(Decision::candidates).filter_map(|candidate| {
+let runs = &candidate.refutation;
+let metric = *answer.limits.goal().missed_by(runs).first()?;
+Some(format!("{} is withdrawn, because its {} reached {} when confirm repeated it with --engine {}.", values(candidate.run()), metric.noun, metric.show(metric.spread(runs.iter().copied())?.max), runs[0].run.engine))
+})
 }
 
 fn beyond_limit(rejection: &Rejection<'_>) -> Option<String> {
@@ -81,7 +90,7 @@ fn too_close(rejections: &[Rejection<'_>]) -> Option<String> {
 /// Lists the runs in which the search has seen the node fail with other values than the `best` ones.
 pub(super) fn failed_elsewhere<'a>(
     best: &Recommendation<'_>,
-    answer: &Answer<'_, 'a>,
+    answer: &ChallengeResult<'_, 'a>,
 ) -> Vec<&'a RunRecord> {
     let sweep = answer.conclusions.runs();
     let mut failed = sweep.failures_of_patches(best.run());
@@ -98,7 +107,7 @@ pub(super) fn failed_elsewhere<'a>(
 }
 
 /// Warns of the values at which the node fails like the first of the `failed` runs. It may have a bug at any value.
-pub(super) fn failures(failed: &[&RunRecord], answer: &Answer<'_, '_>) -> Option<String> {
+pub(super) fn failures(failed: &[&RunRecord], answer: &ChallengeResult<'_, '_>) -> Option<String> {
     let first = failed.first()?;
     let symptom = failed::symptom(first);
     let alike = failed
@@ -122,7 +131,7 @@ pub(super) fn failures(failed: &[&RunRecord], answer: &Answer<'_, '_>) -> Option
 }
 
 /// Says why the configuration of `run`, which was announced earlier, is no longer that of `answer`.
-pub fn withdrawal(run: &RunSpec, answer: &Answer<'_, '_>) -> String {
+pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>) -> String {
     let mut candidates = answer
         .decision
         .into_iter()
@@ -139,7 +148,7 @@ pub fn withdrawal(run: &RunSpec, answer: &Answer<'_, '_>) -> String {
             }),
             _,
         )
-        | (_, Outcome::Incorrect { failure, .. }) => {
+        | (_, ChallengeOutcome::Incorrect { failure, .. }) => {
             format!("a later run failed: {}", brief_reason(failure))
         }
         (Some(candidate), _) if candidate.judgement.is_ruled_out() => {

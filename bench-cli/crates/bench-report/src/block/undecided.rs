@@ -1,12 +1,18 @@
 //! The block of a sweep that can say neither yes nor no.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::conclusions::{Answer, Candidate, Decision, Doubt, Obstacle, Trouble};
+use bench_sweep::analysis::conclusions::{
+    Candidate, ChallengeResult, Decision, Doubt, Obstacle, Trouble,
+};
 
-use super::figures::{name, table};
+use super::figures::{name, table, table_of_runs};
 use super::{Part, failed, forecast, missed, rejections, the_node};
+use crate::sentences::answer::values;
 
-pub(super) fn describe<'a>(doubt: &Doubt<'a>, answer: &Answer<'_, 'a>) -> (String, Vec<Part>) {
+pub(super) fn describe<'a>(
+    doubt: &Doubt<'a>,
+    answer: &ChallengeResult<'_, 'a>,
+) -> (String, Vec<Part>) {
     let mut parts = Vec::from_iter(table(
         answer.subject().into_iter().chain(forecast::best(answer)),
         answer,
@@ -23,6 +29,24 @@ pub(super) fn describe<'a>(doubt: &Doubt<'a>, answer: &Answer<'_, 'a>) -> (Strin
                 "{} has no result under network partitions",
                 subject(&best.best, answer)
             )
+        }
+        Doubt::Unexplained(run) => {
+            parts.push(Part::Cause(failed::explain(run)));
+            parts.push(Part::Text(
+                "No run has shown that the timeout or the machine explains this.".to_owned(),
+            ));
+            format!(
+                "{} {} in a run with {}",
+                the_node(answer),
+                failed::symptom(run),
+                values(&run.run)
+            )
+        }
+        Doubt::FarTooSlow(runs) => {
+            let heading = format!("{} under Maelstrom", values(&runs[0].run));
+            parts = Vec::from_iter(table_of_runs(vec![(heading, runs)], answer));
+            parts.push(Part::Text("These runs were late, so the machine may have been too busy. But the node may be the cause, since simulated time does not count its computation. Repeat the command when the machine is idle.".to_owned()));
+            "every run of Maelstrom was far too slow".to_owned()
         }
         Doubt::Machine(runs) => {
             parts = vec![Part::Text(format!(
@@ -68,7 +92,7 @@ pub(super) fn describe<'a>(doubt: &Doubt<'a>, answer: &Answer<'_, 'a>) -> (Strin
     (format!(", because {reason}"), parts)
 }
 
-fn subject(candidate: &Candidate<'_>, answer: &Answer<'_, '_>) -> String {
+fn subject(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     match answer.decision.and_then(Decision::as_it_is) {
         Some(_) => the_node(answer).to_owned(),
         None => name(candidate, answer),

@@ -7,7 +7,7 @@ use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
 use super::shapes::{self, Point};
 use super::style::INK;
-use bench_sweep::analysis::conclusions::Outcome;
+use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::{Conclusions, Series};
 
 pub(super) const LABEL_SIZE: i32 = 15;
@@ -33,7 +33,7 @@ impl Recommended {
     ) -> Vec<Recommended> {
         let mut all: Vec<Recommended> = Vec::new();
         for (_, decision) in conclusions.decisions() {
-            let Outcome::Passed(pass) = decision.outcome() else {
+            let ChallengeOutcome::Passed(pass) = decision.outcome() else {
                 continue;
             };
             let best = &pass.recommendation().best;

@@ -55,7 +55,9 @@ impl Topic {
             (Purpose::Grid, None) => Topic::Row,
             _ if *kind == FailureKind::AsWritten => Topic::AsWritten,
             (Purpose::AsWritten, None) => Topic::AsWritten,
-            (Purpose::Probe | Purpose::Search | Purpose::Check, None) => Topic::Search,
+            (Purpose::Probe | Purpose::Search | Purpose::Check | Purpose::Control, None) => {
+                Topic::Search
+            }
             (Purpose::Partitions, None) => Topic::Partitions,
         }
     }

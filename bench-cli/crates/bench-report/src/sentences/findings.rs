@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bench_sweep::analysis::advice::describe::describe;
-use bench_sweep::analysis::conclusions::{Candidate, Decision, Doubt, Outcome, Scenario};
+use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::campaign::tune::StoredCheck;
 use bench_sweep::spec::{Limits, Parameter};
@@ -12,7 +12,7 @@ use super::answer;
 use super::next_steps::{self, Described};
 use crate::tables::cells;
 use bench_sweep::analysis::advice::FEWEST_MESSAGES;
-use bench_sweep::analysis::passing::Judgement;
+use bench_sweep::analysis::passing::ConfigurationVerdict;
 
 /// The recommendation for one set of limits and one combination of settings, as text. The terminal,
 /// `report.html` and `summary.md` share it.
@@ -37,7 +37,7 @@ pub fn all(conclusions: &Conclusions<'_>, sweep: Option<Described<'_>>) -> Vec<A
             findings: findings(scenario, decision, conclusions),
             is_met: matches!(
                 decision.outcome(),
-                Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
+                ChallengeOutcome::Passed(_) | ChallengeOutcome::Undecided(Doubt::NoEffect)
             ),
             next: next_steps::all(scenario, decision, conclusions, sweep),
         });
@@ -73,8 +73,8 @@ fn findings(
     if decision.as_it_is().is_some()
         || matches!(
             decision.outcome(),
-            Outcome::Incorrect { cuts: Some(_), .. }
-                | Outcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
+            ChallengeOutcome::Incorrect { cuts: Some(_), .. }
+                | ChallengeOutcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
         )
         || conclusions.runs().batches == Some(false) && decision.outcome().passed().is_none()
     {
@@ -173,12 +173,13 @@ const VERDICTS: [&str; 5] = [
 fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str {
     match candidate.judgement {
         _ if decision.has_only_rejected(candidate) => VERDICTS[4],
-        Judgement::Passed => VERDICTS[0],
-        Judgement::WithinSoFar | Judgement::NoEvidence | Judgement::Mixed | Judgement::Flaky => {
-            VERDICTS[1]
-        }
-        Judgement::Missed => VERDICTS[2],
-        Judgement::Failed => VERDICTS[3],
+        ConfigurationVerdict::Passed => VERDICTS[0],
+        ConfigurationVerdict::WithinSoFar
+        | ConfigurationVerdict::NoEvidence
+        | ConfigurationVerdict::Mixed
+        | ConfigurationVerdict::Flaky => VERDICTS[1],
+        ConfigurationVerdict::Missed => VERDICTS[2],
+        ConfigurationVerdict::Failed => VERDICTS[3],
     }
 }
 

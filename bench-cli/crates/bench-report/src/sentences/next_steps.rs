@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
-use bench_sweep::analysis::conclusions::{Candidate, Decision, Doubt, Outcome, Scenario};
+use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
 use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
@@ -62,7 +62,7 @@ pub(super) fn all(
             ));
         }
         let mut sweeps: Vec<&NextSweep> = decision.advice().next.iter().collect();
-        if let Outcome::Undecided(Doubt::Unproven(candidate, _)) = decision.outcome() {
+        if let ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) = decision.outcome() {
             // The series that the headline names comes first.
             sweeps.sort_by_key(|next| next.series != candidate.assessed.series);
         }
@@ -111,7 +111,10 @@ pub fn most_useful(
         .decisions()
         .any(|(_, decision)| decision.too_close().is_some());
     let is_unfit = conclusions.decisions().any(|(_, decision)| {
-        matches!(decision.outcome(), Outcome::Incorrect { cuts: Some(_), .. })
+        matches!(
+            decision.outcome(),
+            ChallengeOutcome::Incorrect { cuts: Some(_), .. }
+        )
     });
     let has_other_way = conclusions.with_batcher().is_some()
         || conclusions.runs().gaps.abridged.is_some() && !is_too_close;
@@ -122,14 +125,17 @@ pub fn most_useful(
     let is_any_met = conclusions.decisions().any(|(_, decision)| {
         matches!(
             decision.outcome(),
-            Outcome::Passed(_) | Outcome::Undecided(Doubt::NoEffect)
+            ChallengeOutcome::Passed(_) | ChallengeOutcome::Undecided(Doubt::NoEffect)
         )
     });
     // The last result is the main one, by default that of 3e.
     let by_limits = (0..conclusions.limits().len()).rev();
     for (scenario, decision) in by_limits.flat_map(|index| conclusions.decisions_on(index)) {
         let is_open = decision.contender().is_some()
-            || matches!(decision.outcome(), Outcome::Undecided(Doubt::Unproven(..)));
+            || matches!(
+                decision.outcome(),
+                ChallengeOutcome::Undecided(Doubt::Unproven(..))
+            );
         if (is_open || !is_any_met)
             && let Some((purpose, command)) = all(scenario, decision, conclusions, sweep)
                 .into_iter()

@@ -3,7 +3,7 @@
 use bench_harness::plural::count;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::advice::{BestConfiguration, Predicted};
-use bench_sweep::analysis::conclusions::{Answer, Outcome};
+
 use bench_sweep::analysis::{Metric, Series};
 use bench_sweep::record::RunRecord;
 use bench_sweep::stats::median::Spread;
@@ -85,20 +85,6 @@ pub fn verdict(confirmations: &[Confirmation<'_>]) -> &'static str {
     } else {
         "undecided: some runs were late or have no result; repeat them with another --out"
     }
-}
-
-/// Says why runs within the limits do not make the node pass, if the sweep's `answers` know a reason.
-#[doc(hidden)]
-pub fn reservation(answers: &[Answer<'_, '_>]) -> Option<&'static str> {
-    answers.iter().find_map(|answer| match &answer.outcome {
-        Outcome::Incorrect { failure, .. } if failure.has_lost_values() => {
-            Some("Whatever its figures, the node has not passed, because it loses values.")
-        }
-        Outcome::Incorrect { .. } => {
-            Some("Whatever its figures, the node has not passed, because a run has failed.")
-        }
-        Outcome::Passed(_) | Outcome::Missed(_) | Outcome::Undecided(_) => None,
-    })
 }
 
 /// Builds three rows per recommendation, one for each metric that can have a limit. The description of the

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::conclusions::{Curve, Row, RowVerdict};
-use bench_sweep::analysis::passing::Judgement;
+use bench_sweep::analysis::passing::ConfigurationVerdict;
 use bench_sweep::analysis::series::NO_BATCHING;
 use bench_sweep::analysis::{Conclusions, MetricDef, Series};
 use bench_sweep::spec::{Limits, Parameter};
@@ -125,11 +125,11 @@ fn above_model(series: &Series<'_>, row: &Row<'_>) -> Option<String> {
 /// Words a verdict. "Failed" is only for runs that were not correct.
 pub(crate) fn verdict(verdict: &RowVerdict) -> String {
     match verdict.judgement {
-        Judgement::Missed => {
+        ConfigurationVerdict::Missed => {
             let metrics: Vec<&str> = verdict.missed.iter().map(|metric| metric.label).collect();
             format!("missed: {}", metrics.join(", "))
         }
-        judgement if verdict.has_unfit_design && judgement != Judgement::Failed => {
+        judgement if verdict.has_unfit_design && judgement != ConfigurationVerdict::Failed => {
             "failed: partitions".to_owned()
         }
         judgement => judgement.verdict().label().to_owned(),
@@ -139,7 +139,9 @@ pub(crate) fn verdict(verdict: &RowVerdict) -> String {
 /// Like [`verdict`], but a forecast is never a pass.
 pub(crate) fn verdict_or_forecast(row: &RowVerdict, is_forecast: bool) -> String {
     match row.judgement {
-        Judgement::Passed if is_forecast && !row.has_unfit_design => "would pass".to_owned(),
+        ConfigurationVerdict::Passed if is_forecast && !row.has_unfit_design => {
+            "would pass".to_owned()
+        }
         _ => verdict(row),
     }
 }
@@ -147,8 +149,8 @@ pub(crate) fn verdict_or_forecast(row: &RowVerdict, is_forecast: bool) -> String
 /// Like [`verdict_or_forecast`], without saying what was missed.
 pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static str {
     match row.judgement {
-        Judgement::Missed => "missed",
-        Judgement::Passed if is_forecast && !row.has_unfit_design => "would pass",
+        ConfigurationVerdict::Missed => "missed",
+        ConfigurationVerdict::Passed if is_forecast && !row.has_unfit_design => "would pass",
         _ => row.verdict().label(),
     }
 }
@@ -157,7 +159,7 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
 fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
-    } else if row.judgement == Judgement::WithinSoFar && !row.has_unfit_design {
+    } else if row.judgement == ConfigurationVerdict::WithinSoFar && !row.has_unfit_design {
         Some("within limits")
     } else {
         None

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bench_harness::checker::set_full::quantile;
 use bench_harness::settings::{Latency, LatencyDistribution};
+use rustc_hash::FxHashMap;
 
 use crate::options::durations::milliseconds;
 use crate::store::journal::Journal;
@@ -51,13 +52,19 @@ impl Lateness {
     /// for a random latency, since a journal lacks the latency that was drawn.
     #[doc(hidden)]
     pub fn from_journal(journal: &Journal, latency: Latency) -> Option<Lateness> {
-        let delays = journal
-            .messages()
-            .iter()
-            .filter_map(|it| it.delivered?.checked_sub(it.sent));
-        let late: Vec<_> = delays
-            .map(|delay| Duration::from_nanos(delay).saturating_sub(latency.mean))
-            .collect();
+        let mut by_recipient: FxHashMap<_, Vec<Duration>> = FxHashMap::default();
+        for message in journal.messages() {
+            if let Some(delay) = message
+                .delivered
+                .and_then(|at| at.checked_sub(message.sent))
+            {
+                by_recipient
+                    .entry(message.dest)
+                    .or_default()
+                    .push(Duration::from_nanos(delay).saturating_sub(latency.mean));
+            }
+        }
+        let late = without_stalled_nodes(by_recipient.into_values().collect());
         (latency.distribution == LatencyDistribution::Constant && !late.is_empty())
             .then(|| Lateness::from_samples(late))
     }
@@ -79,6 +86,26 @@ impl Lateness {
             )
         })
     }
+}
+
+/// Joins the lateness of the messages to each node, without that of nodes which are far later than the typical one.
+///
+/// Maelstrom cannot deliver to a node that does not read its input. That delay is the node's, since a busy machine
+/// would delay the other nodes too.
+fn without_stalled_nodes(by_recipient: Vec<Vec<Duration>>) -> Vec<Duration> {
+    const MIN_FACTOR: u32 = 10;
+    const MIN_STALL: Duration = Duration::from_millis(100);
+    let mut nodes: Vec<_> = by_recipient
+        .into_iter()
+        .map(|late| (Lateness::from_samples(late.clone()).p99, late))
+        .collect();
+    nodes.sort_by_key(|(p99, _)| *p99);
+    let Some(&(typical, _)) = nodes.get(nodes.len().saturating_sub(1) / 2) else {
+        return Vec::new();
+    };
+
+    nodes.retain(|(p99, _)| *p99 < MIN_STALL.max(MIN_FACTOR * typical));
+    nodes.into_iter().flat_map(|(_, late)| late).collect()
 }
 
 #[cfg(test)]
@@ -115,5 +142,21 @@ mod tests {
             }
         );
         assert_eq!(Lateness::from_samples(Vec::new()), Lateness::default());
+    }
+
+    #[test]
+    fn one_stalled_node_is_no_busy_machine() {
+        for (of_nodes, of_machine) in [
+            ([2100, 16, 5], 16),
+            ([2100, 900, 5], 2100),
+            ([60, 2, 1], 60),
+        ] {
+            let late = without_stalled_nodes(
+                of_nodes
+                    .map(|ms| vec![Duration::from_millis(ms); 10])
+                    .into(),
+            );
+            assert_eq!(Lateness::from_samples(late).p99.as_millis(), of_machine);
+        }
     }
 }

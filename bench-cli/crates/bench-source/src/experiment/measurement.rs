@@ -6,6 +6,7 @@ use bench_harness::checker::set_full::Quantiles;
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
+use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::routes;
 use bench_runner::runner::budget::Tally;
@@ -15,6 +16,8 @@ use bench_runner::runner::{ExecutedRun, RunControl, budget, execute};
 use super::Conditions;
 use crate::{Source, tree};
 
+/// Trials share their seed, so that only the changed constant tells them apart.
+const SEED: u64 = 1;
 /// A trial ends once the nodes have sent this many messages for each planned operation. That is over three times
 /// the highest limit of a challenge, and a node that sends more would take minutes for its trials.
 const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
@@ -98,7 +101,8 @@ impl Figures {
             median_ms: median_ms
                 .map(|ms| ms * estimate::latency_factor(ms, short.time_limit, full.time_limit)),
             max_ms: latencies.map(|latencies| latencies.max as f64),
-            is_valid: result.validity == Validity::Valid,
+            is_valid: result.validity == Validity::Valid
+                && !run.evidence.findings.has(&Cause::Stuck),
         };
 
         Ok(Figures {
@@ -144,6 +148,36 @@ impl Source {
         conditions: &Conditions<'_>,
         clock: ClockKind,
     ) -> anyhow::Result<Figures> {
+        let (run, tally) = self.execute_trial(node, settings, clock, SEED)?;
+        if tally.has_ended_early() {
+            return Ok(Figures::extrapolated(tally, settings));
+        }
+        Figures::from_run(run, tally, conditions.settings)
+    }
+
+    /// Returns whether the node starts, and then crashes, in a trial with another seed than the usual one.
+    pub(super) fn crashes_again(
+        &self,
+        node: NodeCommand,
+        settings: &Settings,
+        clock: ClockKind,
+    ) -> bool {
+        self.execute_trial(node, settings, clock, SEED + 1)
+            .is_ok_and(|(run, _)| {
+                let had_operations = run
+                    .partial
+                    .is_some_and(|(history, _)| !history.events().is_empty());
+                had_operations && matches!(run.result, Err(RunError::Node { .. }))
+            })
+    }
+
+    fn execute_trial(
+        &self,
+        node: NodeCommand,
+        settings: &Settings,
+        clock: ClockKind,
+        seed: u64,
+    ) -> anyhow::Result<(ExecutedRun, Tally)> {
         let mut folder = tempfile::Builder::new()
             .prefix("trial-")
             .tempdir_in(tree::parent(&self.folder))?;
@@ -156,7 +190,7 @@ impl Source {
 
         let node = with_quick_start(node);
         let config = TestConfig {
-            seed: 1,
+            seed,
             ..TestConfig::silent(node, settings.clone(), clock, folder.path().to_owned())
         };
         let run = execute(
@@ -171,11 +205,7 @@ impl Source {
         // The error points to the node's log, so that file must stay.
         folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
 
-        let tally = Tally::read(folder.path()).unwrap_or_default();
-        if tally.has_ended_early() {
-            return Ok(Figures::extrapolated(tally, settings));
-        }
-        Figures::from_run(run, tally, conditions.settings)
+        Ok((run, Tally::read(folder.path()).unwrap_or_default()))
     }
 }
 

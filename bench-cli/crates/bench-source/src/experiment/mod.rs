@@ -15,6 +15,7 @@ use bench_runner::runner::estimate::Estimate;
 use bench_runner::signals::CaughtSignals;
 
 use self::measurement::Cost;
+pub use self::trials::RepeatedCrash;
 use self::trials::{Baseline, Trial, fastest_clock};
 use super::constant::Constant;
 use super::tokens::{Kind, Language, Token, tokens};

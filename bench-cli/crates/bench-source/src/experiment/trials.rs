@@ -1,5 +1,6 @@
 //! Builds and runs the variants of a node that the experiment compares.
 
+use std::fmt;
 use std::time::Duration;
 
 use anyhow::{anyhow, ensure};
@@ -13,6 +14,7 @@ use bench_runner::runner::probe;
 use bench_runner::signals;
 
 use super::Conditions;
+
 use super::measurement::{Cost, Figures};
 use crate::builds::unreached;
 use crate::constant::Constant;
@@ -287,6 +289,23 @@ impl Source {
         Ok(node)
     }
 
+    /// Adds [`RepeatedCrash`] to `error` if the node starts, but also crashes with another seed. A sweep is then sure
+    /// to meet the crash, which it could miss if that were rare.
+    fn mark_repeated_crash(
+        &self,
+        error: anyhow::Error,
+        node: NodeCommand,
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+    ) -> anyhow::Error {
+        let short = short_settings(conditions.settings);
+        if is_crash(&error) && self.crashes_again(node, &short, clock) {
+            error.context(RepeatedCrash)
+        } else {
+            error
+        }
+    }
+
     /// Says whether the node, or only its copy, has caused the `error` of the first trial.
     fn blame(
         &self,
@@ -305,15 +324,27 @@ impl Source {
                     "the node failed in a copy of its folder (if it works in its own, {WAY_ON})"
                 ))
             } else {
-                error
+                self.mark_repeated_crash(error, node, conditions, clock)
             };
         }
         let short = short_settings(conditions.settings);
-        match self
-            .built(&[], true)
-            .and_then(|bin| self.measure(NodeCommand { bin, ..node }, &short, conditions, clock))
-        {
-            Err(in_place) => in_place.context("your unmodified code failed"),
+        match self.built(&[], true).and_then(|bin| {
+            self.measure(
+                NodeCommand {
+                    bin,
+                    ..node.clone()
+                },
+                &short,
+                conditions,
+                clock,
+            )
+        }) {
+            Err(in_place) => self.mark_repeated_crash(
+                in_place.context("your unmodified code failed"),
+                node,
+                conditions,
+                clock,
+            ),
             Ok(_) if !self.varied.is_empty() => error
                 .context("your unmodified code works, but not with the first values of --param"),
             Ok(_) => error.context(format!(
@@ -321,6 +352,20 @@ impl Source {
             )),
         }
     }
+}
+
+/// The context of the error of a node that crashes in every short run.
+#[derive(Debug)]
+pub struct RepeatedCrash;
+
+impl fmt::Display for RepeatedCrash {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the batch timeout cannot be found")
+    }
+}
+
+fn is_crash(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(RunError::Node { .. }))
 }
 
 /// Returns the settings of a short trial. It has no faults, so that retry timeouts matter little.

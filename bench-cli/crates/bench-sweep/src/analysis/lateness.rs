@@ -3,7 +3,7 @@
 //!
 //! A busy machine delivers messages late, which inflates latencies. That puts in doubt only a latency that is too high
 //! by less than the lateness can add. A run on an *overloaded* machine has lost so many operations, or was so late, that
-//! its figures count neither for nor against the node. Nothing excuses a failed run.
+//! its figures do not count for the node, and count against it only beyond that margin. Nothing excuses a failed run.
 
 use std::time::Duration;
 
@@ -25,6 +25,9 @@ const MIN_OVERLOAD: Duration = Duration::from_millis(100);
 /// The share of its operations that a late run must make. Published runs from Macs have 83 % or more.
 const MIN_SHARE_OF_OPERATIONS: f64 = 0.75;
 
+/// A simulated pass does not stand if all runs of Maelstrom exceed a limit by this factor, however late they were.
+const FAR_MISS: f64 = 2.0;
+
 /// The runs of a sweep that say nothing about the node, because of the machine.
 #[derive(Clone, Copy, Debug)]
 pub struct Trouble<'a> {
@@ -36,6 +39,26 @@ pub struct Trouble<'a> {
 }
 
 impl SweepRuns {
+    /// Returns the correct runs at the configuration of `proposed`, if each of them has missed a limit on latency by far.
+    pub(crate) fn far_too_slow(
+        &self,
+        proposed: &RunSpec,
+        limits: &Limits,
+    ) -> Option<Vec<&RunRecord>> {
+        let mut runs: Vec<&RunRecord> = self.grid().iter().chain(self.further()).collect();
+        runs.retain(|record| {
+            record.is_ok() && record.run.configuration() == proposed.configuration()
+        });
+        let are_far = runs.iter().all(|record| {
+            limits
+                .goal()
+                .loads(&[record])
+                .iter()
+                .any(|(metric, load)| metric.is_latency() && *load >= FAR_MISS)
+        });
+        (are_far && !runs.is_empty()).then_some(runs)
+    }
+
     pub fn trouble(&self, limits: &Limits) -> Option<Trouble<'_>> {
         let attempts = self.attempts();
         let last = attempts
@@ -141,9 +164,19 @@ impl Limits {
         has_no_result || self.ignores(record) || record.is_late() && self.excuse(record)
     }
 
-    /// Returns whether `record` was overloaded, unless its messages would be too many even for all planned operations.
+    /// Returns whether `record` was overloaded, unless it misses a limit by more than that can explain.
     pub(crate) fn ignores(&self, record: &RunRecord) -> bool {
         if !record.was_overloaded() {
+            return false;
+        }
+        let mut latencies = self
+            .goal()
+            .bounds
+            .into_iter()
+            .filter(|(metric, _)| metric.is_latency());
+        if latencies.any(|(metric, limit)| {
+            lowest_if_punctual(metric, record).is_some_and(|lowest| lowest >= limit)
+        }) {
             return false;
         }
 
@@ -261,11 +294,12 @@ mod tests {
     }
 
     #[test]
-    fn a_run_on_an_overloaded_machine_neither_passes_nor_misses() {
+    fn a_run_on_an_overloaded_machine_misses_only_by_more_than_its_lateness() {
         assert_eq!(verdict(&runs(&[(400, 125); 3])), Verdict::Unclear);
-        assert_eq!(verdict(&runs(&[(9000, 125); 3])), Verdict::Unclear);
+        assert_eq!(verdict(&runs(&[(1200, 125); 3])), Verdict::Unclear);
+        assert_eq!(verdict(&runs(&[(9000, 125); 3])), Verdict::Fail);
         assert_eq!(
-            verdict(&runs(&[(400, 1), (400, 1), (9000, 125)])),
+            verdict(&runs(&[(400, 1), (400, 1), (1200, 125)])),
             Verdict::Pass
         );
 

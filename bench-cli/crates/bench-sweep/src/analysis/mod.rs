@@ -7,6 +7,7 @@
 //! | [`runs`] | why each attempt was made, and what its failure means |
 //! | [`plan`] | which runs come next |
 //! | [`passing`] | whether a configuration passes |
+//! | [`proof`] | whether the node is correct with it |
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
 //! | [`metric`] | which metrics are predicted and compared |
@@ -53,6 +54,8 @@ pub mod parity;
 pub mod passing;
 #[doc(hidden)]
 pub mod plan;
+#[doc(hidden)]
+pub mod proof;
 pub mod published;
 #[doc(hidden)]
 pub mod rounding;

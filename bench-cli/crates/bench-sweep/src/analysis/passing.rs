@@ -23,7 +23,7 @@ pub enum NextRun {
 
 /// What the runs of a configuration show, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Judgement {
+pub enum ConfigurationVerdict {
     Passed,
     /// Every run was within the limits, but they are too few or too close to a limit to speak for the next.
     WithinSoFar,
@@ -43,8 +43,8 @@ pub enum Judgement {
 /// is.
 #[derive(Clone, Debug, Default)]
 pub struct Judge {
-    /// [`Judgement::Flaky`] or [`Judgement::Failed`].
-    failed: HashMap<ConfigurationId, Judgement>,
+    /// [`ConfigurationVerdict::Flaky`] or [`ConfigurationVerdict::Failed`].
+    failed: HashMap<ConfigurationId, ConfigurationVerdict>,
 }
 
 impl Judge {
@@ -56,9 +56,9 @@ impl Judge {
             .filter(|failure| !failure.attempt.is_row());
         for failure in failures.filter(|failure| failure.kind != FailureKind::NoResult) {
             let judgement = if failure.did_not_repeat {
-                Judgement::Flaky
+                ConfigurationVerdict::Flaky
             } else {
-                Judgement::Failed
+                ConfigurationVerdict::Failed
             };
             let worst = failed
                 .entry(failure.attempt.record.run.configuration())
@@ -74,7 +74,7 @@ impl Judge {
         limits: &Limits,
         repetitions: &[&RunRecord],
         next_run: NextRun,
-    ) -> Judgement {
+    ) -> ConfigurationVerdict {
         let by_figures = judge_repetitions(limits, repetitions, next_run);
         let by_failures = repetitions
             .first()
@@ -83,7 +83,7 @@ impl Judge {
     }
 
     /// Returns what failed attempts alone say of the configuration of `run`, if it has any beside the rows.
-    pub fn of_failures(&self, run: &RunSpec) -> Option<Judgement> {
+    pub fn of_failures(&self, run: &RunSpec) -> Option<ConfigurationVerdict> {
         if self.failed.is_empty() {
             None
         } else {
@@ -92,57 +92,67 @@ impl Judge {
     }
 }
 
-fn judge_repetitions(limits: &Limits, runs: &[&RunRecord], next_run: NextRun) -> Judgement {
+fn judge_repetitions(
+    limits: &Limits,
+    runs: &[&RunRecord],
+    next_run: NextRun,
+) -> ConfigurationVerdict {
     let evidence = limits.evidence(runs.iter().copied());
     if evidence.is_empty() {
         let has_too_many = runs.iter().any(|run| run.is_storm_beyond(limits));
         return if has_too_many {
-            Judgement::Missed
+            ConfigurationVerdict::Missed
         } else {
-            Judgement::NoEvidence
+            ConfigurationVerdict::NoEvidence
         };
     }
     if evidence.iter().any(|run| !run.is_ok()) {
-        return Judgement::Failed;
+        return ConfigurationVerdict::Failed;
     }
     if next_run == NextRun::Beyond || evidence.iter().all(|run| limits.are_exceeded_by(run)) {
-        return Judgement::Missed;
+        return ConfigurationVerdict::Missed;
     }
     if !evidence.iter().all(|run| limits.are_met_by(run)) {
-        return Judgement::Mixed;
+        return ConfigurationVerdict::Mixed;
     }
     let is_complete = evidence.len() > 1 && runs.iter().all(|run| run.is_result());
     let is_predicted = next_run == NextRun::Within || evidence.len() >= PROOF;
     if is_complete && is_predicted {
-        Judgement::Passed
+        ConfigurationVerdict::Passed
     } else {
-        Judgement::WithinSoFar
+        ConfigurationVerdict::WithinSoFar
     }
 }
 
-impl Judgement {
+impl ConfigurationVerdict {
     /// Returns whether runs count, and all of them were correct and within the limits.
     pub fn is_within_limits(self) -> bool {
-        matches!(self, Judgement::Passed | Judgement::WithinSoFar)
+        matches!(
+            self,
+            ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar
+        )
     }
 
     /// Returns whether a run speaks against the configuration, so that further runs cannot make it pass.
     pub fn is_ruled_out(self) -> bool {
         matches!(
             self,
-            Judgement::Mixed | Judgement::Flaky | Judgement::Missed | Judgement::Failed
+            ConfigurationVerdict::Mixed
+                | ConfigurationVerdict::Flaky
+                | ConfigurationVerdict::Missed
+                | ConfigurationVerdict::Failed
         )
     }
 
     /// Returns the three-valued verdict that files and the library have.
     pub fn verdict(self) -> Verdict {
         match self {
-            Judgement::Passed => Verdict::Pass,
-            Judgement::WithinSoFar
-            | Judgement::NoEvidence
-            | Judgement::Mixed
-            | Judgement::Flaky => Verdict::Unclear,
-            Judgement::Missed | Judgement::Failed => Verdict::Fail,
+            ConfigurationVerdict::Passed => Verdict::Pass,
+            ConfigurationVerdict::WithinSoFar
+            | ConfigurationVerdict::NoEvidence
+            | ConfigurationVerdict::Mixed
+            | ConfigurationVerdict::Flaky => Verdict::Unclear,
+            ConfigurationVerdict::Missed | ConfigurationVerdict::Failed => Verdict::Fail,
         }
     }
 }
@@ -164,7 +174,7 @@ mod tests {
     use crate::record::Status;
 
     /// Judges runs with these max latencies, and then `others`, by the limits of 3d: max < 600 ms.
-    fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> Judgement {
+    fn judged(max_ms: &[u64], others: &[RunRecord], next_run: NextRun) -> ConfigurationVerdict {
         let records: Vec<RunRecord> = (1..)
             .zip(max_ms)
             .map(|(run, &max)| with_max(100, run, max))
@@ -175,17 +185,26 @@ mod tests {
 
     #[test]
     fn a_pass_needs_two_runs_and_a_prediction() {
-        assert_eq!(judged(&[500, 510], &[], NextRun::Within), Judgement::Passed);
+        assert_eq!(
+            judged(&[500, 510], &[], NextRun::Within),
+            ConfigurationVerdict::Passed
+        );
         assert_eq!(
             judged(&[500, 510], &[], NextRun::Unknown),
-            Judgement::WithinSoFar
+            ConfigurationVerdict::WithinSoFar
         );
-        assert_eq!(judged(&[500], &[], NextRun::Within), Judgement::WithinSoFar);
+        assert_eq!(
+            judged(&[500], &[], NextRun::Within),
+            ConfigurationVerdict::WithinSoFar
+        );
         assert_eq!(
             judged(&[599; PROOF], &[], NextRun::Unknown),
-            Judgement::Passed
+            ConfigurationVerdict::Passed
         );
-        assert_eq!(judged(&[], &[], NextRun::Within), Judgement::NoEvidence);
+        assert_eq!(
+            judged(&[], &[], NextRun::Within),
+            ConfigurationVerdict::NoEvidence
+        );
     }
 
     #[test]
@@ -193,9 +212,15 @@ mod tests {
         let lost = [failed(100, 3, Status::LostValues)];
         assert_eq!(
             judged(&[500, 510], &lost, NextRun::Within),
-            Judgement::Failed
+            ConfigurationVerdict::Failed
         );
-        assert_eq!(judged(&[500, 600], &[], NextRun::Within), Judgement::Mixed);
-        assert_eq!(judged(&[600, 610], &[], NextRun::Within), Judgement::Missed);
+        assert_eq!(
+            judged(&[500, 600], &[], NextRun::Within),
+            ConfigurationVerdict::Mixed
+        );
+        assert_eq!(
+            judged(&[600, 610], &[], NextRun::Within),
+            ConfigurationVerdict::Missed
+        );
     }
 }

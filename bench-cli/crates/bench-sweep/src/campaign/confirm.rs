@@ -8,10 +8,11 @@ use bench_harness::plural::{are, count};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 
+use super::merge::relocate_log;
 use super::sweep::origin::Origin;
 use super::sweep::{KeptNode, StoredSweep, folder, ledger};
 use crate::analysis::advice::{AIMS, BestConfiguration};
-use crate::analysis::runs::RunCount;
+use crate::analysis::runs::{Purpose, RunCount, StoredAttempt};
 use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -208,7 +209,7 @@ pub(super) fn unfinished(spec: &SweepSpec, fresh: &[RunRecord]) -> Option<RunCou
     })
 }
 
-/// Stores the failures of the fresh runs in `directory` with `sweep`, where later commands count them.
+/// Stores the failures and the misses of the fresh runs in `directory` with `sweep`, where later commands count them.
 ///
 /// # Errors
 /// If a file cannot be read or written.
@@ -217,9 +218,22 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
     if sweep.spec.is_none() || is_another_build(sweep, directory)? {
         return Ok(());
     }
-    ledger::inherit(
-        &sweep.csv.with_file_name("."),
-        &SweepRuns::read_so_far(directory)?,
-        directory,
-    )
+    let folder = sweep.csv.with_file_name(".");
+    let fresh = SweepRuns::read_so_far(directory)?;
+    ledger::inherit(&folder, &fresh, directory)?;
+    ledger::update(&folder, |runs| {
+        for row in fresh.grid() {
+            let mut attempt = StoredAttempt {
+                record: row.clone(),
+                purpose: Purpose::Confirm,
+                design: runs.design,
+                retried: None,
+                length: None,
+            };
+            relocate_log(&mut attempt.record, directory, &folder);
+            if runs.is_refuted_by(attempt.borrowed()) {
+                runs.add_unless_known(attempt);
+            }
+        }
+    })
 }

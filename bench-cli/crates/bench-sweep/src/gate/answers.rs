@@ -26,6 +26,7 @@ pub(super) fn regression<'a>(
     before.check_progress(&mut checks);
     after.check_failures(|_| false, &mut checks);
     after.check_partitions(before, &mut checks);
+    after.check_new_faults(before, limits, &mut checks);
     let mut covered = Vec::new();
     match changes(before.runs, after.runs, limits) {
         Ok(changes) => covered.extend(

@@ -4,14 +4,17 @@ use std::str::FromStr;
 
 use bench_harness::plural::count;
 
+use super::results::{UNMET_WITHOUT_PATCH, is_flood};
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::analysis::conclusions::ChallengeOutcome;
 use crate::analysis::conclusions::Doubt;
-use crate::analysis::conclusions::Outcome;
-use crate::analysis::conclusions::{Candidate, Decision, Obstacle};
-use crate::analysis::passing::Judgement;
+use crate::analysis::conclusions::{Candidate, Decision, Grade, Obstacle};
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::Abridged;
+use crate::analysis::proof::Proof;
 use crate::analysis::{Conclusions, Threshold};
 use crate::record::columns::Cell;
+use crate::spec::SweepSpec;
 use crate::spec::names::first_names;
 
 const UNMET: &str = "unmet";
@@ -24,6 +27,8 @@ pub enum Condition {
     Unmet,
     /// As `Unmet`, within at least one combination of settings.
     UnmetAnywhere,
+    /// The code as it is written does not pass, whatever a patch would do.
+    UnmetWithoutPatch,
     Threshold(Threshold),
 }
 
@@ -40,12 +45,14 @@ impl FromStr for Condition {
     fn from_str(text: &str) -> Result<Condition, String> {
         match text.trim().to_lowercase().as_str() {
             UNMET => return Ok(Condition::Unmet),
+            UNMET_WITHOUT_PATCH => return Ok(Condition::UnmetWithoutPatch),
             UNMET_ANYWHERE => return Ok(Condition::UnmetAnywhere),
             _ => {}
         }
         let with_hint = |error| {
             format!(
-                "{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings"
+                "{error}\n'{UNMET}' fails if no configuration meets the limits, '{UNMET_ANYWHERE}' if none does at some settings, \
+                 and '{UNMET_WITHOUT_PATCH}' if your code does not as it is"
             )
         };
         text.parse().map(Condition::Threshold).map_err(with_hint)
@@ -73,7 +80,9 @@ pub fn conditions(
         );
     }
     let is_whole = checks.doubt.is_none() && !sweep.records.is_empty();
+    let results = conclusions.answers();
     let check = |condition: &Condition| match condition {
+        Condition::UnmetWithoutPatch => sweep.check_unpatched(&results, &mut checks),
         Condition::Threshold(threshold) => check_threshold(sweep, threshold, is_whole, &mut checks),
         Condition::Unmet => check_unmet(UNMET, sweep, conclusions, is_whole, &mut checks),
         Condition::UnmetAnywhere => {
@@ -82,6 +91,7 @@ pub fn conditions(
     };
     let covered = conditions.iter().map(check).collect();
     sweep.check_failures(|_| false, &mut checks);
+    sweep.check_results(&results, &mut checks);
     checks.close(covered)
 }
 
@@ -140,6 +150,9 @@ fn check_unmet(
     if conclusions.limits().is_empty() {
         failures.push("the sweep has no limits; add --limit or --max-latency".to_owned());
     }
+    if conclusions.answers().iter().any(is_flood) {
+        failures.push("the node floods the network with messages".to_owned());
+    }
     for (index, limits) in conclusions.limits().iter().enumerate() {
         let decisions: Vec<&Decision<'_>> = conclusions
             .decisions_on(index)
@@ -153,20 +166,34 @@ fn check_unmet(
         let titles: Vec<String> = unmet.iter().map(|one| one.title().to_owned()).collect();
         let is_met_somewhere = unmet.len() < decisions.len();
         if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
+            let mut met = decisions.iter().filter(|decision| is_met(decision));
+            let unproven = if condition == UNMET && met.clone().any(|decision| is_proven(decision))
+            {
+                None
+            } else {
+                met.find(|decision| !is_proven(decision))
+            };
+            if let Some(decision) = unproven {
+                doubt_proof(decision, sweep, checks);
+            }
             checks.passed += 1;
             tolerated.extend(titles);
             continue;
         }
         let mut candidates = unmet.iter().flat_map(|decision| decision.candidates());
-        if candidates.any(|candidate| candidate.judgement == Judgement::Flaky) && !is_met_somewhere
+        if candidates.any(|candidate| candidate.judgement == ConfigurationVerdict::Flaky)
+            && !is_met_somewhere
         {
             sweep.doubt_all_flaky(checks);
             continue;
         }
         if !is_met_somewhere
-            && unmet
-                .iter()
-                .any(|decision| matches!(decision.outcome(), Outcome::Undecided(Doubt::Machine(_))))
+            && unmet.iter().any(|decision| {
+                matches!(
+                    decision.outcome(),
+                    ChallengeOutcome::Undecided(Doubt::Machine(_))
+                )
+            })
         {
             checks.doubt(
                 format!("the runs of {} were late or have no result", sweep.name),
@@ -223,15 +250,37 @@ fn is_disproved_by_storm(decision: &Decision<'_>) -> bool {
     })
 }
 
-/// Unlike a pass, the gate accepts a single run. It leaves failed runs to [`GatedSweep::check_failures`].
+/// Unlike a pass, the gate accepts a single run. This is only about the figures.
 fn is_met(decision: &Decision<'_>) -> bool {
     match decision.outcome() {
-        Outcome::Passed(_) => true,
-        Outcome::Missed(_) => false,
-        Outcome::Incorrect { .. } | Outcome::Undecided(_) => decision
+        ChallengeOutcome::Passed(_) => true,
+        ChallengeOutcome::Missed(_) => false,
+        ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Undecided(_) => decision
             .candidates()
             .iter()
             .any(|candidate| candidate.judgement.is_within_limits()),
+    }
+}
+
+/// Returns whether the node is proven correct at a configuration that meets the limits.
+fn is_proven(decision: &Decision<'_>) -> bool {
+    decision
+        .candidates()
+        .iter()
+        .any(|candidate| candidate.grade() == Grade::Passed)
+}
+
+fn doubt_proof(decision: &Decision<'_>, sweep: &GatedSweep<'_>, checks: &mut Checks) {
+    match decision.subject(sweep.runs).map(|subject| subject.proof) {
+        Some(Proof::Unexplained(failure)) => sweep.doubt_unexplained(failure, checks),
+        _ => checks.doubt(
+            format!(
+                "{} lacks the runs with partitions that {} requires",
+                sweep.name,
+                decision.title()
+            ),
+            [sweep.with_flags("")],
+        ),
     }
 }
 
@@ -261,6 +310,20 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
 
 /// Returns the condition that would fail because some limits are not met, if there is one.
 pub fn unmet(conclusions: &Conclusions<'_>) -> Option<&'static str> {
+    let has_source = conclusions
+        .runs()
+        .spec
+        .as_ref()
+        .is_some_and(SweepSpec::has_source);
+    if has_source
+        && conclusions
+            .answers()
+            .iter()
+            .any(|result| result.current_grade() == Grade::Missed)
+    {
+        return Some(UNMET_WITHOUT_PATCH);
+    }
+
     let is_met_at = |index| {
         conclusions
             .decisions_on(index)

@@ -72,7 +72,7 @@ impl<'a> GatedSweep<'a> {
             checks.failures.push(format!(
                 "{} of {runs} failed ({})",
                 listed.len(),
-                self.describe(first.attempt)
+                self.describe_run(first.attempt.record)
             ));
         }
         if let Some(first) = as_written.first() {
@@ -141,9 +141,10 @@ impl<'a> GatedSweep<'a> {
         }
         for (place, failed) in by_place {
             let runs = count(failed.len(), "failed run");
-            checks
-                .uncovered
-                .push(format!("{runs} {place} ({})", self.describe(failed[0])));
+            checks.uncovered.push(format!(
+                "{runs} {place} ({})",
+                self.describe_run(failed[0].record)
+            ));
         }
     }
 
@@ -233,7 +234,7 @@ impl<'a> GatedSweep<'a> {
         let failure = format!(
             "{} fails with partitions ({})",
             self.name,
-            self.describe(failed)
+            self.describe_run(failed.record)
         );
         if baseline.runs.gaps.may_lack_answer {
             checks.doubt(
@@ -247,13 +248,13 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    /// Names a failed attempt, with its reason and its log.
-    pub(super) fn describe(&self, attempt: Attempt<'_>) -> String {
+    /// Names a failed run, with its reason and its log.
+    pub(super) fn describe_run(&self, failed: &RunRecord) -> String {
         let names = Names::among(self.records.iter().map(|record| &record.run));
         format!(
             "{}: {}",
-            names.run(&attempt.record.run),
-            attempt.record.reason_and_log(&self.folder)
+            names.run(&failed.run),
+            failed.reason_and_log(&self.folder)
         )
     }
 

@@ -2,7 +2,7 @@
 //!
 //! | gate | flag or command |
 //! |---|---|
-//! | `conditions` | `--fail-if` |
+//! | `conditions`, `results` | `--fail-if` |
 //! | `regression`, `answers` | `--fail-on-regression` |
 //! | `parity` | `parity` |
 //!
@@ -15,12 +15,11 @@ mod conditions;
 mod failures;
 mod parity;
 mod regression;
+mod results;
 mod status;
 mod sweep;
 
 use std::path::PathBuf;
-
-use crate::analysis::SweepRuns;
 
 pub use self::baseline::Required;
 pub use self::conditions::{Condition, conditions, unmet};
@@ -28,7 +27,7 @@ pub use self::failures::{has_failed, unexplained_failure};
 pub use self::parity::parity;
 pub use self::regression::regression;
 #[doc(hidden)]
-pub use self::status::exit_status;
+pub use self::status::{Task, exit_status};
 pub use self::sweep::{GatedSweep, Unfinished};
 
 /// The answer of a gate.
@@ -46,11 +45,8 @@ impl Gate {
     #[doc(hidden)]
     pub const UNDECIDED_STATUS: u8 = 4;
 
-    /// Returns the exit status for this gate of `runs`. A run in which the node failed gives 1, as it does without a gate.
-    #[doc(hidden)]
-    pub fn exit_status_of(&self, runs: &SweepRuns) -> u8 {
+    fn status(&self) -> u8 {
         match self {
-            _ if has_failed(runs) => 1,
             Gate::Pass(_) => 0,
             Gate::Fail(_) => Gate::FAILED_STATUS,
             Gate::Undecided(_) => Gate::UNDECIDED_STATUS,

@@ -47,6 +47,9 @@ pub fn regression(
         sweeps.doubt_fewer_runs(&shared, &mut checks);
         sweeps.doubt_single_runs(&shared, &[1, 0], &mut checks);
         sweeps.after.check_partitions(sweeps.before, &mut checks);
+        sweeps
+            .after
+            .check_new_faults(sweeps.before, limits, &mut checks);
         check_limits(sweeps, limits, &mut checks);
         check_as_written(sweeps, (options, limits), &mut checks);
         if limits

@@ -1,53 +1,130 @@
-//! The exit status of a sweep that was not interrupted.
+//! The one table that turns a command and its result into an exit status.
 
 use bench_runner::runner::budget::Ending;
 
 use super::{Gate, has_failed};
-use crate::analysis::SweepRuns;
-use crate::analysis::conclusions::{Answer, Doubt, Miss, Outcome};
+use crate::analysis::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
+use crate::analysis::runs::FailureKind;
+use crate::analysis::{Conclusions, SweepRuns};
+use crate::record::RunRecord;
 
-/// Returns the documented status for a sweep with these `answers`, and with this answer of its `gate`.
-///
-/// Without a gate, the status is about the listed runs and the unmodified node. A missed limit, or a loss in the
-/// partitions that the sweep has added, leaves it at 0.
-pub fn exit_status(runs: &SweepRuns, answers: &[Answer<'_, '_>], gate: Option<&Gate>) -> u8 {
-    let runs = runs.or_simulated();
+const SUCCESS: u8 = 0;
+const FAILURE: u8 = 1;
+const UNDECIDED: u8 = Gate::UNDECIDED_STATUS;
+
+/// What a command has done, without being interrupted.
+#[derive(Clone, Copy, Debug)]
+pub enum Task<'a> {
+    /// `sweep`, or `merge` without `--fail-if`. `lacks_runs` says that shards have left some out.
+    Measure {
+        gate: Option<&'a Gate>,
+        lacks_runs: bool,
+    },
+    /// `plot` or `merge` with `--fail-if`.
+    Check(&'a Gate),
+    Tune {
+        has_recommendation: bool,
+    },
+    /// `are_within_limits` is about the `fresh` runs.
+    Confirm {
+        fresh: &'a SweepRuns,
+        are_within_limits: bool,
+    },
+}
+
+/// Returns the documented status. The first row that applies counts.
+pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
+    let runs = conclusions.runs().or_simulated();
     let rows = runs.grid();
-    if has_failed(runs)
-        || rows
-            .iter()
-            .any(|row| !row.is_result() && !row.is_undecided())
-    {
-        return 1;
-    }
+    let results = conclusions.answers();
+    let has_failed_challenge = results
+        .iter()
+        .any(|result| result.outcome.grade() == Grade::Failed);
+    let is_requested = runs
+        .spec
+        .as_ref()
+        .is_some_and(|spec| !spec.limits.is_empty());
 
-    let mut is_undecided = rows.iter().any(|row| row.is_undecided());
-    for answer in answers {
-        match answer.outcome {
-            // A whole run would have failed in the same storm. After a budget, nobody knows.
-            Outcome::Missed(Miss::Storm(record)) | Outcome::Undecided(Doubt::Storm(record))
-                if rows.is_empty() =>
-            {
-                let would_fail = record
-                    .storm()
-                    .is_some_and(|tally| tally.ending == Ending::Storm);
-                return if would_fail {
-                    1
-                } else {
-                    Gate::UNDECIDED_STATUS
-                };
-            }
-            Outcome::Undecided(Doubt::Machine(_)) => is_undecided |= runs.gaps.search.is_some(),
-            Outcome::Passed(_)
-            | Outcome::Incorrect { .. }
-            | Outcome::Missed(_)
-            | Outcome::Undecided(_) => {}
+    match task {
+        // `tune` chooses among topologies, so that a failure on another one does not count.
+        Task::Tune {
+            has_recommendation: true,
+        } => SUCCESS,
+        Task::Measure { gate: None, .. } if has_failed_challenge && is_requested => FAILURE,
+        Task::Measure { gate: Some(_), .. }
+        | Task::Check(_)
+        | Task::Tune { .. }
+        | Task::Confirm { .. }
+            if has_failed_challenge =>
+        {
+            FAILURE
         }
-    }
 
-    match gate {
-        Some(gate) => gate.exit_status_of(runs),
-        None if is_undecided => Gate::UNDECIDED_STATUS,
-        None => 0,
+        Task::Tune { .. } if rows.iter().any(RunRecord::is_undecided) => UNDECIDED,
+        Task::Tune { .. } => FAILURE,
+
+        Task::Confirm { fresh, .. } if are_only_killed(fresh.grid()) => UNDECIDED,
+        Task::Confirm {
+            are_within_limits: false,
+            ..
+        } => FAILURE,
+        Task::Confirm { fresh, .. } if is_flaky(fresh) => UNDECIDED,
+        Task::Confirm { .. } => SUCCESS,
+
+        Task::Measure { .. } | Task::Check(_) if has_failed(runs) => FAILURE,
+        Task::Measure {
+            lacks_runs: true, ..
+        } => FAILURE,
+        Task::Measure { .. }
+            if rows
+                .iter()
+                .any(|row| !row.is_result() && !row.is_undecided()) =>
+        {
+            FAILURE
+        }
+        // A whole run would have failed in the same storm. After a budget, nobody knows.
+        Task::Measure { .. } if rows.is_empty() && storm(&results) == Some(Ending::Storm) => {
+            FAILURE
+        }
+        Task::Measure { gate: None, .. } if rows.is_empty() && storm(&results).is_some() => {
+            UNDECIDED
+        }
+
+        Task::Measure {
+            gate: Some(gate), ..
+        }
+        | Task::Check(gate) => gate.status(),
+        Task::Measure { .. } if rows.iter().any(RunRecord::is_undecided) => UNDECIDED,
+        Task::Measure { .. } if runs.gaps.search.is_some() && results.iter().any(is_blocked) => {
+            UNDECIDED
+        }
+        Task::Measure { .. } => SUCCESS,
     }
+}
+
+fn are_only_killed(runs: &[RunRecord]) -> bool {
+    runs.iter().any(RunRecord::is_undecided)
+        && runs.iter().all(|run| run.is_ok() || run.is_undecided())
+}
+
+fn is_flaky(runs: &SweepRuns) -> bool {
+    runs.failures()
+        .iter()
+        .any(|failure| failure.kind == FailureKind::Flaky)
+}
+
+fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
+    matches!(
+        result.outcome,
+        ChallengeOutcome::Undecided(Doubt::Machine(_) | Doubt::FarTooSlow(_))
+    )
+}
+
+/// Returns how the run has ended whose messages have decided one of the `results`.
+fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<Ending> {
+    results.iter().find_map(|result| match result.outcome {
+        ChallengeOutcome::Missed(Miss::Storm(run))
+        | ChallengeOutcome::Undecided(Doubt::Storm(run)) => Some(run.storm()?.ending),
+        _ => None,
+    })
 }

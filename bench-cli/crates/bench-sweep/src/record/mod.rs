@@ -545,6 +545,22 @@ impl Outcome {
         }
     }
 
+    /// Fails a run that the checker accepts although a node has stopped answering: such a node lacks no value in any read.
+    pub(crate) fn with_silent_node(self) -> Outcome {
+        if self.status != Status::Ok {
+            return self;
+        }
+        let complaints = self.metrics.iter().flat_map(|metrics| &metrics.complaints);
+        let mut parts: Vec<&str> = complaints.map(String::as_str).collect();
+        parts.push("Maelstrom's checker would accept this run");
+        Outcome {
+            status: Status::Invalid,
+            reason: parts.join("; "),
+            cause: Some(Cause::Stuck),
+            ..self
+        }
+    }
+
     pub(crate) fn cause(&self) -> Option<&Cause> {
         self.cause.as_ref()
     }

@@ -1,7 +1,10 @@
 //! `answer.json`: the result of a sweep for scripts, with an object for each challenge and scenario.
 
+use std::collections::BTreeMap;
+
+use bench_runner::options::value::Value;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::conclusions::{Answer, Candidate};
+use bench_sweep::analysis::conclusions::{Candidate, ChallengeResult, Grade, Reason};
 use serde::Serialize;
 
 /// Tells our file from one that a user's script has written, which may have the same keys.
@@ -13,18 +16,76 @@ struct Entry<'a> {
     /// Names the limits and the settings, which tells several entries for one challenge apart.
     scenario: String,
     result: &'static str,
+    reason: Reason,
+    limits: BTreeMap<&'static str, f64>,
+    missed_limits: Vec<&'static str>,
     engine: Option<String>,
     #[serde(flatten)]
     figures: Figures,
     patch: Option<&'a String>,
+    current: Option<Current>,
     forecast: Option<Figures>,
     generator: &'static str,
+}
+
+/// The node without a patch.
+#[derive(Serialize)]
+struct Current {
+    result: &'static str,
+    missed_limits: Vec<&'static str>,
+    #[serde(flatten)]
+    figures: Figures,
+}
+
+impl Current {
+    /// Returns `None` if nothing tells which of the configurations the node has.
+    fn new(answer: &ChallengeResult<'_, '_>) -> Option<Current> {
+        let current = answer.current();
+        let grade = answer.current_grade();
+        if current.is_none()
+            && grade == Grade::Undecided
+            && answer.conclusions.runs().written.is_empty()
+        {
+            return None;
+        }
+        let missed = current
+            .map(|current| current.missed(&answer.limits))
+            .unwrap_or_default();
+        Some(Current {
+            result: grade.name(),
+            missed_limits: missed.into_iter().map(key).collect(),
+            figures: current.map(Figures::new).unwrap_or_default(),
+        })
+    }
+}
+
+/// Names a limited metric as [`Figures`] does.
+fn key(metric: &'static MetricDef) -> &'static str {
+    const KEYS: [(&MetricDef, &str); 4] = [
+        (MetricDef::MSGS_PER_OP, "msgs_per_op"),
+        (MetricDef::MEDIAN, "median_ms"),
+        (MetricDef::MAX, "max_ms"),
+        (MetricDef::BYTES_PER_OP, "bytes_per_op"),
+    ];
+    KEYS.iter()
+        .find(|(known, _)| *known == metric)
+        .map_or(metric.label, |(_, key)| key)
+}
+
+/// Keeps a number a number. A duration has its unit, and so is text, as a word is.
+fn to_json(value: &Value) -> serde_json::Value {
+    let text = value.to_string();
+    match text.parse::<serde_json::Number>() {
+        Ok(number) if value.as_word().is_none() => number.into(),
+        _ => text.into(),
+    }
 }
 
 #[derive(Default, Serialize)]
 struct Figures {
     configuration: Option<String>,
     batch_timeout_ms: Option<u64>,
+    parameters: BTreeMap<String, serde_json::Value>,
     msgs_per_op: Option<f64>,
     median_ms: Option<f64>,
     max_ms: Option<f64>,
@@ -35,6 +96,12 @@ impl Figures {
         Figures {
             configuration: Some(crate::sentences::answer::values(candidate.run())),
             batch_timeout_ms: candidate.run().batch_timeout_ms(),
+            parameters: candidate
+                .run()
+                .parameters
+                .iter()
+                .map(|(name, value)| (name.clone(), to_json(value)))
+                .collect(),
             msgs_per_op: candidate.median(MetricDef::MSGS_PER_OP),
             median_ms: candidate.median(MetricDef::MEDIAN),
             max_ms: candidate.median(MetricDef::MAX),
@@ -42,7 +109,7 @@ impl Figures {
     }
 }
 
-pub fn json(answers: &[Answer<'_, '_>]) -> anyhow::Result<String> {
+pub fn json(answers: &[ChallengeResult<'_, '_>]) -> anyhow::Result<String> {
     let mut entries = Vec::new();
     for answer in answers {
         let forecast = answer
@@ -52,6 +119,16 @@ pub fn json(answers: &[Answer<'_, '_>]) -> anyhow::Result<String> {
             challenge: answer.limits.goal().challenge,
             scenario: answer.title(),
             result: answer.outcome.name(),
+            reason: answer.reason(),
+            limits: answer
+                .limits
+                .goal()
+                .bounds
+                .into_iter()
+                .map(|(metric, limit)| (key(metric), limit))
+                .collect(),
+            missed_limits: answer.missed_limits().into_iter().map(key).collect(),
+            current: Current::new(answer),
             engine: answer.engine().map(|engine| engine.to_string()),
             figures: answer.subject().map(Figures::new).unwrap_or_default(),
             patch: answer.patches.first(),

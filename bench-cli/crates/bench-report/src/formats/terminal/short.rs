@@ -6,7 +6,7 @@ use std::path::Path;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::conclusions::Basis;
-use bench_sweep::analysis::conclusions::{Curve, Doubt, Outcome, Row, RowVerdict};
+use bench_sweep::analysis::conclusions::{ChallengeOutcome, Curve, Doubt, Row, RowVerdict};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
 use bench_sweep::spec::SweepSpec;
@@ -120,7 +120,7 @@ fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
     let named = conclusions
         .decisions()
         .flat_map(|(_, decision)| match decision.outcome() {
-            Outcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate.as_ref()),
+            ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate.as_ref()),
             _ => decision.contender(),
         });
     let named: Vec<_> = named.map(|one| &one.runs[0].run).collect();
@@ -214,7 +214,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
     for answer in conclusions.answers() {
         match (&answer.outcome, answer.basis) {
             (_, Basis::Unchecked(_)) => others.clear(),
-            (Outcome::Incorrect { failure, .. }, _)
+            (ChallengeOutcome::Incorrect { failure, .. }, _)
                 if answer.limits.goal().cause_of_miss(failure).is_some() =>
             {
                 others.retain(|warning| warning.subject != Subject::Loss)

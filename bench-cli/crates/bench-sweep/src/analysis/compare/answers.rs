@@ -24,7 +24,7 @@ pub struct Side<'a> {
 
 /// A design at the configuration that stands for it.
 #[derive(Clone, Debug)]
-pub struct Answer<'a> {
+pub struct DesignAtBest<'a> {
     pub side: Side<'a>,
     /// Its recommended timeout, or else that of its forecast.
     pub timeout_ms: Option<u64>,
@@ -110,9 +110,9 @@ impl<'a> Side<'a> {
     }
 }
 
-impl<'a> Answer<'a> {
-    pub fn new(sweep: &'a SweepRuns, limits: &Limits) -> Result<Answer<'a>, NoAnswer> {
-        Answer::from_conclusions(
+impl<'a> DesignAtBest<'a> {
+    pub fn new(sweep: &'a SweepRuns, limits: &Limits) -> Result<DesignAtBest<'a>, NoAnswer> {
+        DesignAtBest::from_conclusions(
             &conclude(sweep, View::new(std::slice::from_ref(limits))),
             limits,
         )
@@ -121,7 +121,7 @@ impl<'a> Answer<'a> {
     fn from_conclusions(
         conclusions: &Conclusions<'a>,
         limits: &Limits,
-    ) -> Result<Answer<'a>, NoAnswer> {
+    ) -> Result<DesignAtBest<'a>, NoAnswer> {
         let sweep = conclusions.runs();
         let storm = sweep.storm().and_then(RunRecord::min_msgs_per_op);
         let decision = match (conclusions.scenarios(), storm) {
@@ -138,7 +138,7 @@ impl<'a> Answer<'a> {
             .into_iter()
             .chain(conclusions.with_batcher())
             .flat_map(Conclusions::decisions);
-        Ok(Answer {
+        Ok(DesignAtBest {
             side: Side {
                 runs: candidate.runs.clone(),
                 verdict: RowVerdict::of_subject(candidate, decision),
@@ -235,22 +235,23 @@ pub fn pair<'a>(
             .map(|failed| Cuts::of(&failed.record.run)),
     );
     let has_harder_check = !failed.is_empty() && !failed.iter().any(|cuts| before.has_tried(*cuts));
-    let unpaired =
-        match [&old, &new].map(|conclusions| Answer::from_conclusions(conclusions, &limits)) {
-            [Ok(old), Ok(new)] if have_like_scopes => {
-                return Ok(Change {
-                    limits,
-                    basis: Basis::Answers,
-                    before: old.side,
-                    after: new.side,
-                    control,
-                    has_harder_check,
-                });
-            }
-            [Err(lack), _] => Unpaired::Before(lack),
-            [_, Err(lack)] => Unpaired::After(lack),
-            [Ok(_), Ok(_)] => Unpaired::Timeouts,
-        };
+    let unpaired = match [&old, &new]
+        .map(|conclusions| DesignAtBest::from_conclusions(conclusions, &limits))
+    {
+        [Ok(old), Ok(new)] if have_like_scopes => {
+            return Ok(Change {
+                limits,
+                basis: Basis::Answers,
+                before: old.side,
+                after: new.side,
+                control,
+                has_harder_check,
+            });
+        }
+        [Err(lack), _] => Unpaired::Before(lack),
+        [_, Err(lack)] => Unpaired::After(lack),
+        [Ok(_), Ok(_)] => Unpaired::Timeouts,
+    };
     let [before, after] = control.ok_or(unpaired)?;
     Ok(Change {
         limits,

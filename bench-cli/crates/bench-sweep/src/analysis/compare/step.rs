@@ -188,7 +188,7 @@ mod tests {
     use super::*;
     use crate::analysis::SweepRuns;
     use crate::analysis::compare::NEGLIGIBLE;
-    use crate::analysis::compare::answers::{Answer, Basis};
+    use crate::analysis::compare::answers::{Basis, DesignAtBest};
     use crate::examples::example;
     use crate::spec::Limits;
 
@@ -220,7 +220,7 @@ mod tests {
         ] {
             let later = runs(after);
             let [before, later] =
-                [&before, &later].map(|sweep| Answer::new(sweep, &limits).unwrap().side);
+                [&before, &later].map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
             let change = Change {
                 limits,
                 basis: Basis::Answers,
@@ -250,7 +250,7 @@ mod tests {
         .map(runs);
         let [before, after, own, better] = sweeps
             .each_ref()
-            .map(|sweep| Answer::new(sweep, &limits).unwrap().side);
+            .map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
         for (later_own, expected) in [(&own, OfTimeouts), (&better, BeyondNoise)] {
             let control = Some([own.clone(), later_own.clone()]);
             let change = Change {
@@ -281,7 +281,7 @@ mod tests {
         .map(runs);
         let [before, after, tree, star] = sweeps
             .each_ref()
-            .map(|sweep| Answer::new(sweep, &limits).unwrap().side);
+            .map(|sweep| DesignAtBest::new(sweep, &limits).unwrap().side);
         let change = Change {
             limits,
             basis: Basis::Answers,

@@ -1,6 +1,6 @@
 //! What each edit gave: every version of a sweep at its answer.
 
-use super::answers::{Answer, NoAnswer, Side};
+use super::answers::{DesignAtBest, NoAnswer, Side};
 use crate::analysis::SweepRuns;
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -46,10 +46,10 @@ impl<'a> VersionAnswer<'a> {
     fn new(version: &'a NamedVersion, common: Limits) -> VersionAnswer<'a> {
         let runs = version.runs.or_simulated();
         let mut limits = common;
-        let mut answer = Answer::new(runs, &common);
+        let mut answer = DesignAtBest::new(runs, &common);
         if let (Err(NoAnswer::NotSearched), Some(own)) = (&answer, version.own_limits()) {
             limits = own;
-            answer = Answer::new(runs, &own);
+            answer = DesignAtBest::new(runs, &own);
         }
         let answer = answer.map(|answer| answer.side);
         let failure = answer

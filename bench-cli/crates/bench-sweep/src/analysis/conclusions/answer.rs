@@ -1,24 +1,28 @@
-//! The one result of a sweep for each challenge and scenario: an [`Outcome`], the engine that it rests on, and its patch.
+//! The one result of a sweep for each challenge and scenario: an [`ChallengeOutcome`], the engine that it rests on, and its patch.
+
+use std::path::Path;
 
 use bench_runner::options::engine::EngineKind;
 
-use super::{Candidate, Conclusions, Decision, Doubt, Miss, Outcome, Recommendation};
+use super::{
+    Candidate, ChallengeOutcome, Conclusions, Decision, Doubt, Grade, Miss, Recommendation,
+};
 use crate::analysis::SweepRuns;
 use crate::analysis::lateness::Trouble;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::has_objection;
-use crate::analysis::runs::Design;
+use crate::analysis::runs::{Design, patch_file};
 use crate::spec::names::plain_name;
 use crate::spec::{Limits, RunSpec};
 
 const MAIN_PATCH: &str = "best.patch";
 
 #[derive(Clone, Debug)]
-pub struct Answer<'c, 'a> {
+pub struct ChallengeResult<'c, 'a> {
     pub limits: Limits,
     /// Any run of the scenario, for its settings and its engine.
     pub scenario: RunSpec,
-    pub outcome: Outcome<'a>,
+    pub outcome: ChallengeOutcome<'a>,
     pub basis: Basis<'a>,
     /// Those of the sweep, or of its part in simulated time if the answer rests on that.
     pub conclusions: &'c Conclusions<'a>,
@@ -47,7 +51,7 @@ pub enum Basis<'a> {
 
 impl<'a> Conclusions<'a> {
     /// Returns the results of the sweep, by limits and then by scenario.
-    pub fn answers(&self) -> Vec<Answer<'_, 'a>> {
+    pub fn answers(&self) -> Vec<ChallengeResult<'_, 'a>> {
         let mut answers = self.measured_answers();
 
         if let Some(simulated) = self.simulated() {
@@ -61,8 +65,10 @@ impl<'a> Conclusions<'a> {
             }
         }
 
-        if self.runs().patch_base.is_some() {
-            name_patches(&mut answers);
+        match self.runs().patch_base {
+            Some(_) if self.has_foreign_limits() => answers.iter_mut().for_each(name_stored_patch),
+            Some(_) => name_patches(&mut answers),
+            None => {}
         }
         answers
     }
@@ -85,7 +91,7 @@ impl<'a> Conclusions<'a> {
         checked
     }
 
-    fn measured_answers(&self) -> Vec<Answer<'_, 'a>> {
+    fn measured_answers(&self) -> Vec<ChallengeResult<'_, 'a>> {
         let mut answers = Vec::new();
         for (index, limits) in self.limits().iter().enumerate() {
             for (scenario, decision) in self.decisions_on(index) {
@@ -95,7 +101,7 @@ impl<'a> Conclusions<'a> {
                     .flat_map(|forecast| forecast.decisions_on(index));
                 let forecast =
                     forecasts.find(|(other, _)| other.run().settings == scenario.run().settings);
-                answers.push(Answer::new(
+                answers.push(ChallengeResult::new(
                     self,
                     scenario.run(),
                     decision,
@@ -103,21 +109,21 @@ impl<'a> Conclusions<'a> {
                 ));
             }
             if self.scenarios().is_empty() {
-                answers.extend(Answer::without_rows(self, limits));
+                answers.extend(ChallengeResult::without_rows(self, limits));
             }
         }
         answers
     }
 }
 
-impl<'c, 'a> Answer<'c, 'a> {
+impl<'c, 'a> ChallengeResult<'c, 'a> {
     fn new(
         conclusions: &'c Conclusions<'a>,
         scenario: &RunSpec,
         decision: &'c Decision<'a>,
         forecast: Option<&'c Decision<'a>>,
-    ) -> Answer<'c, 'a> {
-        let mut answer = Answer {
+    ) -> ChallengeResult<'c, 'a> {
+        let mut answer = ChallengeResult {
             limits: *decision.limits(),
             scenario: scenario.clone(),
             outcome: decision.outcome().clone(),
@@ -128,20 +134,23 @@ impl<'c, 'a> Answer<'c, 'a> {
             patches: Vec::new(),
         };
 
-        if scenario.has_batcher() && !matches!(answer.outcome, Outcome::Incorrect { .. }) {
-            answer.outcome = Outcome::Undecided(Doubt::OnlyForecast);
+        if scenario.has_batcher() && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }) {
+            answer.outcome = ChallengeOutcome::Undecided(Doubt::OnlyForecast);
             answer.forecast = answer.decision.take();
         }
         answer
     }
 
-    fn without_rows(conclusions: &'c Conclusions<'a>, limits: &Limits) -> Option<Answer<'c, 'a>> {
+    fn without_rows(
+        conclusions: &'c Conclusions<'a>,
+        limits: &Limits,
+    ) -> Option<ChallengeResult<'c, 'a>> {
         let sweep = conclusions.runs();
         let scenario = sweep.spec.as_ref()?.first_run().ok()?;
-        Some(Answer {
+        Some(ChallengeResult {
             limits: limits.at([&scenario.settings]),
             scenario,
-            outcome: Outcome::without_rows(sweep, limits),
+            outcome: ChallengeOutcome::without_rows(sweep, limits),
             basis: Basis::Measured,
             conclusions,
             decision: None,
@@ -150,15 +159,22 @@ impl<'c, 'a> Answer<'c, 'a> {
         })
     }
 
-    fn has_question_of(&self, other: &Answer<'_, '_>) -> bool {
+    fn has_question_of(&self, other: &ChallengeResult<'_, '_>) -> bool {
         self.limits.goal().bounds == other.limits.goal().bounds
             && self.scenario.settings == other.scenario.settings
     }
 
     /// Replaces this answer of Maelstrom with the `simulated` one, until Maelstrom has confirmed or contradicted that.
-    fn weigh(&mut self, simulated: Answer<'c, 'a>) {
+    fn weigh(&mut self, simulated: ChallengeResult<'c, 'a>) {
         let sweep = self.conclusions.runs();
-
+        // That Maelstrom's runs did not meet a rare bug does not disprove it.
+        if simulated.outcome.grade() == Grade::Failed
+            && self.outcome.grade() != Grade::Failed
+            && !simulated.conclusions.runs().faults().is_empty()
+        {
+            *self = simulated;
+            return;
+        }
         if let Some((_, confirmed)) = self.value().filter(|(_, best)| best.confirmation.is_some()) {
             let proposed = simulated
                 .value()
@@ -173,25 +189,34 @@ impl<'c, 'a> Answer<'c, 'a> {
             return;
         }
 
+        if let Some(proposed) = simulated.outcome.passed()
+            && let Some(runs) = sweep.far_too_slow(proposed.run(), &self.limits)
+        {
+            self.outcome = ChallengeOutcome::Undecided(Doubt::FarTooSlow(runs));
+            return;
+        }
+
         let basis = match (&simulated.outcome, sweep.trouble(&self.limits)) {
-            (Outcome::Missed(Miss::Storm(_)) | Outcome::Undecided(Doubt::Storm(_)), _) => {
-                Basis::OnlySimulated
-            }
+            (
+                ChallengeOutcome::Missed(Miss::Storm(_))
+                | ChallengeOutcome::Undecided(Doubt::Storm(_)),
+                _,
+            ) => Basis::OnlySimulated,
             (_, Some(trouble)) => Basis::Unchecked(trouble),
             (_, None) => Basis::AwaitsMaelstrom,
         };
-        *self = Answer { basis, ..simulated };
+        *self = ChallengeResult { basis, ..simulated };
     }
 
-    fn has_last_word(&self, simulated: &Answer<'_, '_>, sweep: &SweepRuns) -> bool {
+    fn has_last_word(&self, simulated: &ChallengeResult<'_, '_>, sweep: &SweepRuns) -> bool {
         let is_open = matches!(
             self.outcome,
-            Outcome::Undecided(Doubt::Unfinished | Doubt::Machine(_))
+            ChallengeOutcome::Undecided(Doubt::Unfinished | Doubt::Machine(_))
         );
         let has_ended = sweep.gaps.search.is_none() && !is_open;
 
         match (&self.outcome, simulated.value()) {
-            (Outcome::Incorrect { cuts: None, .. }, _) => true,
+            (ChallengeOutcome::Incorrect { cuts: None, .. }, _) => true,
             (_, Some((design, best))) => {
                 has_ended || has_objection(sweep, design, best.run(), &self.limits)
             }
@@ -217,7 +242,7 @@ impl<'c, 'a> Answer<'c, 'a> {
         let mut candidates = self.decision.into_iter().flat_map(Decision::candidates);
         self.outcome.passed().is_some()
             && candidates.any(|candidate| {
-                candidate.judgement == Judgement::Passed
+                candidate.judgement == ConfigurationVerdict::Passed
                     && candidate.run().configuration() == run.configuration()
             })
     }
@@ -242,7 +267,7 @@ impl<'c, 'a> Answer<'c, 'a> {
 }
 
 /// Names the patch of each pass. The last one, which is that of 3e by default, is also `best.patch`.
-fn name_patches(answers: &mut [Answer<'_, '_>]) {
+fn name_patches(answers: &mut [ChallengeResult<'_, '_>]) {
     let passes = answers.iter().filter_map(|answer| answer.outcome.passed());
     let has_several = passes.filter(|best| !best.is_as_written).count() > 1;
 
@@ -271,4 +296,14 @@ fn name_patches(answers: &mut [Answer<'_, '_>]) {
 
 fn patch_name(qualifier: &str) -> String {
     format!("best-{}.patch", plain_name(qualifier).trim_matches('-'))
+}
+
+fn name_stored_patch(answer: &mut ChallengeResult<'_, '_>) {
+    if let Some(best) = answer.outcome.passed()
+        && !best.is_as_written
+    {
+        answer
+            .patches
+            .push(patch_file(Path::new(""), best.run()).display().to_string());
+    }
 }

@@ -2,8 +2,10 @@
 
 use std::cmp::Ordering;
 
+use super::Grade;
 use crate::analysis::advice::{Assessed, assess};
-use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
+use crate::analysis::proof::{Proof, prove};
 use crate::analysis::runs::{Confirmation, Failure, FailureKind};
 use crate::analysis::{MetricDef, Series, SweepRuns};
 use crate::record::RunRecord;
@@ -13,15 +15,16 @@ use crate::spec::{Limits, RunSpec};
 #[derive(Clone, Debug)]
 pub struct Candidate<'a> {
     pub assessed: Assessed,
-    pub judgement: Judgement,
+    pub judgement: ConfigurationVerdict,
     /// Its runs in the grid and after it. The judgement rests on all of them.
     pub runs: Vec<&'a RunRecord>,
     /// Its runs in the grid.
     pub listed: Vec<&'a RunRecord>,
     /// The first of its attempts in which the node failed, wherever that was.
     pub failure: Option<&'a RunRecord>,
-    /// Whether its design fails with the partitions that the challenge requires, which no timeout mends.
-    pub has_unfit_design: bool,
+    pub proof: Proof<'a>,
+    /// The runs of `confirm` on another engine, if they speak against it. They are in none of its figures.
+    pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
     pub confirmation: Option<&'a Confirmation>,
 }
@@ -41,23 +44,33 @@ impl<'a> Candidate<'a> {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
-            let confirmation = find_confirmation(sweep, limits, &runs[0].run);
+            let proof = prove(sweep, &runs[0].run, limits);
+            let has_bug = proof.shows_bug();
+            let confirmation = if has_bug {
+                None
+            } else {
+                find_confirmation(sweep, limits, &runs[0].run)
+            };
             let next_run = if confirmation.is_some() {
                 NextRun::Within
             } else {
                 assessed.verdict.into()
             };
-            let mut of_patches = sweep.failures_of_patches(&runs[0].run).into_iter();
-            let of_patch =
-                of_patches.find(|failed| failed.run.batch_timeout == runs[0].run.batch_timeout);
-            let judgement = if of_patch.is_some() {
-                Judgement::Failed
-            } else {
-                judge.judge(limits, &runs, next_run)
-            };
-            let failure = first_failure(&runs, failures, &judge).or(of_patch);
-            let has_unfit_design =
-                !limits.challenge().is_empty() && sweep.failure_of_design(&runs[0].run).is_some();
+            let mut judgement = judge.judge(limits, &runs, next_run);
+            let mut failure = first_failure(&runs, failures, &judge);
+            if let Proof::Rejected(failed) = proof {
+                judgement = ConfigurationVerdict::Failed;
+                failure.get_or_insert(failed);
+            } else if has_bug {
+                judgement = judgement.max(ConfigurationVerdict::WithinSoFar);
+            }
+
+            let mut refutation = sweep.repeated_elsewhere(&runs[0].run);
+            match judge.judge(limits, &refutation, NextRun::Unknown) {
+                elsewhere if elsewhere.is_ruled_out() => judgement = judgement.max(elsewhere),
+                _ => refutation.clear(),
+            }
+
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
                 assessed,
@@ -65,11 +78,44 @@ impl<'a> Candidate<'a> {
                 runs,
                 listed,
                 failure,
-                has_unfit_design,
+                proof,
+                refutation,
                 confirmation,
             });
         }
         candidates
+    }
+
+    /// Returns whether its design fails with partitions, which no timeout mends.
+    pub fn has_unfit_design(&self) -> bool {
+        matches!(self.proof, Proof::Faulty { cuts: Some(_), .. })
+    }
+
+    /// Lists the limits that any of its runs has missed.
+    pub fn missed(&self, limits: &Limits) -> Vec<&'static MetricDef> {
+        let mut missed = limits
+            .goal()
+            .missed_by(&[&self.runs[..], &self.refutation].concat());
+        if self.runs.iter().any(|run| run.is_storm_beyond(limits)) {
+            missed.push(MetricDef::MSGS_PER_OP);
+        }
+        MetricDef::ALL
+            .iter()
+            .copied()
+            .filter(|metric| missed.contains(metric))
+            .collect()
+    }
+
+    /// Says how the node stands if it keeps this configuration. Unlike a recommendation, that needs only one run.
+    pub fn grade(&self) -> Grade {
+        match (self.judgement, self.proof) {
+            (ConfigurationVerdict::Failed, _) | (_, Proof::Faulty { .. }) => Grade::Failed,
+            (ConfigurationVerdict::Passed | ConfigurationVerdict::WithinSoFar, Proof::Proven) => {
+                Grade::Passed
+            }
+            (ConfigurationVerdict::Missed | ConfigurationVerdict::Mixed, _) => Grade::Missed,
+            _ => Grade::Undecided,
+        }
     }
 
     /// Returns one run of the configuration.

@@ -2,10 +2,11 @@
 
 use super::scenario::Verdicts;
 use super::{Candidate, Decision};
-use super::{Doubt, Outcome};
+use super::{ChallengeOutcome, Doubt};
 use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
+use crate::analysis::proof::Proof;
 use crate::analysis::runs::{Failure, FailureKind, Purpose};
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, MetricDef, Series, SweepRuns, breakdown};
@@ -40,7 +41,7 @@ pub struct Row<'a> {
 /// How a configuration stands within one set of limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RowVerdict {
-    pub judgement: Judgement,
+    pub judgement: ConfigurationVerdict,
     /// The metrics in which any run reached its limit, in the order of a table's columns.
     pub missed: Vec<&'static MetricDef>,
     pub is_recommended: bool,
@@ -52,7 +53,7 @@ pub struct RowVerdict {
 
 impl RowVerdict {
     const UNKNOWN: RowVerdict = RowVerdict {
-        judgement: Judgement::NoEvidence,
+        judgement: ConfigurationVerdict::NoEvidence,
         missed: Vec::new(),
         is_recommended: false,
         has_unfit_design: false,
@@ -61,31 +62,26 @@ impl RowVerdict {
     };
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
-        let mut missed = decision.limits().goal().missed_by(&candidate.runs);
-        if candidate
-            .runs
-            .iter()
-            .any(|run| run.is_storm_beyond(decision.limits()))
-        {
-            missed.push(MetricDef::MSGS_PER_OP);
-        }
+        // Where other timeouts of the line have failed with partitions, only such runs can pass this one.
+        let is_in_doubt = matches!(candidate.proof, Proof::LacksPartitions)
+            && decision.candidates().iter().any(|other| {
+                matches!(other.proof, Proof::Rejected(_))
+                    && other.run().is_on_line_of(candidate.run())
+            });
         let judgement = match decision.outcome() {
             // These doubts apply to every configuration.
-            Outcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_)) => {
-                candidate.judgement.max(Judgement::WithinSoFar)
-            }
+            ChallengeOutcome::Undecided(
+                Doubt::NoPartitions(_) | Doubt::Unexplained(_) | Doubt::NoForecast(_),
+            ) => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
+            _ if is_in_doubt => candidate.judgement.max(ConfigurationVerdict::WithinSoFar),
             _ => candidate.judgement,
         };
 
         RowVerdict {
             judgement,
-            has_unfit_design: candidate.has_unfit_design,
+            has_unfit_design: candidate.has_unfit_design(),
             is_rejected: decision.has_only_rejected(candidate),
-            missed: MetricDef::ALL
-                .iter()
-                .copied()
-                .filter(|metric| missed.contains(metric))
-                .collect(),
+            missed: candidate.missed(decision.limits()),
             is_recommended: decision
                 .outcome()
                 .passed()
@@ -97,14 +93,16 @@ impl RowVerdict {
     pub(crate) fn of_subject(subject: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
         let mut verdict = RowVerdict::new(subject, decision);
         match decision.outcome() {
-            Outcome::Passed(_) => verdict.judgement = Judgement::Passed,
-            Outcome::Incorrect { cuts: Some(_), .. } => verdict.has_unfit_design = true,
-            Outcome::Incorrect { cuts: None, .. } => verdict.judgement = Judgement::Failed,
-            Outcome::Missed(_) => verdict.judgement = Judgement::Missed,
-            Outcome::Undecided(_) => {
+            ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
+            ChallengeOutcome::Incorrect { cuts: Some(_), .. } => verdict.has_unfit_design = true,
+            ChallengeOutcome::Incorrect { cuts: None, .. } => {
+                verdict.judgement = ConfigurationVerdict::Failed
+            }
+            ChallengeOutcome::Missed(_) => verdict.judgement = ConfigurationVerdict::Missed,
+            ChallengeOutcome::Undecided(_) => {
                 verdict.judgement = match verdict.judgement {
-                    Judgement::Passed => Judgement::WithinSoFar,
-                    Judgement::Missed => Judgement::Mixed,
+                    ConfigurationVerdict::Passed => ConfigurationVerdict::WithinSoFar,
+                    ConfigurationVerdict::Missed => ConfigurationVerdict::Mixed,
                     open => open,
                 }
             }

@@ -6,10 +6,12 @@ use bench_harness::settings::Settings;
 use bench_runner::runner::message_storm;
 
 use super::curve::Curve;
-use super::{Candidate, Doubt, MIN_GAIN, Outcome, Recommendation, Rejection, Remedy, remedy};
+use super::{
+    Candidate, ChallengeOutcome, Doubt, MIN_GAIN, Recommendation, Rejection, Remedy, remedy,
+};
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
@@ -74,7 +76,7 @@ pub struct Decision<'a> {
     rejections: Vec<Rejection<'a>>,
     remedy: Option<Remedy<'a>>,
     is_as_it_is: bool,
-    outcome: Outcome<'a>,
+    outcome: ChallengeOutcome<'a>,
 }
 
 impl<'a> Decision<'a> {
@@ -118,7 +120,7 @@ impl<'a> Decision<'a> {
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
-            outcome: Outcome::Undecided(Doubt::Unfinished),
+            outcome: ChallengeOutcome::Undecided(Doubt::Unfinished),
             recommendation: None,
             rejections: Vec::new(),
             candidates,
@@ -129,12 +131,30 @@ impl<'a> Decision<'a> {
             .recommendation()
             .map(|recommendation| &recommendation.best);
         decision.rejections = Rejection::all(sweep, &limits, &decision.candidates, recommended);
-        if decision.is_settled() {
+        let has_bug = decision
+            .candidates
+            .iter()
+            .all(|candidate| candidate.proof.shows_bug());
+        if decision.is_settled() || has_bug {
             decision.advice.next.clear();
         }
         decision.drop_repetitions_of_flaky();
 
-        decision.outcome = Outcome::new(&decision, sweep);
+        decision.outcome = ChallengeOutcome::new(&decision, sweep);
+        log::debug!(
+            "{}: {}, from {:?}",
+            decision.title,
+            decision.outcome.name(),
+            decision
+                .candidates
+                .iter()
+                .map(|candidate| (
+                    candidate.assessed.configuration(),
+                    candidate.judgement,
+                    candidate.messages()
+                ))
+                .collect::<Vec<_>>()
+        );
         decision
     }
 
@@ -143,7 +163,7 @@ impl<'a> Decision<'a> {
         for flaky in self
             .candidates
             .iter()
-            .filter(|candidate| candidate.judgement == Judgement::Flaky)
+            .filter(|candidate| candidate.judgement == ConfigurationVerdict::Flaky)
         {
             for next in self
                 .advice
@@ -163,7 +183,7 @@ impl<'a> Decision<'a> {
         self.recommendation.as_ref()
     }
 
-    pub fn outcome(&self) -> &Outcome<'a> {
+    pub fn outcome(&self) -> &ChallengeOutcome<'a> {
         &self.outcome
     }
 
@@ -189,6 +209,12 @@ impl<'a> Decision<'a> {
             .or(Some(closest))
     }
 
+    /// Returns the [subject](Decision::subject), if all its runs were correct and within the limits.
+    pub(crate) fn within_limits_so_far(&self, sweep: &SweepRuns) -> Option<&Candidate<'a>> {
+        self.subject(sweep)
+            .filter(|subject| subject.judgement.is_within_limits())
+    }
+
     /// Returns the highest ratio of a metric to its limit, or 1 if all are below.
     fn highest_load(&self, candidate: &Candidate<'_>) -> f64 {
         let loads = self.limits().goal().loads(&candidate.runs);
@@ -198,7 +224,10 @@ impl<'a> Decision<'a> {
     /// Returns the most promising configuration, if none passes and that one is too close to a limit to tell.
     pub fn too_close(&self) -> Option<&Candidate<'a>> {
         match self.choice() {
-            Choice::Undecided(candidate) if self.obstacle(candidate) == Obstacle::TooClose => {
+            Choice::Undecided(candidate)
+                if self.obstacle(candidate) == Obstacle::TooClose
+                    && !candidate.proof.shows_bug() =>
+            {
                 Some(candidate)
             }
             _ => None,
@@ -321,8 +350,11 @@ impl<'a> Decision<'a> {
         let is_recommended = self
             .recommendation()
             .is_some_and(|answer| answer.best.is(contender));
-        (!is_recommended && contender.failure.is_none() && !self.has_only_rejected(contender))
-            .then_some(contender)
+        (!is_recommended
+            && contender.failure.is_none()
+            && !contender.proof.shows_bug()
+            && !self.has_only_rejected(contender))
+        .then_some(contender)
     }
 
     /// Returns a listed configuration that passes with fewer messages than the confirmed one, which the search did not check
@@ -405,7 +437,7 @@ impl<'a> Decision<'a> {
                 return Obstacle::Missing(metric);
             }
         }
-        if candidate.judgement == Judgement::Flaky {
+        if candidate.judgement == ConfigurationVerdict::Flaky {
             Obstacle::Flaky
         } else if runs.len() < 2 || !runs.iter().all(|run| is_evidence(run)) {
             Obstacle::TooFewRuns

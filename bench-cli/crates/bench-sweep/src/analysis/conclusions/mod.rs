@@ -8,7 +8,7 @@
 //!                                              └─ failures and warnings
 //! ```
 //!
-//! Each decision ends in an [`Outcome`]. [`Conclusions::answers`] adds the forecast, the patch and what simulated time has
+//! Each decision ends in an [`ChallengeOutcome`]. [`Conclusions::answers`] adds the forecast, the patch and what simulated time has
 //! found before Maelstrom. That is the result which every command shows.
 //!
 //! Curves stand beside scenarios, since an axis such as `--x node_count` crosses them.
@@ -20,6 +20,7 @@ mod curve;
 mod decision;
 mod outcome;
 pub mod ranking;
+mod reason;
 mod recommendation;
 mod rejection;
 mod remedy;
@@ -31,12 +32,13 @@ use bench_harness::settings::Settings;
 use std::cell::OnceCell;
 use std::sync::LazyLock;
 
-pub use self::answer::{Answer, Basis};
+pub use self::answer::{Basis, ChallengeResult};
 pub use self::candidate::Candidate;
 pub use self::curve::{Curve, Row, RowVerdict};
 pub(super) use self::decision::Choice;
 pub use self::decision::{Decision, OPERATIONS_ON_A_MAC, Obstacle};
-pub use self::outcome::{Doubt, Miss, Outcome, Pass};
+pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
+pub use self::reason::{Grade, Reason};
 pub use self::recommendation::Recommendation;
 pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions};
 pub use self::rejection::{Objection, Rejection};
@@ -88,6 +90,7 @@ pub struct Conclusions<'a> {
     failures: Vec<Failure<'a>>,
     warnings: Vec<Warning>,
     forecasts: Vec<Conclusions<'a>>,
+    has_foreign_limits: bool,
     // These two take long for a large grid, and a gate needs neither.
     standings: OnceCell<Vec<Standing<'a>>>,
     effects: OnceCell<Vec<Effects>>,
@@ -115,11 +118,6 @@ pub fn conclude<'a>(runs: &'a SweepRuns, view: View<'_>) -> Conclusions<'a> {
 }
 
 /// Returns the limits that apply unless the user names any: those of the challenges, if all runs have their settings.
-pub fn default_limits(records: &[RunRecord]) -> &'static [Limits] {
-    default_limits_at(records.iter().map(RunRecord::settings))
-}
-
-/// Like [`default_limits`], for runs that are yet to be made.
 pub fn default_limits_at<'a>(
     settings: impl IntoIterator<Item = &'a Settings>,
 ) -> &'static [Limits] {
@@ -189,6 +187,7 @@ impl<'a> Conclusions<'a> {
             series,
             on_words: None,
             forecasts: Vec::new(),
+            has_foreign_limits: false,
             curves,
             scenarios,
             failures,
@@ -197,6 +196,19 @@ impl<'a> Conclusions<'a> {
             missing: OnceCell::new(),
             simulated: OnceCell::new(),
         }
+    }
+
+    /// Says whether the limits are other than the sweep's own. Such a view has no `best.patch` and no `answer.json`.
+    #[must_use]
+    pub fn with_foreign_limits(self, has_foreign_limits: bool) -> Conclusions<'a> {
+        Conclusions {
+            has_foreign_limits,
+            ..self
+        }
+    }
+
+    pub fn has_foreign_limits(&self) -> bool {
+        self.has_foreign_limits
     }
 
     pub fn runs(&self) -> &'a SweepRuns {

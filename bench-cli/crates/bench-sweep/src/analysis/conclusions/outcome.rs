@@ -3,18 +3,18 @@
 use bench_runner::causes::{Explanation, Habit};
 
 use super::decision::{Choice, lacks_listed_timeouts};
-use super::{Candidate, Decision, Obstacle, Recommendation, is_tried_with_partitions};
+use super::{Candidate, Decision, Grade, Obstacle, Recommendation};
 use crate::analysis::SweepRuns;
 use crate::analysis::lateness::Trouble;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::Abridged;
+use crate::analysis::proof::Proof;
 use crate::analysis::runs::{Cuts, Design, Failure, FailureKind, Purpose};
-use crate::compat::has_ended_before_long_cuts;
 use crate::record::RunRecord;
-use crate::spec::{Limits, RunSpec};
+use crate::spec::Limits;
 
 #[derive(Clone, Debug)]
-pub enum Outcome<'a> {
+pub enum ChallengeOutcome<'a> {
     Passed(Pass<'a>),
     /// The node loses values, hangs or crashes.
     Incorrect {
@@ -28,7 +28,7 @@ pub enum Outcome<'a> {
     Undecided(Doubt<'a>),
 }
 
-/// A configuration that has all the runs that its limits require. Only [`Pass::prove`] can construct one.
+/// A configuration that has all the runs that its limits require. Only [`Pass::from_best`] can construct one.
 #[derive(Clone, Debug)]
 pub struct Pass<'a>(Recommendation<'a>);
 
@@ -47,6 +47,10 @@ pub enum Doubt<'a> {
     Unfinished,
     /// This configuration meets the limits, but lacks the result of a run with partitions.
     NoPartitions(Box<Recommendation<'a>>),
+    /// Something went wrong in this run, and it is not known whether the node is to blame.
+    Unexplained(&'a RunRecord),
+    /// Each of these runs of Maelstrom has missed a limit by far. They were late, but the node may have caused that.
+    FarTooSlow(Vec<&'a RunRecord>),
     /// The runs that would decide say nothing about the node.
     Machine(Trouble<'a>),
     /// The most promising configuration, and what keeps it from passing.
@@ -64,19 +68,27 @@ pub enum Doubt<'a> {
 }
 
 impl<'a> Pass<'a> {
-    fn prove(best: &Recommendation<'a>, limits: &Limits, sweep: &'a SweepRuns) -> Outcome<'a> {
-        if best.run().has_batcher()
-            && let Some(cause) = stalled_clients(&best.best)
-        {
-            return Outcome::Undecided(Doubt::NoForecast(cause));
-        }
-
-        for run in required_partitions(best.run(), limits, sweep) {
-            if !sweep.partitioned(&run).is_some_and(RunRecord::is_ok) {
-                return Outcome::Undecided(Doubt::NoPartitions(Box::new(best.clone())));
+    fn from_best(best: &Recommendation<'a>) -> ChallengeOutcome<'a> {
+        let stalled = if best.run().has_batcher() {
+            stalled_clients(&best.best)
+        } else {
+            None
+        };
+        match (best.best.proof, stalled) {
+            (Proof::Faulty { failure, cuts }, _) => ChallengeOutcome::Incorrect {
+                failure,
+                cuts,
+                once_fixed: Some(best.clone()),
+            },
+            (_, Some(cause)) => ChallengeOutcome::Undecided(Doubt::NoForecast(cause)),
+            (Proof::Unexplained(run) | Proof::Rejected(run), _) => {
+                ChallengeOutcome::Undecided(Doubt::Unexplained(run))
             }
+            (Proof::LacksPartitions, _) => {
+                ChallengeOutcome::Undecided(Doubt::NoPartitions(Box::new(best.clone())))
+            }
+            (Proof::Proven, _) => ChallengeOutcome::Passed(Pass(best.clone())),
         }
-        Outcome::Passed(Pass(best.clone()))
     }
 
     pub fn recommendation(&self) -> &Recommendation<'a> {
@@ -84,26 +96,27 @@ impl<'a> Pass<'a> {
     }
 }
 
-impl<'a> Outcome<'a> {
-    pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Outcome<'a> {
+impl<'a> ChallengeOutcome<'a> {
+    pub(super) fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> ChallengeOutcome<'a> {
         let limits = decision.limits();
-        if let Some(storm) = Outcome::from_storm(sweep, limits) {
+        if let Some(storm) = ChallengeOutcome::from_storm(sweep, limits) {
             return storm;
         }
 
-        let best = decision.recommendation();
-        if let Some(failure) = failure_with_partitions(decision, sweep) {
-            return Outcome::Incorrect {
-                failure,
-                cuts: Some(Cuts::of(&failure.run)),
-                once_fixed: best.cloned(),
-            };
+        if let Some(best) = decision.recommendation() {
+            return Pass::from_best(best);
         }
-        if let Some(best) = best {
-            return Pass::prove(best, limits, sweep);
+        for candidate in decision.candidates() {
+            if let Proof::Faulty { failure, cuts } = candidate.proof {
+                return ChallengeOutcome::Incorrect {
+                    failure,
+                    cuts,
+                    once_fixed: None,
+                };
+            }
         }
         if let Some(failure) = decisive_failure(decision, sweep) {
-            return Outcome::Incorrect {
+            return ChallengeOutcome::Incorrect {
                 failure,
                 cuts: None,
                 once_fixed: None,
@@ -111,38 +124,45 @@ impl<'a> Outcome<'a> {
         }
 
         match Doubt::new(decision, sweep) {
-            Some(doubt) => Outcome::Undecided(doubt),
-            None => Outcome::Missed(Miss::Limits),
+            Some(doubt) => ChallengeOutcome::Undecided(doubt),
+            None => ChallengeOutcome::Missed(Miss::Limits),
         }
     }
 
     /// Judges a sweep that has ended before its first row. Short runs can show a failure, but never a pass.
-    pub(super) fn without_rows(sweep: &'a SweepRuns, limits: &Limits) -> Outcome<'a> {
-        if let Some(storm) = Outcome::from_storm(sweep, limits) {
+    pub(super) fn without_rows(sweep: &'a SweepRuns, limits: &Limits) -> ChallengeOutcome<'a> {
+        if let Some(storm) = ChallengeOutcome::from_storm(sweep, limits) {
             return storm;
         }
 
+        if let Some(failure) = sweep.faults().first() {
+            return ChallengeOutcome::Incorrect {
+                failure,
+                cuts: None,
+                once_fixed: None,
+            };
+        }
         if let Some(failed) = sweep.failed_with_partitions().next() {
             let cuts = Some(Cuts::of(&failed.record.run));
-            return Outcome::Incorrect {
+            return ChallengeOutcome::Incorrect {
                 failure: failed.record,
                 cuts,
                 once_fixed: None,
             };
         }
         if let Some(failed) = sweep.failures().into_iter().find(is_of_unmodified_node) {
-            return Outcome::Incorrect {
+            return ChallengeOutcome::Incorrect {
                 failure: failed.attempt.record,
                 cuts: None,
                 once_fixed: None,
             };
         }
 
-        Outcome::Undecided(Doubt::of_unfinished(sweep, limits))
+        ChallengeOutcome::Undecided(Doubt::of_unfinished(sweep, limits))
     }
 
     /// Returns `None` unless a storm has ended the sweep.
-    fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<Outcome<'a>> {
+    fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<ChallengeOutcome<'a>> {
         let rows = sweep.grid();
         let has_only_storms = !rows.is_empty() && rows.iter().all(|row| row.storm().is_some());
         if sweep.gaps.abridged != Some(Abridged::Storm) && !has_only_storms {
@@ -151,16 +171,16 @@ impl<'a> Outcome<'a> {
 
         let storm = sweep.storm()?;
         if storm.is_storm_beyond(limits) {
-            Some(Outcome::Missed(Miss::Storm(storm)))
+            Some(ChallengeOutcome::Missed(Miss::Storm(storm)))
         } else {
-            Some(Outcome::Undecided(Doubt::Storm(storm)))
+            Some(ChallengeOutcome::Undecided(Doubt::Storm(storm)))
         }
     }
 
     /// Returns the configuration that has passed. Only that one gets a star and a patch.
     pub fn passed(&self) -> Option<&Recommendation<'a>> {
         match self {
-            Outcome::Passed(pass) => Some(pass.recommendation()),
+            ChallengeOutcome::Passed(pass) => Some(pass.recommendation()),
             _ => None,
         }
     }
@@ -168,21 +188,25 @@ impl<'a> Outcome<'a> {
     /// Returns the best configuration by its figures alone, although the node may not have passed.
     pub fn within_limits(&self) -> Option<&Recommendation<'a>> {
         match self {
-            Outcome::Passed(pass) => Some(pass.recommendation()),
-            Outcome::Incorrect { once_fixed, .. } => once_fixed.as_ref(),
-            Outcome::Undecided(Doubt::NoPartitions(best)) => Some(best),
-            Outcome::Missed(_) | Outcome::Undecided(_) => None,
+            ChallengeOutcome::Passed(pass) => Some(pass.recommendation()),
+            ChallengeOutcome::Incorrect { once_fixed, .. } => once_fixed.as_ref(),
+            ChallengeOutcome::Undecided(Doubt::NoPartitions(best)) => Some(best),
+            ChallengeOutcome::Missed(_) | ChallengeOutcome::Undecided(_) => None,
+        }
+    }
+
+    pub fn grade(&self) -> Grade {
+        match self {
+            ChallengeOutcome::Passed(_) => Grade::Passed,
+            ChallengeOutcome::Incorrect { .. } => Grade::Failed,
+            ChallengeOutcome::Missed(_) => Grade::Missed,
+            ChallengeOutcome::Undecided(_) => Grade::Undecided,
         }
     }
 
     /// Returns the verdict as one word, for headlines and `answer.json`.
     pub fn name(&self) -> &'static str {
-        match self {
-            Outcome::Passed(_) => "passed",
-            Outcome::Incorrect { .. } => "failed",
-            Outcome::Missed(_) => "missed",
-            Outcome::Undecided(_) => "undecided",
-        }
+        self.grade().name()
     }
 }
 
@@ -201,7 +225,7 @@ impl<'a> Doubt<'a> {
             Choice::Indifferent => Some(Doubt::NoEffect),
             _ if is_searching && has_other_values => Some(Doubt::of_unfinished(sweep, limits)),
             Choice::Undecided(candidate) => Some(match sweep.trouble(limits) {
-                Some(trouble) if candidate.judgement == Judgement::NoEvidence => {
+                Some(trouble) if candidate.judgement == ConfigurationVerdict::NoEvidence => {
                     Doubt::Machine(trouble)
                 }
                 _ => Doubt::Unproven(Box::new(candidate.clone()), decision.obstacle(candidate)),
@@ -220,44 +244,12 @@ impl<'a> Doubt<'a> {
     }
 }
 
-/// Lists the runs with partitions that the configuration of `run` must pass, since 3d and 3e build on 3c.
-fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec<RunSpec> {
-    let applies = !limits.challenge().is_empty()
-        && sweep.design == Design::OWN
-        && sweep.spec.as_ref().is_some_and(is_tried_with_partitions);
-    if !applies || sweep.has_only_record_of_partitions() {
-        return Vec::new();
-    }
-
-    let kinds: &[Cuts] = if has_ended_before_long_cuts(sweep) {
-        &[Cuts::Short]
-    } else {
-        &Cuts::ALL
-    };
-    kinds.iter().filter_map(|cuts| cuts.apply(run)).collect()
-}
-
-/// Finds the run with partitions that rules out the best configuration. If there is none, any configuration counts.
-fn failure_with_partitions<'a>(
-    decision: &Decision<'a>,
-    sweep: &'a SweepRuns,
-) -> Option<&'a RunRecord> {
-    let candidates = match decision.recommendation() {
-        Some(recommendation) => std::slice::from_ref(&recommendation.best),
-        None => decision.candidates(),
-    };
-    let unfit = candidates
-        .iter()
-        .find(|candidate| candidate.has_unfit_design)?;
-    sweep.failure_of_design(unfit.run())
-}
-
 /// Finds a failure of the unmodified node. One at another value counts only if every configuration has failed.
 fn decisive_failure<'a>(decision: &Decision<'a>, sweep: &SweepRuns) -> Option<&'a RunRecord> {
     let mut failed = decision
         .candidates()
         .iter()
-        .filter(|candidate| candidate.judgement == Judgement::Failed);
+        .filter(|candidate| candidate.judgement == ConfigurationVerdict::Failed);
     if let Some(unmodified) = failed
         .clone()
         .find(|candidate| sweep.is_as_written(candidate.run()))

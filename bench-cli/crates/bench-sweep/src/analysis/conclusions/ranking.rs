@@ -178,7 +178,7 @@ fn answer_entry<'a>(
         runs: candidate.runs.clone(),
         verdict: Some(RowVerdict::of_subject(candidate, decision)),
         partitioned: failed.or_else(|| recommendation?.partitioned.first().copied()),
-        has_failed_elsewhere: candidate.has_unfit_design,
+        has_failed_elsewhere: candidate.has_unfit_design(),
         lack: lack_of_answer(decision, competitor.conclusions.runs(), limits),
     })
 }

@@ -1,9 +1,9 @@
-//! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::Outcome`].
+//! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::ChallengeOutcome`].
 
 use super::{Candidate, Choice, Decision};
 
 use crate::analysis::SweepRuns;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::runs::{Confirmation, Cuts};
 use crate::record::RunRecord;
 use crate::spec::{Node, RunSpec, SweepSpec};
@@ -101,7 +101,7 @@ fn unless_as_good<'d, 'a>(
 ) -> &'d Candidate<'a> {
     match as_written {
         Some(written)
-            if written.judgement == Judgement::Passed
+            if written.judgement == ConfigurationVerdict::Passed
                 && written.messages() * (1.0 - gain) <= winner.messages() =>
         {
             written

@@ -5,7 +5,7 @@ use bench_harness::workload::topology::neighbours;
 use bench_runner::routes::{Cost, Routes};
 
 use super::Candidate;
-use crate::analysis::passing::Judgement;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::{Goal, MetricDef};
 use crate::record::RunRecord;
 
@@ -45,7 +45,7 @@ impl<'a> Remedy<'a> {
         let is_late = shortest.runs.iter().any(|run| run.is_late());
         if correct.iter().any(|candidate| {
             goal.missed_by(&candidate.runs).is_empty()
-                || candidate.judgement == Judgement::NoEvidence
+                || candidate.judgement == ConfigurationVerdict::NoEvidence
         }) || is_late && !shortest.runs.iter().all(|run| is_costly(run, goal))
         {
             return None;

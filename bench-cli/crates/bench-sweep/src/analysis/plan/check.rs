@@ -2,7 +2,7 @@
 
 use crate::analysis::Series;
 use crate::analysis::advice::assess;
-use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -34,9 +34,23 @@ pub(crate) fn rule(fresh: &[RunRecord], room: Room, limits: &Limits, judge: &Jud
         _ => NextRun::Unknown,
     };
     let results: Vec<&RunRecord> = fresh.iter().filter(|record| record.is_result()).collect();
-    match judge.judge(limits, &results, next_run) {
-        Judgement::Passed => Ruling::Confirmed,
-        Judgement::WithinSoFar if room == Room::Nowhere && fresh.len() < MAX_FRESH_RUNS => {
+    let verdict = judge.judge(limits, &results, next_run);
+    log::debug!(
+        "check of {:?} ms: {verdict:?} in {} runs, with room {room:?} and these shares of the limits: {:.3?}",
+        fresh.first().and_then(RunRecord::batch_timeout_ms),
+        results.len(),
+        limits
+            .goal()
+            .loads(&results)
+            .iter()
+            .map(|(metric, load)| (metric.label, load))
+            .collect::<Vec<_>>()
+    );
+    match verdict {
+        ConfigurationVerdict::Passed => Ruling::Confirmed,
+        ConfigurationVerdict::WithinSoFar
+            if room == Room::Nowhere && fresh.len() < MAX_FRESH_RUNS =>
+        {
             Ruling::NeedsMoreRuns
         }
         _ => Ruling::Rejected,

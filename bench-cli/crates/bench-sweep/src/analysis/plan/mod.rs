@@ -16,7 +16,7 @@
 //! | `look` | what the first run of the node as it is written makes needless |
 //! | `provisional` | what that first run says about the limits |
 //! | `listed` | the rows of `sweep.csv` |
-//! | `partitions` | the two runs with partitions |
+//! | `partitions` | when the runs of the proof are made |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
 //! | `search` | the probes and the checks along one line |
 //! | `check` | whether fresh runs confirm a value |
@@ -80,6 +80,8 @@ pub struct Question {
     pub batched: Option<SweepSpec>,
     /// Whether a node that fails as it is written ends the sweep.
     pub ends_at_failure: bool,
+    /// Whether the unmodified code gets runs with partitions even if another value is recommended.
+    pub proves_as_written: bool,
     /// The answer of the version before, within the last of the limits. The first probes lie around it.
     pub earlier_answer_ms: Option<u64>,
 }
@@ -134,7 +136,7 @@ impl Agenda {
 pub enum Abridged {
     /// The user has given `--answer-only`.
     OnRequest,
-    /// The node fails as it is written.
+    /// The node fails as it is written, or in a way that its timeout does not explain.
     Fails,
     /// The node as it is written misses a limit by so much that other timeouts would tell nothing.
     ClearMiss,
@@ -199,6 +201,20 @@ pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda>
                 continue;
             }
         };
+        match &wave {
+            Some(wave) => log::debug!(
+                "next wave {:?}: {:?}",
+                wave.note,
+                wave.runs()
+                    .map(|(batch, run)| (batch.purpose, run.batch_timeout))
+                    .collect::<Vec<_>>()
+            ),
+            None => log::debug!(
+                "no further wave; abridged: {:?}, blocked: {}",
+                planner.abridged,
+                planner.is_blocked
+            ),
+        }
         return Ok(Agenda {
             revisions,
             ..planner.into_plan(wave)
@@ -283,6 +299,7 @@ impl Question {
             can_search: attempts.tuned.is_none()
                 && (attempts.patch_base.is_some() || spec.has_batcher()),
             batched,
+            proves_as_written: false,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
 

@@ -1,13 +1,12 @@
-//! The runs with partitions that an answer to 3d or 3e needs. Our own runner makes them under every engine, since
-//! Maelstrom takes neither a seed nor a plan.
+//! When the planner makes the runs that a [proof](crate::analysis::proof) needs.
 
 use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
 use super::{Batch, Halt, Question, Wave};
 use crate::analysis::Conclusions;
-use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::runs::{Cuts, Design, Purpose};
+use crate::analysis::proof::missing::{self, batches};
+use crate::analysis::runs::{Design, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 impl Planner<'_> {
@@ -73,61 +72,40 @@ impl Planner<'_> {
             .len()
     }
 
-    /// Gives the source, as it is written, the partitions in which another value has failed, or may have been lucky.
+    /// Makes the runs that tell whether a failure is the fault of the node or of the tried value.
     pub(super) fn blame(&self) -> Result<(), Halt> {
-        let Question {
-            spec,
-            written,
-            can_search,
-            ..
-        } = self.question;
-        let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
-        let lucky = if is_under_way {
-            self.sweep.slower_than_partitions()
-        } else {
-            None
-        };
-        if !can_search || written.is_empty() {
+        if !self.question.has_follow_up() {
             return Ok(());
         }
-        let mut as_written: Vec<RunSpec> = self
-            .sweep
-            .as_written()
-            .iter()
-            .map(|record| record.run.clone())
-            .collect();
-        as_written.extend(self.run_as_written()?);
-        for doubtful in self.sweep.failed_with_partitions().chain(lucky) {
-            let RunSpec {
-                settings,
-                seed,
-                engine,
-                ..
-            } = &doubtful.record.run;
-            let mut runs = as_written
-                .iter()
-                .filter_map(|run| Cuts::of(&doubtful.record.run).apply(run));
-            let Some(run) = runs.find(|run| run.settings == *settings && seed.is_some()) else {
-                continue;
-            };
-            match self.sweep.partitioned(&run) {
-                // One failure of the source settles it.
-                Some(record) if !record.is_ok() => break,
-                Some(_) => {}
-                None => {
-                    let note = format!("Testing your node with {}", Cuts::describe(&run));
-                    return halt(
-                        note,
-                        Design::OWN,
-                        spec,
-                        &[RunSpec {
-                            seed: *seed,
-                            engine: *engine,
-                            ..run
-                        }],
-                    );
-                }
-            }
+        let spec = &self.question.spec;
+        halt(missing::control(self.sweep, spec)?)?;
+        if !self.question.can_search || self.has_fault() {
+            return Ok(());
+        }
+
+        let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
+        halt(missing::reference(self.sweep, spec, is_under_way)?)
+    }
+
+    /// Returns whether the node has a bug on a healthy network, so that no search can help.
+    pub(super) fn has_fault(&self) -> bool {
+        let mut parts = [self.sweep]
+            .into_iter()
+            .chain(self.sweep.simulated.as_deref());
+        self.question.is_one_line() && parts.any(|part| !part.faults().is_empty())
+    }
+
+    /// Gives the unmodified code its runs with partitions if it meets the limits, so that it can pass without a patch.
+    pub(super) fn prove_as_written(&self) -> Result<(), Halt> {
+        if !self.question.proves_as_written {
+            return Ok(());
+        }
+        for limits in &self.question.limits {
+            halt(missing::as_written(
+                self.sweep,
+                &self.question.spec,
+                limits,
+            )?)?;
         }
         Ok(())
     }
@@ -143,7 +121,8 @@ impl Planner<'_> {
             let best = decision
                 .recommendation()
                 .map(|answer| &answer.best)
-                .or(decision.too_close());
+                .or(decision.too_close())
+                .or_else(|| decision.within_limits_so_far(self.sweep));
             let best = best.filter(|best| best.confirmation.is_some() || !self.awaits_grid(design));
             for run in best
                 .iter()
@@ -154,7 +133,12 @@ impl Planner<'_> {
                 }
             }
         }
-        halt("Testing with network partitions", design, spec, &runs)
+        halt(missing::wave(
+            "Testing with network partitions",
+            design,
+            spec,
+            &runs,
+        )?)
     }
 
     /// Runs a node that has no timeout to choose with partitions, whatever its figures. A loss is what it must hear first.
@@ -197,86 +181,15 @@ impl Planner<'_> {
 
     /// Lists the runs with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
     fn missing_partitions(&self, design: Design, run: &RunSpec, limits: &Limits) -> Vec<RunSpec> {
-        if limits.challenge().is_empty() || !is_tried_with_partitions(&self.question.spec) {
-            return Vec::new();
-        }
         // Neither a batcher nor another timeout cures what the unmodified node gets wrong.
         if self.fails_with_partitions() {
             return Vec::new();
         }
 
-        let made = self.sweep.of_design(design);
-
-        let mut missing = Vec::new();
-        for mut run in Cuts::ALL.iter().filter_map(|cuts| cuts.apply(run)) {
-            let Some(repetition) = made.map_or(Some(1), |made| made.next_with_partitions(&run))
-            else {
-                continue;
-            };
-            // Where simulated time is missing, its runs fall back to real time.
-            if run.engine == EngineKind::Maelstrom {
-                run.engine = EngineKind::Simulated;
-            }
-            run.repetition = repetition;
-            // All values meet the same cuts.
-            let of_any_value = RunSpec {
-                batch_timeout: None,
-                parameters: Vec::new(),
-                ..run.clone()
-            };
-            run.seed = Some(of_any_value.seed_from(self.question.spec.seed));
-            missing.push(run);
-        }
-        missing
+        missing::partitions(self.sweep, design, &self.question.spec, run, limits)
     }
 }
 
-fn halt(
-    note: impl Into<String>,
-    design: Design,
-    spec: &SweepSpec,
-    runs: &[RunSpec],
-) -> Result<(), Halt> {
-    if runs.is_empty() {
-        return Ok(());
-    }
-    Err(Halt::Run(Wave {
-        note: note.into(),
-        batches: batches(design, spec, runs)?,
-    }))
-}
-
-/// Divides `runs`, which try configurations of `spec`, among their folders.
-fn batches(design: Design, spec: &SweepSpec, runs: &[RunSpec]) -> anyhow::Result<Vec<Batch>> {
-    let mut batches = Vec::new();
-    // The long cut finds more losses, and so comes first.
-    for cuts in [Cuts::Long, Cuts::Short] {
-        let runs: Vec<RunSpec> = runs
-            .iter()
-            .filter(|run| Cuts::of(run) == cuts)
-            .cloned()
-            .collect();
-        let Some(engine) = runs.first().map(|run| run.engine) else {
-            continue;
-        };
-        let folder = match cuts {
-            Cuts::Long => Design::LONG_CUT_FOLDER,
-            Cuts::Short if spec.engine == EngineKind::Maelstrom => Design::SHORT_CUTS_FOLDER,
-            Cuts::Short => Design::PARTITIONS_FOLDER,
-        };
-        let batch = Batch::like(
-            design,
-            Purpose::Partitions,
-            &SweepSpec {
-                engine,
-                ..spec.clone()
-            },
-            runs,
-        )?;
-        batches.push(Batch {
-            folder: design.folder().join(folder),
-            ..batch
-        });
-    }
-    Ok(batches)
+fn halt(wave: Option<Wave>) -> Result<(), Halt> {
+    wave.map_or(Ok(()), |wave| Err(Halt::Run(wave)))
 }

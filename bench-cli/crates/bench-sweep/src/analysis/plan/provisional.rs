@@ -63,7 +63,7 @@ pub fn first_estimate(question: &Question, sweep: &SweepRuns) -> Option<Estimate
         msgs_per_op: sample.value(MetricDef::MSGS_PER_OP)?,
         median_ms: sample.value(MetricDef::MEDIAN),
         max_ms: MetricDef::MAX.of(record),
-        is_valid: record.is_ok(),
+        is_valid: record.is_ok() && record.causes().fatal().is_none(),
     })
 }
 

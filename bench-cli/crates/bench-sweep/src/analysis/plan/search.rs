@@ -17,6 +17,7 @@ use super::{Batch, Halt, Revision, Wave, proposal};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};
+use crate::analysis::proof::{Proof, prove};
 use crate::analysis::runs::{Check, Design, Failure, FailureKind, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -322,7 +323,18 @@ impl<'a> Search<'a> {
                 .is_some_and(|run| run.has_failed())
         });
         let failed_checks: Vec<u64> = failed_checks.map(|check| check.timeout_ms()).collect();
-        let line = self.safe_line(&known, &failures, &failed_checks)?;
+        let mut line = self.safe_line(&known, &failures, &failed_checks)?;
+        // If the source's own timeout is too long, nothing may have been measured below the failures.
+        if self.range_ms.is_none()
+            && line
+                .points
+                .first()
+                .is_some_and(|shortest| shortest.ms > line.ceiling_ms)
+            && self.sweep.is_too_slow_as_written()
+        {
+            known.extend(self.probes_at(&[rounded(line.ceiling_ms)])?);
+            line = self.safe_line(&known, &failures, &failed_checks)?;
+        }
         let aim = self.aim(&line);
         let judge = Judge::new(&failures);
         let mut confirmed = Vec::new();
@@ -352,6 +364,12 @@ impl<'a> Search<'a> {
             (None, Some(cautious_ms)) => Some(cautious_ms),
             _ => self.next_to_check(aim, &line, &known, best),
         };
+        log::debug!(
+            "search for {}: {aim:?} from {:?}; failed at {:?} ms, confirmed {best:?}, next {next:?}",
+            self.limits.short(),
+            line.points,
+            line.failed_ms
+        );
         match next {
             Some(ms) if may_go_on && checks.iter().all(|check| check.timeout_ms() != ms) => {
                 Err(Halt::Run(self.new_check(ms)?))
@@ -422,19 +440,22 @@ impl<'a> Search<'a> {
         );
         line.failed_ms
             .extend(self.unbuildable_ms().map(|ms| ms as f64));
-        for &ms in self.broken_by_patch().iter().chain(failed_checks_ms) {
+        for &ms in failed_checks_ms {
             line.failed_ms.push(ms as f64);
             // The line cannot tell where failures begin, so go halfway to the source's own timeout.
             if let Some(written) = self.written_ms.filter(|written| *written < ms) {
                 line.ceiling_ms = line.ceiling_ms.min(((written.max(1) * ms) as f64).sqrt());
             }
         }
-        // A node that gives up after some ticks gives up sooner at a shorter timeout.
-        let broken = self
-            .broken_by_patch()
-            .into_iter()
-            .filter(|ms| Some(*ms) < self.written_ms);
-        line.floor_ms = broken.max().unwrap_or(0) as f64;
+        for failed in self.sweep.failures_of_patches(&self.run) {
+            let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
+            line.failed_ms.push(ms);
+            match self.sweep.ceiling_below_ms(&failed.run) {
+                Some(ceiling) => line.ceiling_ms = line.ceiling_ms.min(ceiling),
+                // A node that gives up after some ticks gives up sooner at a shorter timeout.
+                None => line.floor_ms = line.floor_ms.max(ms),
+            }
+        }
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
         if known
             .iter()
@@ -469,15 +490,6 @@ impl<'a> Search<'a> {
         Ok(runs)
     }
 
-    /// Lists the timeouts that fail with partitions, unlike the source's own.
-    fn broken_by_patch(&self) -> Vec<u64> {
-        self.sweep
-            .failures_of_patches(&self.run)
-            .iter()
-            .filter_map(|failed| failed.batch_timeout_ms())
-            .collect()
-    }
-
     fn confirms(
         &self,
         check: &Check,
@@ -488,7 +500,10 @@ impl<'a> Search<'a> {
         let ms = check.timeout_ms();
         let is_contradicted = self.written_ms != Some(ms) && self.is_contradicted(ms, known);
         if is_contradicted
-            || self.broken_by_patch().contains(&ms)
+            || matches!(
+                prove(self.sweep, &check.planned()?, &self.limits),
+                Proof::Rejected(_)
+            )
             || is_ruled_out(&full_runs_at(known, ms), &self.limits)
         {
             return Ok(false);

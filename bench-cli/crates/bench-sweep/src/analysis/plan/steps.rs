@@ -61,6 +61,10 @@ impl<'a> Planner<'a> {
     fn walk(&mut self) -> Result<(), Halt> {
         let spec = &self.question.spec;
         self.blame()?;
+        if self.has_fault() {
+            return self.end_at_fault();
+        }
+
         if self.begins_with_answer() {
             self.look_and_search()?;
         } else {
@@ -88,10 +92,29 @@ impl<'a> Planner<'a> {
         }
         self.forecast_batcher()?;
         self.first_row()?;
+        self.prove_as_written()?;
         self.is_answered = true;
         self.listed()?;
         self.forecast_line()?;
         self.forecast_tree()
+    }
+
+    /// Makes only the runs that the user has asked for, since no timeout cures the node.
+    fn end_at_fault(&mut self) -> Result<(), Halt> {
+        if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
+            self.look = self.look()?;
+            if self.question.ends_at_failure || self.question.freedom.skips_rest {
+                self.abridge(Abridged::Fails);
+            }
+        }
+        self.is_answered = true;
+        self.listed()?;
+        self.first_row()?;
+        if self.abridged.is_some() {
+            Ok(())
+        } else {
+            self.as_written()
+        }
     }
 
     /// Returns whether short runs can stand in for the grid: it is one line, whose timeouts the user has not chosen.

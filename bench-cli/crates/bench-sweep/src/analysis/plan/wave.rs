@@ -76,7 +76,7 @@ impl Batch {
     }
 
     /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.
-    pub(super) fn like(
+    pub(crate) fn like(
         design: Design,
         purpose: Purpose,
         spec: &SweepSpec,

@@ -24,6 +24,8 @@ pub enum Purpose {
     Check,
     /// The recommended value, with partitions.
     Partitions,
+    /// A variation of a failed run, which tells whether its timeout explains the failure.
+    Control,
     /// A run of the command `confirm`.
     Confirm,
     /// A failed run in a folder from which `tune` or `merge` has taken the rows.
@@ -146,7 +148,7 @@ impl Attempt<'_> {
     }
 
     /// Returns whether the attempt says something about the node as it is now.
-    pub(super) fn is_result(self) -> bool {
+    pub(crate) fn is_result(self) -> bool {
         match self.retried {
             Some(RetryReason::SlowStart | RetryReason::NoResult | RetryReason::Rebuilt) => false,
             // Users repeat such runs after mending their flags or the machine.

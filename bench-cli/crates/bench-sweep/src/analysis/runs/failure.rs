@@ -38,7 +38,8 @@ impl SweepRuns {
         let checked = attempts
             .iter()
             .filter(|attempt| attempt.length.is_none() || attempt.record.storm().is_none());
-        let failed = checked.filter(|attempt| !attempt.record.is_ok());
+        let failed = checked
+            .filter(|attempt| !attempt.record.is_ok() && attempt.purpose != Purpose::Control);
         let failed: Vec<Attempt<'_>> = failed.copied().collect();
         if failed.is_empty() {
             return Vec::new();
@@ -89,7 +90,7 @@ impl SweepRuns {
 }
 
 impl Attempt<'_> {
-    fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
+    pub(crate) fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
         self.retried.is_none()
             && self.purpose == earlier.purpose
             && self.is_result()

@@ -3,12 +3,16 @@
 use std::path::{Path, PathBuf};
 
 use super::{Design, Purpose};
+use crate::spec::RunSpec;
+use crate::spec::names::plain_name;
 
 impl Design {
     pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
     pub const SIMULATED_FOLDER: &str = "answer/simulated";
     pub(crate) const TREE_FOLDER: &str = "answer/tree4";
     pub(crate) const PROBES_FOLDER: &str = "answer/probes";
+    pub(crate) const CONTROLS_FOLDER: &str = "answer/controls";
+    pub(crate) const PATCHES_FOLDER: &str = "answer/patches";
     pub(crate) const SEARCH_FOLDER: &str = "answer/search";
     pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
 
@@ -33,10 +37,28 @@ impl Design {
     pub(crate) fn folder_of(self, purpose: Purpose) -> PathBuf {
         match purpose {
             Purpose::Probe => self.folder().join(Design::PROBES_FOLDER),
+            Purpose::Control => self.folder().join(Design::CONTROLS_FOLDER),
             Purpose::Partitions => self.folder().join(Design::PARTITIONS_FOLDER),
             Purpose::Grid if self.tree4 => self.folder().join(Design::TREE_FOLDER),
             Purpose::Grid => self.folder().to_owned(),
             _ => self.folder().join(Design::SEARCH_FOLDER),
         }
     }
+}
+
+/// Returns the file with the patch that gives the source the values of `run`.
+pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
+    let values = run
+        .values()
+        .iter()
+        .map(|(name, value)| format!("{name}-{value}"))
+        .collect::<Vec<_>>()
+        .join("-");
+    let name = match plain_name(&values) {
+        name if name == values.to_lowercase() => name,
+        altered => format!("{altered}-{:08x}", crc32fast::hash(values.as_bytes())),
+    };
+    directory
+        .join(Design::PATCHES_FOLDER)
+        .join(format!("{name}.patch"))
 }

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
 pub use self::cuts::Cuts;
 pub use self::failure::{Failure, FailureKind};
+pub use self::folders::patch_file;
 use super::Goal;
 use super::conclusions::routes;
 use super::plan::{Abridged, Freedom, Revision};
@@ -403,7 +404,7 @@ impl SweepRuns {
             .filter(|attempt| {
                 !matches!(
                     attempt.purpose,
-                    Purpose::Probe | Purpose::Partitions | Purpose::Inherited
+                    Purpose::Probe | Purpose::Control | Purpose::Partitions | Purpose::Inherited
                 )
             })
             .map(|attempt| attempt.record)
@@ -412,6 +413,47 @@ impl SweepRuns {
                     .rows()
                     .as_ptr_range()
                     .contains(&std::ptr::from_ref(*record))
+            })
+            .collect()
+    }
+
+    /// Returns the limits that the sweep was made for, which by default are those of the challenges.
+    fn own_limits(&self) -> &[Limits] {
+        match &self.spec {
+            Some(spec) if !spec.limits.is_empty() => &spec.limits,
+            _ => &Limits::CHALLENGES,
+        }
+    }
+
+    /// Returns whether `attempt` is a correct run of `confirm` that has missed a limit which the sweep's own runs met.
+    pub(crate) fn is_refuted_by(&self, attempt: Attempt<'_>) -> bool {
+        if attempt.purpose != Purpose::Confirm
+            || attempt.retried.is_some()
+            || !attempt.record.is_ok()
+        {
+            return false;
+        }
+        let mut earlier: Vec<&RunRecord> = self.grid.iter().chain(self.further()).collect();
+        earlier.retain(|record| record.run.configuration() == attempt.record.run.configuration());
+        self.own_limits().iter().any(|limits| {
+            limits.are_exceeded_by(attempt.record)
+                && earlier.iter().any(|record| limits.are_met_by(record))
+        })
+    }
+
+    pub(crate) fn controls(&self) -> impl Iterator<Item = &RunRecord> {
+        self.last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::Control)
+            .map(|attempt| attempt.record)
+    }
+
+    /// Returns the runs in which `confirm` has repeated the configuration of `run` on another engine.
+    pub(crate) fn repeated_elsewhere(&self, run: &RunSpec) -> Vec<&RunRecord> {
+        self.last_beside_grid()
+            .filter(|attempt| attempt.purpose == Purpose::Confirm)
+            .map(|attempt| attempt.record)
+            .filter(|record| {
+                record.run.engine != run.engine && record.run.configuration() == run.configuration()
             })
             .collect()
     }
@@ -434,8 +476,20 @@ impl SweepRuns {
         } else {
             None
         };
-        let is_strict = passes_maelstrom && record.has_failed() && plan.is_none();
-        let spec = SweepSpec::like(self.spec.as_ref(), &[&record.run])?;
+        let is_strict = passes_maelstrom
+            && (record.has_failed() || record.causes().fatal().is_some())
+            && plan.is_none();
+
+        // The record of a short run has the settings of a full one.
+        let mut run = record.run.clone();
+        let attempt = self
+            .attempts_beside_grid()
+            .find(|attempt| std::ptr::eq(attempt.record, record));
+        if let Some(short) = attempt.and_then(|attempt| attempt.length) {
+            run.settings.time_limit = short.operations;
+        }
+
+        let spec = SweepSpec::like(self.spec.as_ref(), &[&run])?;
         SweepSpec {
             engine: record.run.engine,
             ..spec

@@ -8,7 +8,8 @@ use bench_runner::runner::PLAN_FILE;
 use super::{Attempt, Cuts, Design, Purpose, SweepRuns};
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::record::RunRecord;
-use crate::spec::RunSpec;
+use crate::spec::parameter::BATCH_TIMEOUT;
+use crate::spec::{Limits, RunSpec};
 
 impl SweepRuns {
     fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
@@ -115,7 +116,7 @@ impl SweepRuns {
     /// Iterates over the failures with partitions that count against the design, and not just against one value.
     pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.failed_attempts_with_partitions()
-            .filter(|attempt| !self.is_correct_as_written(&attempt.record.run))
+            .filter(|attempt| !self.is_explained_by_value(attempt.record))
     }
 
     /// Finds such a failure for the design that `run` measures without faults. One of the source as it is written comes first.
@@ -132,21 +133,95 @@ impl SweepRuns {
             .map(|attempt| attempt.record);
         let on_line = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
         on_line
-            .filter(|failed| self.is_correct_as_written(&failed.run))
+            .filter(|failed| self.is_explained_by_value(failed))
             .collect()
     }
 
-    /// Returns whether the source as it is written has survived the partitions of `run`. Without a seed, it met others.
-    fn is_correct_as_written(&self, run: &RunSpec) -> bool {
-        let mut runs = self
+    /// Returns whether a reference has survived the partitions in which `failed` has lost values. That is the source as it
+    /// is written, or a shorter timeout if the source's own is too long. Without a seed, a run has met other partitions.
+    fn is_explained_by_value(&self, failed: &RunRecord) -> bool {
+        let run = &failed.run;
+        // That another run was spared does not explain a deadlock or a crash.
+        if run.seed.is_none() || failed.is_simulated() && failed.causes().fatal().is_some() {
+            return false;
+        }
+
+        let is_too_slow = self.is_too_slow_as_written();
+        self.attempts_with_partitions()
+            .map(|attempt| &attempt.record.run)
+            .filter(|other| other.settings == run.settings && other.seed.is_some())
+            .filter(|other| {
+                self.is_as_written(other)
+                    || is_too_slow
+                        && other.is_on_line_of(run)
+                        && other.batch_timeout < run.batch_timeout
+            })
+            .any(|reference| self.partitioned(reference).is_some_and(RunRecord::is_ok))
+    }
+
+    /// Returns whether the source's own timeout is so long that it misses every limit on latency, even without faults.
+    pub(crate) fn is_too_slow_as_written(&self) -> bool {
+        let limits = self.own_limits();
+        let mut healthy = self.attempts();
+        healthy.retain(|attempt| {
+            attempt.design == self.design
+                && !matches!(attempt.purpose, Purpose::Partitions | Purpose::Control)
+        });
+        healthy
+            .iter()
+            .map(|attempt| attempt.record)
+            .filter(|record| record.run.batch_timeout.is_some() && self.is_as_written(&record.run))
+            .any(|record| {
+                record.has_lost_values()
+                    || self.batches != Some(false)
+                        && limits.iter().all(|limits| is_too_slow(record, limits))
+            })
+    }
+
+    /// Returns the longest timeout that has met the same kind of partitions as `run`, on its line.
+    pub(crate) fn longest_with_partitions_ms(&self, run: &RunSpec) -> u64 {
+        let tried = self
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);
-        let written = runs.find(|other| {
-            other.settings == run.settings && other.seed.is_some() && self.is_as_written(other)
-        });
-        run.seed.is_some()
-            && written
-                .and_then(|written| self.partitioned(written))
-                .is_some_and(RunRecord::is_ok)
+        tried
+            .filter(|other| other.is_on_line_of(run))
+            .filter_map(RunSpec::batch_timeout_ms)
+            .max()
+            .unwrap_or(0)
     }
+
+    /// Returns the longest timeout to try after the configuration of `run` has failed with partitions. Nothing tells where
+    /// the failures begin, so that is halfway down to its reference. Returns `None` if the reference is longer.
+    pub(crate) fn ceiling_below_ms(&self, run: &RunSpec) -> Option<f64> {
+        let failed_ms = run.batch_timeout_ms()? as f64;
+        if self.is_too_slow_as_written() {
+            return Some(failed_ms / 2.0);
+        }
+        let (_, written) = self
+            .written
+            .iter()
+            .find(|(name, _)| name == BATCH_TIMEOUT)?;
+        let written_ms = written.size()?.max(1.0);
+        (written_ms < failed_ms).then(|| (written_ms * failed_ms).sqrt())
+    }
+
+    /// Lists the attempts that clear the node of a failure, or that may.
+    pub(crate) fn exculpations(&self) -> Vec<Attempt<'_>> {
+        let has_failed = self.failed_attempts_with_partitions().next().is_some();
+        self.last_beside_grid()
+            .filter(|attempt| match attempt.purpose {
+                Purpose::Control => true,
+                Purpose::Partitions => has_failed && attempt.record.is_ok(),
+                _ => false,
+            })
+            .collect()
+    }
+}
+
+fn is_too_slow(record: &RunRecord, limits: &Limits) -> bool {
+    limits
+        .goal()
+        .missed_by(&[record])
+        .iter()
+        .any(|metric| metric.is_latency())
 }

@@ -206,6 +206,7 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
         needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
         remark: match batch.purpose {
             Purpose::Probe => Wave::SHORT_RUN_REMARK.to_owned(),
+            Purpose::Control => ", control run".to_owned(),
             _ if batch.has_long_cut() => ", with one node cut off".to_owned(),
             Purpose::Partitions => ", with partitions".to_owned(),
             _ if batch.design.tree4 => ", on tree4".to_owned(),

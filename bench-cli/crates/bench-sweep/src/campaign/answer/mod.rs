@@ -17,17 +17,15 @@ use bench_runner::options::engine::EngineKind;
 use bench_source::relative;
 
 use self::manifest::{Confirmed, Manifest};
-pub use self::patches::{PatchState, patch_file};
+pub use self::patches::PatchState;
 use self::simulation::Simulation;
-use super::sweep::{Ended, Event, Existing, Observer, Options, SweepResult, ledger};
+use super::sweep::{Ended, Existing, Observer, Options, SweepResult, ledger};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, Freedom, Question, plan};
+use crate::analysis::plan::{Agenda, Freedom, Question};
 use crate::analysis::runs::Searcher;
+pub use crate::analysis::runs::patch_file;
 use crate::spec::{Limits, SweepSpec};
-use crate::supervise::stop::Stop;
-
-const PATCHES: &str = "answer/patches";
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
@@ -87,8 +85,17 @@ pub fn question(
         can_search: options.kept_node.source().is_some() || spec.has_batcher(),
         batched: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
+        // A sweep that an earlier release has finished stays finished.
+        proves_as_written: !is_finished(options),
         earlier_answer_ms: stored.earlier_answer_ms,
     })
+}
+
+fn is_finished(options: &Options) -> bool {
+    let attempts = attempts_so_far(options);
+    !attempts.grid().is_empty()
+        && attempts.gaps.search.is_none()
+        && attempts.has_run_with_partitions()
 }
 
 /// Reads the attempts that a sweep with these `options` builds on.
@@ -203,21 +210,11 @@ fn store(
     ledger::write(directory, attempts)
 }
 
-/// Stores what `tune` has found as the answer, and tries it with partitions.
+/// Stores what `tune` has found as the answer.
 ///
 /// # Errors
-/// If a run cannot be executed, or a file cannot be written.
-pub fn adopt(
-    searches: &Searches,
-    limits: Limits,
-    options: &Options,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<()> {
-    let options = &Options {
-        existing: Existing::Resume,
-        preflight: false,
-        ..options.clone()
-    };
+/// If a file cannot be written.
+pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::Result<()> {
     let attempts = read(&searches.searched, options);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
@@ -234,27 +231,7 @@ pub fn adopt(
         }
     })?;
 
-    let question = Question {
-        spec: searches.searched.spec.clone(),
-        is_listed: false,
-        limits: vec![limits],
-        freedom: Freedom::default(),
-        written: Vec::new(),
-        can_search: false,
-        batched: None,
-        ends_at_failure: false,
-        earlier_answer_ms: None,
-    };
-    if let Some(wave) = plan(&question, &read(&searches.searched, options))?.wave {
-        observer.on(Event::Noted(&wave.note))?;
-        batches::execute_batches(&wave, options, observer)?;
-    }
-
-    let mut attempts = read(&searches.searched, options);
-    let is_unfinished =
-        options.stop.current() != Stop::No && plan(&question, &attempts)?.wave.is_some();
-    attempts.gaps.search = is_unfinished.then_some(Searcher::Tune);
-    ledger::write(&options.directory, &attempts)
+    ledger::write(&options.directory, &read(&searches.searched, options))
 }
 
 /// Stores a patch for each configuration of the node itself that has run.

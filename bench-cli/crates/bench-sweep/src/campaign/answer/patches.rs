@@ -7,25 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_source::{ChangedFile, Source, relative};
 
-use super::PATCHES;
+use crate::analysis::runs::{Design, patch_file};
 use crate::record::RunRecord;
-use crate::spec::RunSpec;
-use crate::spec::names::plain_name;
-
-/// Returns the file with the patch that gives the source the values of `run`.
-pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
-    let values = run
-        .values()
-        .iter()
-        .map(|(name, value)| format!("{name}-{value}"))
-        .collect::<Vec<_>>()
-        .join("-");
-    let name = match plain_name(&values) {
-        name if name == values.to_lowercase() => name,
-        altered => format!("{altered}-{:08x}", crc32fast::hash(values.as_bytes())),
-    };
-    directory.join(PATCHES).join(format!("{name}.patch"))
-}
 
 /// How a patch stands to the source as it is now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,8 +63,8 @@ pub(super) fn write_patches<'a>(
     let base = source.patch_base()?;
     for (file, run) in files {
         let patch = unified_diff(&source.changed_files(&run.values())?, &base)?;
-        let written =
-            fs::create_dir_all(directory.join(PATCHES)).and_then(|()| fs::write(&file, patch));
+        let written = fs::create_dir_all(directory.join(Design::PATCHES_FOLDER))
+            .and_then(|()| fs::write(&file, patch));
         written.with_context(|| format!("cannot write {}", file.display()))?;
     }
     Ok(())

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use super::PATCHES;
 use super::manifest::is_claimed;
 use super::manifest::{FILE, FOLDER};
 use crate::analysis::runs::Design;
 use crate::campaign::sweep::folder::{self, files_in};
 
-const PARTS: [&str; 6] = [
+const PARTS: [&str; 7] = [
+    Design::CONTROLS_FOLDER,
     Design::PROBES_FOLDER,
     Design::SEARCH_FOLDER,
     Design::PARTITIONS_FOLDER,
@@ -45,7 +45,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
                     .iter()
                     .flat_map(|check| folder::foreign_files_of_part(check)),
             );
-        } else if entry == sweep.join(PATCHES) {
+        } else if entry == sweep.join(Design::PATCHES_FOLDER) {
             foreign.extend(
                 files_in(&entry)
                     .into_iter()

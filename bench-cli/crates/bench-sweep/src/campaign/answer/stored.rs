@@ -7,6 +7,7 @@
 //! | `answer/search` | the source as written, and the search |
 //! | `answer/search/check-N`, or `check-N` of `tune` | check |
 //! | `answer/partitions`, `answer/short-cuts`, `answer/long-cut` | partitions |
+//! | `answer/controls` | control |
 //! | `answer/batcher`, which may have an `answer` of its own | the forecast with a batcher |
 //! | `answer/tree4` | the forecast for that topology |
 //! | `answer/simulated` | a whole sweep in simulated time, if this one is Maelstrom's |
@@ -127,6 +128,7 @@ impl Reader<'_> {
         reader.add_checks(Path::new(""));
         reader.add_checks(Path::new(Design::SEARCH_FOLDER));
         reader.add_partitions();
+        reader.add_controls();
         reader.add_confirm();
         reader.add_forecast(Design::BATCHER_FOLDER, Design::BATCHER);
         reader.add_forecast(Design::TREE_FOLDER, design.on_tree());
@@ -222,7 +224,12 @@ impl Reader<'_> {
         }
     }
 
-    /// No verdict rests on these runs, so a damaged folder is only left out.
+    fn add_controls(&mut self) {
+        let records = self.records_in(Path::new(Design::CONTROLS_FOLDER));
+        self.runs.add(Purpose::Control, records);
+    }
+
+    /// A damaged folder is left out, so that no result rests on it.
     fn add_simulated(&mut self) {
         let directory = self.directory.join(Design::SIMULATED_FOLDER);
         if directory.exists() {
@@ -278,7 +285,7 @@ impl Reader<'_> {
         let has_answer = self.directory.join(manifest::FOLDER).exists();
         match self.or_note(Ledger::read(self.directory)) {
             Some(mut ledger) => {
-                for attempt in self.or_note(ledger.failed()) {
+                for attempt in self.or_note(ledger.attempts()) {
                     self.runs.add_unless_known(attempt);
                 }
                 known = known.max(ledger.replaced);

@@ -42,6 +42,12 @@ pub(crate) struct Ledger {
     /// One attempt for each configuration and way of failing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     failed: Vec<Entry>,
+    /// The runs that tell whether a failure was the fault of the node or of the tried value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    controls: Vec<Entry>,
+    /// The correct runs of `confirm` that have missed a limit.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    missed: Vec<Entry>,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -91,8 +97,14 @@ impl Ledger {
         Ok(read_toml(&folder.join(SPEC_FILE))?.and_then(|file: InSpecFile<Ledger>| file.attempts))
     }
 
-    pub fn failed(&self) -> anyhow::Result<Vec<StoredAttempt>> {
-        let failed: anyhow::Result<_> = self.failed.iter().map(Entry::attempt).collect();
+    pub fn attempts(&self) -> anyhow::Result<Vec<StoredAttempt>> {
+        let failed: anyhow::Result<_> = self
+            .failed
+            .iter()
+            .chain(&self.controls)
+            .chain(&self.missed)
+            .map(Entry::attempt)
+            .collect();
         failed.with_context(|| format!("cannot read [[attempts.failed]] of {SPEC_FILE}"))
     }
 
@@ -146,6 +158,13 @@ impl Ledger {
                 .saturating_sub(runs.gaps.unknown_attempts),
             files,
             failed,
+            missed: runs
+                .attempts()
+                .into_iter()
+                .filter(|attempt| runs.is_refuted_by(*attempt))
+                .map(Entry::new)
+                .collect(),
+            controls: runs.exculpations().into_iter().map(Entry::new).collect(),
         }
     }
 }
@@ -163,7 +182,7 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
 }
 
 /// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
-fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
+pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
     let mut runs = SweepRuns::read_so_far(folder)?;
     change(&mut runs);
     write(folder, &runs)
@@ -172,14 +191,17 @@ fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<
 /// Adds the failures of `earlier`, the sweep in `from`, to the sweep in `folder`.
 pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow::Result<()> {
     update(folder, |runs| {
-        for failure in earlier
+        let failures = earlier
             .failures()
-            .iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult)
+            .into_iter()
+            .filter(|failure| failure.kind != FailureKind::NoResult);
+        for attempt in failures
+            .map(|failure| failure.attempt)
+            .chain(earlier.exculpations())
         {
-            let mut attempt = failure.attempt.stored();
+            let mut attempt = attempt.stored();
             relocate_log(&mut attempt.record, from, folder);
-            if attempt.purpose != Purpose::Partitions {
+            if !matches!(attempt.purpose, Purpose::Partitions | Purpose::Control) {
                 attempt.purpose = Purpose::Inherited;
                 attempt.length = None;
             }
@@ -268,7 +290,7 @@ mod tests {
             ledger.to_toml().unwrap()
         );
         let read: InSpecFile<Ledger> = toml::from_str(&text).unwrap();
-        let read = read.attempts.unwrap().failed().unwrap().remove(0);
+        let read = read.attempts.unwrap().attempts().unwrap().remove(0);
         assert!(
             is_same_attempt(&read.record, &record)
                 && read.record.measured.reason == record.measured.reason

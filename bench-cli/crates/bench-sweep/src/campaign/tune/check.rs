@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::{Ending, Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, Verdict};
-use crate::analysis::passing::{Judgement, NextRun};
+use crate::analysis::passing::{ConfigurationVerdict, NextRun};
 use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
 use crate::analysis::runs::{Check, Design, Purpose};
@@ -93,7 +93,7 @@ impl Tuner<'_> {
     }
 
     /// Judges those of `records` that say something about the node. Further runs take the place of the others.
-    fn judgement(&self, records: &[RunRecord]) -> Judgement {
+    fn judgement(&self, records: &[RunRecord]) -> ConfigurationVerdict {
         let results: Vec<&RunRecord> = records.iter().filter(|record| record.is_result()).collect();
         self.race
             .judge
@@ -127,6 +127,11 @@ impl Tuner<'_> {
             other_room
         };
         if rule(fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
+            match self.prove(&sweep)? {
+                Checked::Confirmed => {}
+                unproven => return Ok(unproven),
+            }
+
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             let configuration = Assessed {
                 verdict: Verdict::Pass,
@@ -143,7 +148,7 @@ impl Tuner<'_> {
             judgement if is_cut && judgement.is_within_limits() => {
                 return Ok(Checked::Unfinished(Ending::Budget));
             }
-            Judgement::Failed | Judgement::Flaky => "a run failed",
+            ConfigurationVerdict::Failed | ConfigurationVerdict::Flaky => "a run failed",
             _ if missed > 0.0 => "a run missed a limit",
             _ => "it is too close to a limit",
         };

@@ -18,6 +18,7 @@
 //! | `reuse` | starts from the runs of an earlier sweep |
 //! | `progress` | reports the runs so far and the best result |
 //! | `check` | confirms or refutes the leader |
+//! | `proof` | proves the confirmed leader correct, as `sweep` does |
 //! | `confirmed` | keeps what an earlier command has confirmed, until something better is |
 //! | `edge` | notices a winner at the end of its range |
 //! | `budget` | tracks the runs or time that remain |
@@ -27,6 +28,7 @@ mod check;
 mod confirmed;
 mod edge;
 mod progress;
+mod proof;
 mod race;
 mod reuse;
 mod rounds;
@@ -256,6 +258,7 @@ fn search(
         search.ends = Some(Instant::now() + time.saturating_sub(search.spent_before()));
     }
     let ending = search.race_and_check()?;
+    let ending = search.conclude(ending)?;
     let stopped = ending == Ending::Interrupted;
     search.attempts.gaps.search = stopped.then_some(Searcher::Tune);
     let records = search.attempts.grid().to_vec();
@@ -264,7 +267,7 @@ fn search(
         ledger::write(&options.directory, &search.attempts)?;
     }
     Ok(TuneResult {
-        recommended: search.confirmed.take().or_else(|| search.still_confirmed()),
+        recommended: search.confirmed.take(),
         ending,
         tried: search.race.candidates.len(),
         checks: search.race.checked,
@@ -308,6 +311,7 @@ struct Tuner<'a> {
     /// The runs of each check.
     checks: Vec<Vec<RunRecord>>,
     confirmed_before: Option<Check>,
+    ruled_out: Vec<proof::RuledOut>,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
 }
@@ -339,6 +343,7 @@ impl<'a> Tuner<'a> {
             reused: HashSet::new(),
             checks: Vec::new(),
             confirmed_before: None,
+            ruled_out: Vec::new(),
             ends: None,
         })
     }

@@ -37,7 +37,7 @@ use bench_runner::options::list::Choice;
 
 use super::space::{Configuration, Space};
 use crate::analysis::advice::Assessed;
-use crate::analysis::passing::{Judge, Judgement, NextRun};
+use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::analysis::{Advice, Metric, Series};
 use crate::record::RunRecord;
 use crate::spec::run::ConfigurationId;
@@ -259,7 +259,7 @@ impl Race {
     }
 
     /// Judges a candidate by its runs in the race and in its checks.
-    fn judgement(&self, index: usize) -> Judgement {
+    fn judgement(&self, index: usize) -> ConfigurationVerdict {
         let Candidate {
             records,
             fresh,
@@ -283,7 +283,7 @@ impl Race {
     }
 
     fn passes(&self, index: usize) -> bool {
-        !self.candidates[index].is_refuted && self.judgement(index) == Judgement::Passed
+        !self.candidates[index].is_refuted && self.judgement(index) == ConfigurationVerdict::Passed
     }
 
     /// Returns whether the candidate at `index` is significantly worse than `leader`.

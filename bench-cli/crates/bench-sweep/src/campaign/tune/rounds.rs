@@ -33,7 +33,7 @@ impl Tuner<'_> {
             let Some(leader) = leader.filter(|leader| self.is_worth_a_check(*leader)) else {
                 return Ok(ending);
             };
-            if self.checks.len() >= MAX_CHECKS {
+            if self.checks.len() >= MAX_CHECKS || self.is_incurable() {
                 return Ok(ending);
             }
             match self.check(leader)? {
@@ -42,6 +42,27 @@ impl Tuner<'_> {
                 Checked::Unfinished(reason) => return Ok(reason),
             }
         }
+    }
+
+    /// Falls back on what an earlier command has confirmed if this one has confirmed nothing, and explains the failures.
+    pub(super) fn conclude(&mut self, ending: Ending) -> anyhow::Result<Ending> {
+        if self.confirmed.is_some() || ending == Ending::Interrupted {
+            return Ok(ending);
+        }
+
+        if let Some(earlier) = self.still_confirmed() {
+            match self.prove(&earlier.sweep)? {
+                Checked::Confirmed => self.confirmed = Some(earlier),
+                Checked::Refuted => {}
+                Checked::Unfinished(reason) => return Ok(reason),
+            }
+        }
+        let is_stopped = self.make_missing_runs(None)?;
+        Ok(if is_stopped {
+            Ending::Interrupted
+        } else {
+            ending
+        })
     }
 
     /// Runs the `first` round, if there is one, and then those that the race asks for.
@@ -69,6 +90,13 @@ impl Tuner<'_> {
                 rows.filter(|row| wanted.contains(&row.run.identity()))
                     .cloned(),
             );
+            if self.make_missing_runs(None)? {
+                return Ok(Ending::Interrupted);
+            }
+            if self.is_incurable() {
+                return Ok(Ending::Settled);
+            }
+            self.drop_ruled_out();
             if is_first {
                 // Warn now, while the user can still avoid wasting the rest of the search.
                 let records: Vec<RunRecord> = self.race.records().cloned().collect();

@@ -16,6 +16,7 @@ use bench_harness::settings::Settings;
 use bench_harness::{checker, edn, history, verdict};
 use bench_runner::explain::failures::unanswered;
 use bench_runner::judge::Findings;
+use bench_runner::judge::{Evidence, Policy, judge};
 use bench_runner::routes;
 use bench_runner::runner::{FAILED_STATUS, FALLBACK_FILE};
 use bench_runner::store::abort::{AbortReason, on_one_line};
@@ -128,6 +129,17 @@ impl RunFiles {
         Findings::read(&self.store)
             .or_else(from_files)
             .unwrap_or_default()
+    }
+
+    /// Returns whether the history or the messages fail the node, even though Maelstrom has given no verdict.
+    pub(super) fn show_fault(&self, settings: &Settings) -> bool {
+        self.recording(settings).is_some_and(|recording| {
+            let evidence = Evidence {
+                findings: recording.findings(&self.store, settings),
+                ..Evidence::default()
+            };
+            !judge(&evidence, Policy::SEARCH).failures().is_empty()
+        })
     }
 
     /// Returns the routes, the lateness and the traffic that the runner stored.

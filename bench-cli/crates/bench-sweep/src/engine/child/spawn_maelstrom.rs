@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use bench_harness::settings::{Fault, NodeCommand, Settings};
+use bench_runner::causes::Causes;
 use bench_runner::config::DATA_VARIABLE;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
@@ -153,10 +154,10 @@ impl Engine {
             None
         };
 
-        let mut has_begun = false;
+        let mut last_phase = None;
         let is_hung = |leader| {
             if let Some(phase) = phases.poll() {
-                has_begun = true;
+                last_phase = Some(phase);
                 // Maelstrom's checkers use all cores, while the next run may already be measuring.
                 if phase == Phase::Checking && progress.gives_way.load(Ordering::Relaxed) {
                     deprioritise(leader);
@@ -179,16 +180,19 @@ impl Engine {
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
-            Exit::TimedOut if !has_begun && self.is_still_loading(request) => {
-                let reason = format!(
-                    "killed after {} s, before Maelstrom had launched a node; is this machine too busy? \
-                     --run-timeout sets another limit",
-                    request.deadline.as_secs()
-                );
-                return Ok(Ok(EngineResult {
-                    is_slow_start: true,
-                    ..Outcome::failed(Status::TimedOut, reason).into()
-                }));
+            Exit::TimedOut if last_phase.is_none() && self.is_still_loading(request) => {
+                return Ok(Ok(killed_by_machine(
+                    request,
+                    "before Maelstrom had launched a node",
+                )));
+            }
+            Exit::TimedOut
+                if last_phase == Some(Phase::Checking) && self.has_blameless_run(request) =>
+            {
+                return Ok(Ok(killed_by_machine(
+                    request,
+                    "during Maelstrom's analysis",
+                )));
             }
             Exit::TimedOut => {
                 let (limit, what) = match max_silence {
@@ -220,7 +224,15 @@ impl Engine {
         }
 
         let findings = files.findings(&request.run.settings);
-        let outcome = outcome.judged(findings.clone());
+        let mut outcome = outcome.judged(findings.clone());
+        if findings.prove_silence()
+            && Causes::default()
+                .with_fatal(&findings, &store, &output)
+                .fatal()
+                .is_some()
+        {
+            outcome = outcome.with_silent_node();
+        }
         let outcome = self.blame_maelstrom(outcome, &files, &request.run);
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
@@ -271,6 +283,13 @@ impl Engine {
                 .exists()
     }
 
+    /// Returns whether nothing in the files that Maelstrom is analysing shows a fault of the node.
+    fn has_blameless_run(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
+        self.backend(run) == Backend::Maelstrom
+            && !RunFiles::new(directory.join(STORE_FOLDER).join("current"))
+                .show_fault(&run.settings)
+    }
+
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
     fn blame_maelstrom(&self, outcome: Outcome, files: &RunFiles, run: &RunSpec) -> Outcome {
         if self.backend(run) != Backend::Maelstrom
@@ -288,6 +307,18 @@ impl Engine {
                 "no operation succeeded although nodes sent {replies} replies: Maelstrom lost all of them"
             )),
         }
+    }
+}
+
+/// Returns the result of a run whose deadline has expired while no node was running. The next command repeats it.
+fn killed_by_machine(request: &RunRequest, moment: &str) -> EngineResult {
+    let reason = format!(
+        "killed after {} s, {moment}; is this machine too busy? --run-timeout sets another limit",
+        request.deadline.as_secs()
+    );
+    EngineResult {
+        is_slow_start: true,
+        ..Outcome::failed(Status::TimedOut, reason).into()
     }
 }
 

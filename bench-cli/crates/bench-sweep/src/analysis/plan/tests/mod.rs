@@ -320,13 +320,13 @@ fn a_failure_under_both_engines_is_fatal() {
 
     let sweep = sweep.finished(&|run| with_lost_values(quiet(go_node)(run)));
     assert_eq!(sweep.abridged, Some(Abridged::Fails));
-    assert_eq!(sweep.run_count(), 1);
+    assert_eq!(sweep.waves, ["1 Grid", "1 Control"]);
 }
 
 #[test]
 fn a_value_that_only_a_short_run_loses_is_a_failure() {
     let sweep = Sweep::with_timer(120, 1).finished(&|run| {
-        assert_eq!(run.settings.recovery.as_secs(), 10);
+        assert!(run.settings.recovery.as_secs() >= 10);
         let is_look = run.settings.time_limit.as_secs() == 3;
         let record = quiet(go_node)(run);
         if is_look {
@@ -342,26 +342,30 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
         .map(|failure| failure.attempt.purpose)
         .collect();
     assert_eq!(purposes, [Purpose::Probe]);
+    assert_eq!(sweep.abridged, Some(Abridged::Fails));
 }
 
 #[test]
-fn a_queue_that_overflows_only_in_whole_runs_still_gets_an_answer() {
-    let sweep = Sweep::with_timer(50, 1).answer_only();
-    let sweep = sweep.finished(&|run| {
-        let overflows =
-            run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
-        let record = quiet(go_node)(run);
-        if overflows {
-            with_lost_values(record)
-        } else {
-            record
-        }
-    });
-    assert!(
-        sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)),
-        "{:?}",
-        sweep.waves
-    );
+fn a_loss_at_long_timeouts_gets_an_answer_only_if_a_longer_recovery_cures_it() {
+    for is_cured in [true, false] {
+        let sweep = Sweep::with_timer(50, 1).answer_only().finished(&|run| {
+            let is_affected =
+                run.settings.time_limit.as_secs() == 20 && run.batch_timeout_ms() > Some(300);
+            let has_arrived = is_cured && run.settings.recovery.as_secs() > 10;
+            let record = quiet(go_node)(run);
+            if is_affected && !has_arrived {
+                with_lost_values(record)
+            } else {
+                record
+            }
+        });
+        assert_eq!(
+            sweep.answer_ms().map(|ms| (51..=300).contains(&ms)),
+            is_cured.then_some(true),
+            "{:?}",
+            sweep.waves
+        );
+    }
 }
 
 #[test]
@@ -370,17 +374,12 @@ fn a_later_run_that_loses_values_withdraws_the_answer() {
     while sweep.first_answer.is_none() {
         sweep.step(usize::MAX, &quiet(go_node));
     }
-    let answer = sweep.answer_ms();
     let fresh = sweep.attempts.checks[0].runs[0].clone();
     sweep
         .attempts
         .add(Purpose::Confirm, [with_lost_values(fresh)]);
     let sweep = sweep.finished(&quiet(go_node));
-    assert!(
-        sweep.answer_ms().is_some() && sweep.answer_ms() < answer,
-        "{:?}",
-        sweep.answer_ms()
-    );
+    assert_eq!(sweep.answer_ms(), None);
 }
 
 /// Measures a node whose only timer is for retransmissions.

@@ -92,6 +92,7 @@ impl Sweep {
             can_search: true,
             batched: Some(batched),
             ends_at_failure: true,
+            proves_as_written: false,
             earlier_answer_ms: None,
             spec,
         };

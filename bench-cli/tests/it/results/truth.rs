@@ -1,0 +1,292 @@
+//! Runs nodes whose truth is known by construction through every command, and holds each result and status against it.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixture_node, stderr, stdout};
+
+pub(super) const FLAGS: &str = "--source . --vary flushEvery --challenge 3e --engine simulated --node-count 3 --rate 30 --time-limit 6 --recovery 4";
+
+#[derive(Clone, Copy)]
+pub(super) struct Truth {
+    /// The constant `kind` of `known.go`.
+    kind: &'static str,
+    timeout_ms: u32,
+    result: &'static str,
+    reason: &'static str,
+    /// The result of the code without a patch.
+    current: &'static str,
+    /// The status of `sweep` without a gate.
+    status: i32,
+}
+
+pub(super) const CORRECT: Truth = Truth {
+    kind: "correct",
+    timeout_ms: 200,
+    result: "passed",
+    reason: "meets-limits",
+    current: "passed",
+    status: 0,
+};
+const REPAIRS_LATE: Truth = Truth {
+    kind: "repairs-every-tenth-tick",
+    ..CORRECT
+};
+const TOO_SLOW: Truth = Truth {
+    kind: "too-slow",
+    result: "missed",
+    reason: "too-slow",
+    current: "missed",
+    ..CORRECT
+};
+const NEVER_RESENDS: Truth = Truth {
+    kind: "never-resends",
+    result: "failed",
+    reason: "loses-values",
+    current: "failed",
+    status: 1,
+    ..CORRECT
+};
+
+const TRUTHS: [Truth; 11] = [
+    CORRECT,
+    Truth {
+        kind: "answers-slowly",
+        ..CORRECT
+    },
+    REPAIRS_LATE,
+    Truth {
+        timeout_ms: 3000,
+        current: "missed",
+        ..REPAIRS_LATE
+    },
+    // Its last batch leaves after the final reads.
+    Truth {
+        timeout_ms: 5500,
+        current: "failed",
+        status: 1,
+        ..CORRECT
+    },
+    TOO_SLOW,
+    Truth {
+        kind: "floods",
+        reason: "floods",
+        status: 1,
+        ..TOO_SLOW
+    },
+    NEVER_RESENDS,
+    Truth {
+        kind: "loses-rarely",
+        ..NEVER_RESENDS
+    },
+    Truth {
+        kind: "hangs-late",
+        reason: "hangs",
+        ..NEVER_RESENDS
+    },
+    Truth {
+        kind: "crashes",
+        reason: "crashes",
+        ..NEVER_RESENDS
+    },
+];
+
+impl Truth {
+    pub(super) fn place(self) -> Place {
+        let place = Place::new();
+        let code = fs::read_to_string(fixture_node("source/known.go")).unwrap();
+        let code = code
+            .replace("= \"correct\"", &format!("= {:?}", self.kind))
+            .replace("= 200 *", &format!("= {} *", self.timeout_ms));
+        fs::write(place.path("main.go"), code).unwrap();
+        place
+    }
+
+    /// Returns the status of a gate on something that has this `result`.
+    fn gated(self, result: &str) -> i32 {
+        match result {
+            _ if self.current == "failed" => 1,
+            "passed" => 0,
+            _ => 3,
+        }
+    }
+
+    fn assert_answer(self, place: &Place, folder: &str) {
+        let answer = answer(place, folder);
+        assert_eq!(
+            [
+                &answer["result"],
+                &answer["reason"],
+                &answer["current"]["result"]
+            ],
+            [self.result, self.reason, self.current]
+        );
+        assert_eq!(
+            place.path(folder).join("best.patch").exists(),
+            self.result == "passed"
+        );
+    }
+}
+
+pub(super) fn status(place: &Place, command: &str) -> i32 {
+    let mut bench = place.bench(&command.split(' ').collect::<Vec<_>>());
+    let output = bench
+        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
+        .output()
+        .unwrap();
+    println!("$ {command}\n{}{}", stderr(&output), stdout(&output));
+    output.status.code().unwrap()
+}
+
+pub(super) fn answer(place: &Place, folder: &str) -> Value {
+    let text = fs::read(place.path(folder).join("answer.json")).unwrap();
+    serde_json::from_slice::<Value>(&text).unwrap()[0].take()
+}
+
+fn check(truth: Truth) {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = &truth.place();
+    let has_passed = truth.result == "passed";
+
+    assert_eq!(
+        status(
+            place,
+            &format!("sweep {FLAGS} --seed 1 --answer-only --out swept")
+        ),
+        truth.status
+    );
+    truth.assert_answer(place, "swept");
+    for (condition, result) in [
+        ("unmet", truth.result),
+        ("unmet-without-patch", truth.current),
+    ] {
+        assert_eq!(
+            status(
+                place,
+                &format!("plot swept -o swept/gate.svg --fail-if {condition}")
+            ),
+            truth.gated(result)
+        );
+    }
+    status(place, "plot swept --max-latency 9s");
+    truth.assert_answer(place, "swept");
+    assert_eq!(status(place, "confirm swept --runs 2") == 0, has_passed);
+    truth.assert_answer(place, "swept");
+
+    assert_eq!(
+        status(place, &format!("tune {FLAGS} --seed 1 --out tuned")),
+        i32::from(!has_passed)
+    );
+    truth.assert_answer(place, "tuned");
+
+    // Shards make no runs with partitions, so no node passes until the merged sweep is resumed.
+    status(
+        place,
+        &format!("sweep {FLAGS} --batch-timeout 150,300 --runs 2 --shard 1/1 --out merged"),
+    );
+    assert_ne!(status(place, "merge merged --fail-if unmet"), 0);
+    assert_ne!(answer(place, "merged")["result"], "passed");
+    let resumed = status(place, "sweep --spec merged --out merged --fail-if unmet");
+    assert_eq!(
+        resumed,
+        if truth.status == 0 {
+            truth.gated(truth.result)
+        } else {
+            truth.status
+        }
+    );
+    assert_eq!(answer(place, "merged")["result"], truth.result);
+}
+
+#[test]
+fn slow_a_correct_node() {
+    check(TRUTHS[0]);
+}
+
+#[test]
+fn slow_a_node_that_answers_slowly() {
+    check(TRUTHS[1]);
+}
+
+#[test]
+fn slow_a_node_that_is_unsafe_only_at_long_timeouts() {
+    check(TRUTHS[2]);
+}
+
+#[test]
+fn slow_a_node_whose_own_timeout_is_unsafe() {
+    check(TRUTHS[3]);
+}
+
+#[test]
+fn slow_a_node_whose_own_timeout_outlasts_the_run() {
+    check(TRUTHS[4]);
+}
+
+#[test]
+fn slow_a_node_that_is_too_slow() {
+    check(TRUTHS[5]);
+}
+
+#[test]
+fn slow_a_node_that_floods() {
+    check(TRUTHS[6]);
+}
+
+#[test]
+fn slow_a_node_that_never_resends() {
+    check(TRUTHS[7]);
+}
+
+#[test]
+fn slow_a_node_that_rarely_loses_a_value() {
+    check(TRUTHS[8]);
+}
+
+#[test]
+fn slow_a_node_that_hangs_late() {
+    check(TRUTHS[9]);
+}
+
+#[test]
+fn slow_a_node_that_crashes() {
+    check(TRUTHS[10]);
+}
+
+#[test]
+fn slow_a_single_run_is_gated_with_its_partitions() {
+    if !has(Tool::Go) {
+        return;
+    }
+    for truth in [CORRECT, NEVER_RESENDS] {
+        let sweep = format!("sweep {FLAGS} --seed 1 --batch-timeout 200 --runs 1 --fail-if unmet");
+        assert_eq!(status(&truth.place(), &sweep), truth.status);
+    }
+}
+
+#[test]
+#[ignore = "takes minutes; make statistical runs it"]
+fn statistical_wrong_results_over_20_seeds() {
+    let mut wrong = Vec::new();
+    for truth in TRUTHS {
+        let place = truth.place();
+        for seed in 1..=20 {
+            status(
+                &place,
+                &format!("sweep {FLAGS} --seed {seed} --answer-only --force -q --out out"),
+            );
+            let result = answer(&place, "out")["result"].take();
+            if result != truth.result {
+                wrong.push(format!(
+                    "{} at {} ms, seed {seed}: {result}",
+                    truth.kind, truth.timeout_ms
+                ));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
