@@ -13,6 +13,7 @@ use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::conclusions::Grade;
 use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
+use bench_sweep::campaign::sweep::store::{Session, SweepFolder};
 use bench_sweep::campaign::sweep::{CSV_FILE, folder};
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
@@ -90,6 +91,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         .unwrap_or_else(|| recorded.csv.with_file_name(confirm::CONFIRM_FOLDER));
     let itself = "the sweep that recommends, which cannot confirm itself";
     ensure_separate_folder(&recorded.csv, &directory, itself)?;
+    // A sweep that cannot be written can still be confirmed into another folder.
+    let root = recorded.csv.with_file_name(".");
+    let _lock = SweepFolder::lock(&root)?;
+    let session = Session::begin(&root);
     if !args.force && directory.join(CSV_FILE).exists() {
         confirm::ensure_no_older_runs(&recorded, &read(&directory)?)?;
     }
@@ -121,7 +126,10 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         &args.runs,
         &args.engine,
     )?;
-    if let Err(error) = confirm::keep_failures(&recorded, &directory) {
+    if let Err(error) = confirm::keep_failures(&recorded, &directory)
+        .and(session)
+        .and_then(Session::save)
+    {
         errln!(
             "warning: {} will not know of these runs: {error:#}",
             recorded.csv.display()

@@ -10,6 +10,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
+use bench_sweep::campaign::sweep::store::Session;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
@@ -71,9 +72,11 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         folder::ensure_owned_by_sweep(out, &[])?;
         artifacts::remove(out)?;
     }
+    let session = Session::begin(out)?;
     let merged = merge::merge_reporting(out, &shards, args.force, |warning| {
         errln!("warning: {warning}")
     })?;
+    session.save()?;
     for (csv, line) in &merged.torn {
         errln!(
             "warning: line {line} of {} is cut off and left out",

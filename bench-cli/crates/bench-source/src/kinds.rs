@@ -23,7 +23,7 @@ const HARMLESS_FOLDERS: &str =
     ".github .gitlab .circleci .devcontainer .idea .vscode .vs .svn .direnv .cache";
 /// What a sweep writes beside its `sweep.csv`, apart from other tables. This matters after `--out .`.
 const SWEEP_NAMES: &str = "origin.toml source.toml extension.toml maelstrom.toml version.toml sweep.json benchmark.json parity.txt \
-                           .measured runs answer";
+                           .measured .measuring .leftovers runs answer";
 
 const OBJECT_EXTENSIONS: &str = "o obj class pyc beam hi cmi cmo cmx gch pdb exe tsbuildinfo";
 const COMPILER_FOLDERS: &str = "target obj _build .build .gradle .cpcache .dart_tool .stack-work dist-newstyle \
@@ -81,7 +81,7 @@ pub(crate) fn has_harmless_content(folder: &Path) -> bool {
 }
 
 fn is_of_sweep(path: &Path) -> bool {
-    const TABLES: &str = "sweep.csv attempts.csv latencies.csv routes.csv causes.csv tallies.csv summary.csv fits.csv parity.csv";
+    const TABLES: &str = "sweep.csv all-runs.csv attempts.csv latencies.csv routes.csv causes.csv tallies.csv summary.csv fits.csv parity.csv";
     let name = lowercase_name(path);
     (is_among(SWEEP_NAMES, &name) || is_among(TABLES, &name))
         && parent(path).join("sweep.csv").exists()

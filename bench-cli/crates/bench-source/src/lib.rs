@@ -69,6 +69,8 @@ pub use self::repository::Repository;
 #[doc(hidden)]
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
+#[doc(hidden)]
+pub use self::tree::SWEEP_IGNORE_HEADING;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 

@@ -105,7 +105,8 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
     let has = |file: &str| folder.join(file).symlink_metadata().is_ok();
     [".git", ".hg", ".jj", "node_modules", "__pycache__"].contains(&&*name)
         // Git may have removed the `sweep.csv` and `sweep.toml` of a sweep.
-|| has(".measured") || has("origin.toml") && has("latencies.csv")
+|| has(".measured")
+|| has_only_working_material(folder) || has("origin.toml") && has("latencies.csv")
 || name == "store" && (has("latest") || has("current"))
         || name == "target" && folder.with_file_name("Cargo.toml").exists()
         || [
@@ -117,6 +118,18 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
         ]
         .into_iter()
         .any(has)
+}
+
+/// The first line of the `.gitignore` in the folder of a sweep.
+pub const SWEEP_IGNORE_HEADING: &str =
+    "# The working material and the reports of a sweep of bench-cli.";
+
+/// Recognises a sweep of which git has left only the ignored files. Earlier releases left only the logs of runs.
+fn has_only_working_material(folder: &Path) -> bool {
+    std::fs::read_to_string(folder.join(".gitignore"))
+        .is_ok_and(|text| text.starts_with(SWEEP_IGNORE_HEADING))
+        || folder.ends_with("answer") && folder.join("answer.toml").exists()
+        || folder.join("log.txt").exists() && parent(folder).ends_with("runs")
 }
 
 /// Lists the files below `root`, in order, without hidden and generated folders.

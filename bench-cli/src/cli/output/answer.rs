@@ -10,10 +10,11 @@ use bench_runner::options::shell;
 use bench_runner::output::terminal;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer::{PatchState, patch_file};
+use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::spec::RunSpec;
 use console::Color;
 
-use super::{answer_files, invocation, prose_width};
+use super::{invocation, prose_width};
 
 /// Prints the `ending` of the sweep in `folder` on stdout.
 pub(crate) fn print(ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
@@ -84,13 +85,22 @@ fn command(step: &Step, conclusions: &Conclusions<'_>, folder: &Path) -> String 
 
 fn apply_command(name: &str, conclusions: &Conclusions<'_>, folder: &Path) -> String {
     let mut file = folder.join(name);
-    // A command that writes no report leaves `best.patch` as it is, perhaps for other limits.
-    for (other, stored) in answer_files::patches(&conclusions.answers(), folder) {
-        if other == name && fs::read(&stored).ok() != fs::read(&file).ok() {
-            file = stored;
+    let answers = conclusions.answers();
+    let owner = answers
+        .iter()
+        .find(|answer| answer.patches.iter().any(|patch| patch == name));
+    if let Some(best) = owner.and_then(|answer| answer.outcome.passed()) {
+        // A command that writes no report leaves `best.patch` as it is, and git may have left the patches of other code.
+        let patch = SweepFolder::open(folder).patch(best.run());
+        let places = [file, patch_file(folder, best.run())];
+        match places
+            .into_iter()
+            .find(|place| patch.is_some() && fs::read(place).ok() == patch)
+        {
+            Some(place) => file = place,
+            None => return "to get the patch, repeat the sweep beside your code".to_owned(),
         }
     }
-
     let Some(base) = &conclusions.runs().patch_base else {
         return format!("git apply {}", shell::path(&file));
     };

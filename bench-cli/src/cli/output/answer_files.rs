@@ -1,15 +1,15 @@
 //! The files that state the result of a sweep: `answer.json` and the patches. Nothing else writes them.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Once;
 
 use bench_report::formats::data;
 use bench_runner::errln;
 use bench_sweep::analysis::conclusions::ChallengeResult;
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_sweep::campaign::answer::patch_file;
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::spec::Limits;
 
 use super::artifacts::{self, ANSWER};
@@ -23,9 +23,9 @@ pub(crate) fn update(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow
         return update(&conclude(runs, View::new(&own_limits(runs))), outputs);
     }
 
-    let answers = conclusions.answers();
+    let mut answers = conclusions.answers();
     if conclusions.runs().patch_base.is_some() {
-        update_patches(&answers, &outputs.folder)?;
+        update_patches(&mut answers, &outputs.folder)?;
     }
 
     let file = outputs.file(ANSWER);
@@ -67,46 +67,33 @@ pub(crate) fn withdraw_if_outdated(folder: &Path) {
     }
 }
 
-/// Pairs the name of each patch with the stored patch of its configuration.
-pub(super) fn patches<'a>(
-    answers: &'a [ChallengeResult<'_, '_>],
-    folder: &Path,
-) -> Vec<(&'a str, PathBuf)> {
-    let mut patches = Vec::new();
+/// Writes the patches of `answers`. An answer whose patch the folder lacks then names none.
+fn update_patches(answers: &mut [ChallengeResult<'_, '_>], folder: &Path) -> anyhow::Result<()> {
+    let sweep = SweepFolder::open(folder);
+    let mut files = Vec::new();
     for answer in answers {
-        if let Some(best) = answer.outcome.passed() {
-            let stored = patch_file(folder, best.run());
-            patches.extend(
+        match answer
+            .outcome
+            .passed()
+            .and_then(|best| sweep.patch(best.run()))
+        {
+            Some(patch) => files.extend(
                 answer
                     .patches
                     .iter()
-                    .map(|name| (name.as_str(), stored.clone())),
-            );
+                    .map(|name| (name.clone(), patch.clone())),
+            ),
+            None => answer.patches.clear(),
         }
     }
-    patches
-}
 
-fn update_patches(answers: &[ChallengeResult<'_, '_>], folder: &Path) -> anyhow::Result<()> {
-    let mut current = Vec::new();
-    for (name, stored) in patches(answers, folder) {
-        let patch = match fs::read(&stored) {
-            Ok(patch) => patch,
-            Err(error) => {
-                errln!(
-                    "warning: cannot read {}: {error}; resume the sweep to get {name}",
-                    stored.display()
-                );
-                continue;
-            }
-        };
-
+    for (name, patch) in &files {
         // The user may be applying an unchanged patch at this moment.
-        if !fs::read(folder.join(name)).is_ok_and(|written| written == patch) {
-            artifacts::write(folder, [(name, patch)])?;
+        if !fs::read(folder.join(name)).is_ok_and(|written| written == *patch) {
+            artifacts::write(folder, [(name.as_str(), patch)])?;
         }
-        artifacts::note_written(folder, [name.to_owned()])?;
-        current.push(name);
+        artifacts::note_written(folder, [name.clone()])?;
     }
+    let current: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     artifacts::remove_patches(folder, &current)
 }

@@ -10,6 +10,7 @@ pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::campaign::sweep::folder::files_in;
+use bench_sweep::campaign::sweep::store::is_hidden_from_git;
 use bench_sweep::campaign::sweep::versions::Version;
 use bench_sweep::spec::file::SPEC_FILE;
 
@@ -233,6 +234,7 @@ fn found(folder: &Path, matches: impl Fn(&str) -> bool) -> io::Result<Vec<PathBu
 /// Fails if `folder` holds no sweep but has files named like artifacts, which a sweep would overwrite.
 pub(crate) fn ensure_no_foreign_files(folder: &Path) -> anyhow::Result<()> {
     if Version::is_stored_in(folder)
+        || is_hidden_from_git(folder)
         || [CSV_FILE, SPEC_FILE]
             .iter()
             .any(|name| folder.join(name).exists())

@@ -11,12 +11,14 @@ use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
+use bench_sweep::analysis::runs::Attempt;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::folder::replace_file;
+use bench_sweep::campaign::sweep::store::{SweepFolder, hide_from_git};
 use bench_sweep::campaign::sweep::versions::{History, read_named};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
-use bench_sweep::record::{ROUTES_FILE, RunRecord};
+use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
 use bench_sweep::spec::Node;
 
 use super::artifacts::{
@@ -77,6 +79,18 @@ impl Outputs {
         absolute(&self.folder)
     }
 
+    /// Names the file that has all the runs which a report of `conclusions` shows.
+    fn table_of_runs(&self, conclusions: &Conclusions<'_>) -> String {
+        let runs = conclusions.runs();
+        let has_more =
+            runs.simulated.is_some() || !runs.attempts().into_iter().all(Attempt::is_row);
+        if has_more && SweepFolder::open(&self.folder).has_record() {
+            ALL_RUNS_FILE.to_owned()
+        } else {
+            self.csv.clone()
+        }
+    }
+
     fn prefixed(&self, mut pictures: Vec<Picture>) -> Vec<Picture> {
         pictures
             .iter_mut()
@@ -107,6 +121,10 @@ pub fn write_all(
     formats: &FormatArgs,
     plots: Plots,
 ) -> anyhow::Result<Written> {
+    // A clone lacks the file, which hides itself.
+    if SweepFolder::open(&outputs.folder).has_record() {
+        hide_from_git(&outputs.folder);
+    }
     answer_files::update(conclusions, outputs)?;
 
     let records = sweep.records;
@@ -117,7 +135,8 @@ pub fn write_all(
     } else {
         draw(conclusions, outputs)?
     };
-    let Outputs { title, csv, .. } = outputs;
+    let title = &outputs.title;
+    let csv = &outputs.table_of_runs(conclusions);
     let folder = outputs.absolute_folder();
     let mut shown = pictures.clone();
     if plots != Plots::Skipped {

@@ -252,12 +252,16 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
-    if path.is_dir() && !has_rows(path) && args.output.is_none() && !args.formats.has_markdown() {
+    let wants_result = path.is_dir() && args.output.is_none() && !args.formats.has_markdown();
+    if wants_result && !has_rows(path) {
         // There is nothing to draw, but a storm or the simulated runs may have given a result.
         output::publish_answer(path, &args.limits)?;
     }
 
     let (stored, own_axis) = super::sweep::read_with_axis(path)?;
+    if wants_result && args.fail_if.given() && !stored.records.iter().any(RunRecord::is_ok) {
+        output::publish_answer(path, &args.limits)?;
+    }
     let runs = SweepRuns::read(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let gated = args

@@ -6,12 +6,13 @@ use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
+use bench_sweep::campaign::sweep::store::SweepFolder;
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
 
-use bench_sweep::campaign::sweep::versions::{History, Lock, Relocation, Version};
+use bench_sweep::campaign::sweep::versions::{History, Lock, Version};
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
@@ -60,11 +61,9 @@ impl LocalSweep {
         );
         let existing = args.existing();
         let lock = (shard.is_none() && !args.dry_run)
-            .then(|| Lock::take(&whole))
+            .then(|| SweepFolder::lock(&whole))
             .transpose()?;
-        if lock.is_some() {
-            Relocation::complete(&whole)?;
-        }
+
         description::build(
             &args.description.build_in_place(&args.build),
             args.dry_run,

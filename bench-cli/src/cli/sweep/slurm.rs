@@ -13,6 +13,7 @@ use bench_sweep::analysis::SweepRuns;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
 use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
+use bench_sweep::campaign::sweep::store::Session;
 use bench_sweep::campaign::sweep::{
     CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder,
 };
@@ -158,7 +159,9 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         let warn = |warning: &str| errln!("warning: {warning}");
         merge::merge_reporting(&directory, &merge::shards_in(&directory)?, false, warn)?.sweep
     };
+    let session = Session::begin(&directory)?;
     answer::store_patches(&SweepRuns::from_rows(&ended.records), &options)?;
+    session.save()?;
     args.reports(&directory).publish(&ended)?;
     if ended.stopped {
         errln!(

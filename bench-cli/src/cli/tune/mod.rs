@@ -12,7 +12,7 @@ use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::{errln, outln};
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::versions::Lock;
+use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Watch};
 use bench_sweep::campaign::tune::{self, Budget, Searches};
 use bench_sweep::engine::Backend;
@@ -158,7 +158,7 @@ const MINIMIZE: [(&str, Metric); 6] = [
 pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
     let directory = args.place.directory("tune")?;
     let _lock = (!args.dry_run)
-        .then(|| Lock::take(&directory))
+        .then(|| SweepFolder::lock(&directory))
         .transpose()?;
     description::build(
         &args.description.build_in_place(&args.build),

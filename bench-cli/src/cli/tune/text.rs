@@ -16,11 +16,11 @@ use bench_sweep::analysis::advice::{Assessed, PROOF};
 use bench_sweep::analysis::{
     Advice, Conclusions, Metric, Series, SweepRuns, View, Warning, conclude,
 };
-use bench_sweep::campaign::sweep::{CSV_FILE, Options, StoredSweep};
+use bench_sweep::campaign::sweep::{Options, StoredSweep};
 use bench_sweep::campaign::tune::{
     Budget, Edge, Ending, Recommendation, Scenario, TuneResult, TuneSpec,
 };
-use bench_sweep::record::RunRecord;
+use bench_sweep::record::{ALL_RUNS_FILE, RunRecord};
 use bench_sweep::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
 use super::{MINIMIZE, has_unknown_speed};
@@ -157,7 +157,7 @@ pub(super) fn print_answer(
             &spec.limits,
             extent,
         );
-        outln!("  all runs: {}", directory.join(CSV_FILE).display());
+        outln!("  all runs: {}", directory.join(ALL_RUNS_FILE).display());
         print_edge(recommendation, &found.searched.spec, spec, directory);
         // The user's node is kept away from the limits on purpose.
         if spec.sweep.node == Node::Bundled {

@@ -258,6 +258,11 @@ impl Desk {
             .retain(|file, content| fs::read(file).is_ok_and(|now| now == *content));
     }
 
+    /// Lists the changed and the untracked files, either of which can make `git switch` refuse.
+    fn obstacles_to_switch(&self) -> String {
+        self.run_in(&self.place, "git status --porcelain").text
+    }
+
     fn commit(&mut self, paths: &str) {
         let subject = format!("Commit-{}", self.commits.len());
         git(&self.place, &format!("add {paths}"));
@@ -384,7 +389,26 @@ impl Desk {
 
     fn sweep(&mut self, sweep: Sweep) {
         let folders = self.folders();
+        let was_committed = self.obstacles_to_switch().is_empty()
+            && self
+                .place
+                .0
+                .path()
+                .join(&self.latest)
+                .join("all-runs.csv")
+                .exists();
         self.screen = self.run_in(&self.place, &self.sweep_command(sweep));
+        if was_committed
+            && !self.screen.text.contains("\n[")
+            && self.folders() == folders
+            && self.screen.text.contains("nothing to measure")
+        {
+            assert_eq!(
+                self.obstacles_to_switch(),
+                "",
+                "a sweep without runs obstructs git switch"
+            );
+        }
         self.find_latest(sweep, &folders);
         let verdict = verdict(self.screen.status, &self.place.0.path().join(&self.latest));
         assert_eq!(

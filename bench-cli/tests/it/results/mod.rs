@@ -1,6 +1,7 @@
 //! Each kind of result, as every output shows it.
 
 mod agreement;
+mod record;
 mod stored;
 mod truth;
 

@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::record::{assert_copy_agrees, assert_copy_resumes};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stderr, stdout};
 
@@ -155,11 +156,14 @@ fn check(truth: Truth) {
     assert_eq!(
         status(
             place,
-            &format!("sweep {FLAGS} --seed 1 --answer-only --out swept")
+            &format!("sweep {FLAGS} --seed 1 --answer-only --no-plots --out swept")
         ),
         truth.status
     );
     truth.assert_answer(place, "swept");
+    let copy = assert_copy_agrees(place, "swept");
+    assert_copy_resumes(place, "swept", &copy);
+
     for (condition, result) in [
         ("unmet", truth.result),
         ("unmet-without-patch", truth.current),
@@ -178,7 +182,10 @@ fn check(truth: Truth) {
     truth.assert_answer(place, "swept");
 
     assert_eq!(
-        status(place, &format!("tune {FLAGS} --seed 1 --out tuned")),
+        status(
+            place,
+            &format!("tune {FLAGS} --seed 1 --no-plots --out tuned")
+        ),
         i32::from(!has_passed)
     );
     truth.assert_answer(place, "tuned");
@@ -188,9 +195,17 @@ fn check(truth: Truth) {
         place,
         &format!("sweep {FLAGS} --batch-timeout 150,300 --runs 2 --shard 1/1 --out merged"),
     );
-    assert_ne!(status(place, "merge merged --fail-if unmet"), 0);
+    assert_ne!(status(place, "merge merged --no-plots --fail-if unmet"), 0);
     assert_ne!(answer(place, "merged")["result"], "passed");
-    let resumed = status(place, "sweep --spec merged --out merged --fail-if unmet");
+    // The correct node also supplies a result of `tune`, and one that is undecided.
+    if truth.current == "passed" && truth.kind == CORRECT.kind {
+        assert_copy_agrees(place, "tuned");
+        assert_copy_agrees(place, "merged");
+    }
+    let resumed = status(
+        place,
+        "sweep --spec merged --out merged --no-plots --fail-if unmet",
+    );
     assert_eq!(
         resumed,
         if truth.status == 0 {

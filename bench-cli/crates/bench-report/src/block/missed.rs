@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bench_harness::plural::count;
+use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
 use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Remedy, Shortfall};
 use bench_sweep::analysis::crossing::Crossing;
@@ -233,7 +234,9 @@ pub(super) fn describe_storm(
 
     let advice = match (storm.causes().bug(), tally.ending) {
         (Some(bug), _) => bug.text.clone(),
-        (None, Ending::Storm) => sentence(&storm.measured.reason),
+        (None, Ending::Storm) => {
+let preamble = RunError::Limit { what: String::new() }.to_string();
+sentence(storm.measured.reason.trim_start_matches(&preamble)) }
         (None, _) => "Send each value to fewer peers, and stop sending it to a peer that has acknowledged it.".to_owned(),
     };
 

@@ -9,13 +9,15 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 
 use super::merge::relocate_log;
+use super::sweep::code::{Code, Sameness};
 use super::sweep::origin::Origin;
+use super::sweep::store::SweepFolder;
 use super::sweep::{KeptNode, StoredSweep, folder, ledger};
 use crate::analysis::advice::{AIMS, BestConfiguration};
 use crate::analysis::runs::{Purpose, RunCount, StoredAttempt};
 use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::record::RunRecord;
-use crate::spec::{Limits, RunSpec, SweepSpec};
+use crate::spec::{Limits, Node, RunSpec, SweepSpec};
 
 /// The subfolder of a sweep into which `confirm` writes by default.
 #[doc(hidden)]
@@ -127,21 +129,26 @@ pub fn sweep_over(sweep: &StoredSweep, runs: &[&RunSpec]) -> anyhow::Result<Swee
 /// # Errors
 /// If an `origin.toml` cannot be read.
 pub fn is_another_build(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<bool> {
-    let origins = Origin::read(&sweep.csv.with_file_name(""))?.zip(Origin::read(directory)?);
-    // Releases differ in their digests of one source.
-    let is_same_source = |before: &Origin| {
-        let node = sweep
-            .spec
-            .as_ref()
-            .and_then(|spec| KeptNode::from_stored(folder::build_in(directory), &spec.node).ok());
-        node.is_some_and(|node| {
-            node.source()
-                .is_some_and(|source| before.is_of(source, &sweep.csv.with_file_name("")))
-        })
-    };
-    Ok(origins.is_some_and(|(before, now)| {
-        before.has_same_node(&now) == Some(false) && !is_same_source(&before)
-    }))
+    let folder = sweep.csv.with_file_name("");
+    Origin::read(&folder).and(Origin::read(directory))?;
+    Ok(sweep
+        .records
+        .first()
+        .is_some_and(|row| is_other_code(&folder, directory, &row.run.node)))
+}
+
+/// Returns whether the `fresh` folder is known to have measured other code than `sweep`.
+fn is_other_code(sweep: &Path, fresh: &Path, node: &Node) -> bool {
+    let measured = Code::read(sweep);
+    let mut sameness = measured.compare(&Code::read(fresh));
+    // Releases differ in their digests of one source, but the source itself can be compared with each.
+    if sameness == Sameness::Unknown
+        && let Ok(node) = KeptNode::from_stored(folder::build_in(fresh), node)
+        && let Some(source) = node.source()
+    {
+        sameness = measured.compare(&Code::Source(source));
+    }
+    sameness == Sameness::Other
 }
 
 /// Fails if any run in `confirming` is older than the newest run of `sweep`. Such a run is left over from
@@ -168,25 +175,24 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
     Ok(())
 }
 
-/// Returns whether the `fresh` runs in `directory` have measured the same node as the `rows` of the sweep in `folder`.
-pub(super) fn are_runs_of(
-    fresh: &[RunRecord],
-    directory: &Path,
-    rows: &[RunRecord],
-    folder: &Path,
-) -> bool {
+/// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
+pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {
+    if part.has_record() {
+        return part.has_rows();
+    }
+    let fresh = part.rows().unwrap_or_default();
     let (Some(first_fresh), Some(first_row)) = (fresh.first(), rows.first()) else {
         return false;
     };
-    let origins = Origin::read(folder)
-        .ok()
-        .flatten()
-        .zip(Origin::read(directory).ok().flatten());
     let began = rows.iter().filter_map(|row| row.measured.started_at).min();
     first_fresh.run.node == first_row.run.node
         && first_fresh.measured.started_at.map(|at| at.as_second())
             >= began.map(|at| at.as_second())
-        && origins.is_none_or(|(before, now)| before.has_same_node(&now) != Some(false))
+        && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
+            Sameness::Same => true,
+            Sameness::Other => false,
+            Sameness::Unknown => first_row.run.source_flags().is_none(),
+        }
 }
 
 /// Counts the `fresh` runs of `spec`, if some are missing. Not all combinations of its values need be recommended.

@@ -219,7 +219,12 @@ impl<'a> GatedSweep<'a> {
 
     /// Fails if the node fails with partitions, unless it does in `baseline` too.
     pub(super) fn check_partitions(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
-        if baseline.runs.failed_with_partitions().next().is_some() {
+        if let Some(earlier) = baseline.runs.failed_with_partitions().next() {
+            if baseline.runs.has_lost_reference(earlier.record)
+                && self.runs.failed_with_partitions().next().is_some()
+            {
+                checks.doubt(format!("{} fails with partitions, and {} does not tell whether its unmodified code did", self.name, baseline.name), [baseline.with_flags("")]);
+            }
             return;
         }
         let mut failures = self.runs.failed_with_partitions().peekable();

@@ -88,7 +88,7 @@ fn parse(text: &str) -> anyhow::Result<Vec<Replaced>> {
         .collect())
 }
 
-fn parse_reason(fields: &[&str]) -> Result<RetryReason, String> {
+pub(super) fn parse_reason(fields: &[&str]) -> Result<RetryReason, String> {
     fields[0]
         .trim()
         .to_lowercase()

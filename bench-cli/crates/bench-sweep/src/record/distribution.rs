@@ -67,6 +67,13 @@ impl Distribution {
         }
     }
 
+    pub(super) fn set_routes(slot: &mut Option<Distribution>, routes: Option<Followed>) {
+        if let Some(routes) = routes {
+            slot.get_or_insert_with(|| Distribution::new(Vec::new()))
+                .routes = Some(Box::new(routes));
+        }
+    }
+
     pub(crate) fn routes(&self) -> Option<&Followed> {
         self.routes.as_deref()
     }

@@ -5,6 +5,7 @@
 //! [`parameter_columns`]. [`distribution`] stores latency percentiles in `latencies.csv`, and routes in
 //! `routes.csv`. All three files are parsed by [`lines`] and written by [`table_file`].
 
+pub(crate) mod all_runs;
 pub(crate) mod attempts;
 mod causes;
 mod cell;
@@ -31,6 +32,8 @@ use std::collections::HashMap;
 use std::path::Path;
 use std::time::Duration;
 
+#[doc(hidden)]
+pub use all_runs::ALL_RUNS_FILE;
 pub use bench_harness::checker::Validity;
 use bench_harness::checker::operation_latencies;
 use bench_harness::checker::set_full::Quantiles;

@@ -184,7 +184,7 @@ impl Description {
             .with_context(|| format!("{} does not describe a sweep", path.display()))
     }
 
-    fn from_toml(text: &str) -> Result<Description, toml::de::Error> {
+    pub(crate) fn from_toml(text: &str) -> Result<Description, toml::de::Error> {
         #[derive(Default, Deserialize)]
         #[serde(default)]
         struct Rest {

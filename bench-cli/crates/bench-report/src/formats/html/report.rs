@@ -111,11 +111,13 @@ fn non_empty_sections(
         .collect()
 }
 
-/// Renders the runs of the sweep, followed by those of its forecast.
+/// Renders the runs of the grid, followed by those of its search and of its forecast.
 fn all_runs(report: &SweepReport<'_>, conclusions: &Conclusions<'_>) -> Markup {
     let forecast = conclusions.with_batcher();
+    let further: Vec<_> = conclusions.runs().further().into_iter().cloned().collect();
     let rows = [
         report.sweep.records,
+        &further,
         forecast.map_or(&[], Conclusions::records),
     ]
     .concat();

@@ -56,6 +56,9 @@ pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<
         };
     }
     if let Some(failure) = sweep.failure_of_design(run) {
+        if sweep.has_lost_reference(failure) {
+            return Proof::Unexplained(failure);
+        }
         return Proof::Faulty {
             failure,
             cuts: Some(Cuts::of(&failure.run)),

@@ -32,6 +32,23 @@ pub enum Purpose {
     Inherited,
 }
 
+impl Purpose {
+    /// Returns the word that `all-runs.csv` has.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Purpose::Grid => "grid",
+            Purpose::AsWritten => "as-written",
+            Purpose::Probe => "short",
+            Purpose::Search => "search",
+            Purpose::Check => "check",
+            Purpose::Partitions => "partitions",
+            Purpose::Control => "control",
+            Purpose::Confirm => "confirm",
+            Purpose::Inherited => "inherited",
+        }
+    }
+}
+
 /// How a forecast changes the node that the user has asked about. By default, it does not.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
@@ -59,6 +76,16 @@ impl Design {
         Design {
             tree4: true,
             ..self
+        }
+    }
+
+    /// Returns the word that `all-runs.csv` has, which is empty for the node's own design.
+    pub(crate) fn name(self) -> &'static str {
+        match (self.batcher, self.tree4) {
+            (false, false) => "",
+            (true, false) => "batcher",
+            (false, true) => "tree4",
+            (true, true) => "batcher+tree4",
         }
     }
 

@@ -6,6 +6,31 @@ use super::{Design, Purpose};
 use crate::spec::RunSpec;
 use crate::spec::names::plain_name;
 
+impl Purpose {
+    /// Tells why the runs in a subfolder of a sweep were made.
+    pub(crate) fn of_folder(subfolder: &Path) -> Purpose {
+        let name = subfolder.file_name().unwrap_or_default().to_string_lossy();
+        if subfolder.ends_with(Design::PROBES_FOLDER) {
+            Purpose::Probe
+        } else if subfolder.ends_with(Design::SEARCH_FOLDER) {
+            Purpose::Search
+        } else if subfolder.ends_with(Design::CONTROLS_FOLDER) {
+            Purpose::Control
+        } else if Design::FOLDERS_WITH_PARTITIONS
+            .iter()
+            .any(|folder| subfolder.ends_with(folder))
+        {
+            Purpose::Partitions
+        } else if name.starts_with("check-") {
+            Purpose::Check
+        } else if name == Purpose::Confirm.name() {
+            Purpose::Confirm
+        } else {
+            Purpose::Grid
+        }
+    }
+}
+
 impl Design {
     pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
     pub const SIMULATED_FOLDER: &str = "answer/simulated";

@@ -168,6 +168,8 @@ pub struct SweepRuns {
     pub changed_files: Vec<String>,
     /// The timeouts with which the source has not built during this command. The search avoids them.
     pub unbuildable_ms: Vec<u64>,
+    /// Whether `sweep.toml` is from a release that stores the runs which clear the node of a failure.
+    pub keeps_controls: bool,
 }
 
 impl SweepRuns {

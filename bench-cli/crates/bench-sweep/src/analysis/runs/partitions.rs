@@ -44,6 +44,18 @@ impl SweepRuns {
             })
     }
 
+    /// Returns whether the run is gone that would tell whether `failure` is the fault of the node or of the tried value.
+    pub(crate) fn has_lost_reference(&self, failure: &RunRecord) -> bool {
+        let mut others = self
+            .attempts_with_partitions()
+            .map(|attempt| &attempt.record.run);
+        self.has_only_record_of_partitions()
+            && !self.written.is_empty()
+            && !self.keeps_controls
+            && !others.any(|run| self.is_as_written(run))
+            && failure.has_lost_values()
+    }
+
     pub(super) fn has_long_cut(&self, record: &RunRecord) -> bool {
         Cuts::of(&record.run) == Cuts::Long
             && self

@@ -7,8 +7,9 @@ use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Design, Purpose};
 use crate::campaign::sweep::Event;
 use crate::campaign::sweep::parts::{self, Part};
+use crate::campaign::sweep::store::SweepFolder;
 use crate::campaign::sweep::{
-    CSV_FILE, Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
+    Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
 };
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -32,10 +33,10 @@ pub(super) fn execute_first(
         ),
     );
     if options.existing != Existing::Replace {
-        let subfolders =
-            subfolders_with_runs(&options.directory, Path::new(super::manifest::FOLDER));
-        for subfolder in subfolders
-            .into_iter()
+        let parts = SweepFolder::on_disk(&options.directory).parts_of_answer();
+        for subfolder in parts
+            .iter()
+            .map(|part| part.subfolder().to_owned())
             .filter(|folder| !folder.starts_with(Design::SIMULATED_FOLDER))
         {
             if let Some(batch) = repetitions_in(&options.directory, subfolder, retries_failed)? {
@@ -244,20 +245,4 @@ fn repetitions_in(
             ..Batch::new(design, purpose, spec, runs)
         }),
     )
-}
-
-/// Lists the folders below `subfolder` that have a `sweep.csv`, from the sweep's `directory`.
-pub(crate) fn subfolders_with_runs(directory: &Path, subfolder: &Path) -> Vec<PathBuf> {
-    let mut found = Vec::new();
-    for entry in folder::files_in(&directory.join(subfolder)) {
-        if entry.ends_with(CSV_FILE) {
-            found.push(subfolder.to_owned());
-        } else if entry.is_dir() && !entry.ends_with(folder::RUNS_FOLDER) {
-            found.extend(subfolders_with_runs(
-                directory,
-                &subfolder.join(entry.file_name().unwrap_or_default()),
-            ));
-        }
-    }
-    found
 }

@@ -68,12 +68,7 @@ impl Manifest {
         );
         fs::create_dir_all(&folder)
             .with_context(|| format!("cannot make the folder {}", folder.display()))?;
-        let text = toml::to_string(&manifest)?;
-        if fs::read_to_string(&file).is_ok_and(|stored| stored == text) {
-            Ok(())
-        } else {
-            replace_file(&file, &text)
-        }
+        replace_file(&file, &toml::to_string(&manifest)?)
     }
 
     pub fn revise(

@@ -19,6 +19,7 @@ use bench_source::relative;
 use self::manifest::{Confirmed, Manifest};
 pub use self::patches::PatchState;
 use self::simulation::Simulation;
+use super::sweep::store::{Session, SweepFolder};
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult, ledger};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
@@ -67,7 +68,10 @@ pub fn question(
     let stored = if options.existing == Existing::Replace {
         None
     } else {
-        Manifest::read(&options.directory).ok().flatten()
+        SweepFolder::open(&options.directory)
+            .manifest()
+            .ok()
+            .flatten()
     };
     let stored = stored.unwrap_or_default();
     if let Some(earlier) = stored.freedom {
@@ -120,6 +124,14 @@ pub fn run(
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
+    Session::during(options, || run_on_engines(question, options, narrator))
+}
+
+fn run_on_engines(
+    question: &Question,
+    options: &Options,
+    narrator: &mut dyn Narrator,
+) -> anyhow::Result<(Ended, Agenda)> {
     if question.spec.engine != EngineKind::Maelstrom {
         return waves::run(question, options, narrator);
     }
@@ -166,7 +178,7 @@ fn store(
     store_patches(attempts, options)?;
     attempts.patch_base = Manifest::read(directory)?
         .and_then(|manifest| manifest.source)
-        .map(|source| stored::patch_base(directory, &source));
+        .map(|source| stored::patch_base(&SweepFolder::on_disk(directory), &source));
 
     if !question.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())
@@ -215,6 +227,7 @@ fn store(
 /// # Errors
 /// If a file cannot be written.
 pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::Result<()> {
+    let session = Session::begin(&options.directory)?;
     let attempts = read(&searches.searched, options);
     store_patches(&attempts, options)?;
     Manifest::update(&options.directory, |manifest| {
@@ -231,7 +244,8 @@ pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::
         }
     })?;
 
-    ledger::write(&options.directory, &read(&searches.searched, options))
+    ledger::write(&options.directory, &read(&searches.searched, options))?;
+    session.save()
 }
 
 /// Stores a patch for each configuration of the node itself that has run.

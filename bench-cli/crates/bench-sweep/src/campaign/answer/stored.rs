@@ -1,4 +1,4 @@
-//! Reads all attempts of a sweep from its folder.
+//! Reads all attempts of a sweep from its [`SweepFolder`].
 //!
 //! | folder | purpose |
 //! |---|---|
@@ -14,10 +14,10 @@
 //! | `confirm` | the runs of that command |
 //!
 //! Each has a `sweep.csv` with the last attempts, and may have an `attempts.csv` with earlier ones. The
-//! [`Ledger`] has the failures of files that are gone.
+//! table `[attempts]` has the failures of files that are gone.
 
 use std::collections::HashSet;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use bench_harness::settings::Topology;
 use bench_runner::options::value_list::ValueList;
@@ -31,8 +31,8 @@ use crate::analysis::runs::{
 };
 use crate::campaign::confirm::{self, CONFIRM_FOLDER};
 use crate::campaign::sweep::integrity::Flaw;
-use crate::campaign::sweep::ledger::Ledger;
 use crate::campaign::sweep::origin::Origin;
+use crate::campaign::sweep::store::SweepFolder;
 use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder, origin};
 use crate::campaign::tune;
 use crate::record::RunRecord;
@@ -72,16 +72,20 @@ impl SweepRuns {
         spec: Option<&SweepSpec>,
         grid: &[RunRecord],
     ) -> SweepRuns {
-        Reader::read(directory, spec, grid, Design::OWN)
+        Reader::read(&SweepFolder::open(directory), spec, grid, Design::OWN)
     }
 
     /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
     pub fn read_so_far(directory: &Path) -> anyhow::Result<SweepRuns> {
-        let spec = folder::spec_in(directory)?;
-        Ok(SweepRuns::read_folder(
-            directory,
-            spec.as_ref(),
-            &folder::records_in(directory)?,
+        SweepRuns::read_in(&SweepFolder::open(directory))
+    }
+
+    pub(crate) fn read_in(folder: &SweepFolder) -> anyhow::Result<SweepRuns> {
+        Ok(Reader::read(
+            folder,
+            folder.spec()?.as_ref(),
+            &folder.rows()?,
+            Design::OWN,
         ))
     }
 
@@ -98,26 +102,26 @@ impl SweepRuns {
 }
 
 struct Reader<'a> {
-    directory: &'a Path,
+    folder: &'a SweepFolder,
     spec: Option<&'a SweepSpec>,
     runs: SweepRuns,
 }
 
 impl Reader<'_> {
     fn read(
-        directory: &Path,
+        folder: &SweepFolder,
         spec: Option<&SweepSpec>,
         grid: &[RunRecord],
         design: Design,
     ) -> SweepRuns {
         let mut reader = Reader {
-            directory,
+            folder,
             spec,
             runs: SweepRuns::from_rows(grid),
         };
         reader.runs.design = design;
         reader.runs.spec = spec.cloned();
-        let build = folder::build_in(directory);
+        let build = folder.build();
         if design == Design::OWN {
             reader.runs.written = build.own_values();
         }
@@ -135,9 +139,11 @@ impl Reader<'_> {
         reader.add_simulated();
         reader.add_ledger();
         if let Some(spec) = spec {
-            let start = spec.start(directory).unwrap_or_else(|| PathBuf::from("."));
-            if let (Ok(folder), Ok(start)) = (directory.canonicalize(), start.canonicalize()) {
-                reader.runs.folder = relative(&folder, &start);
+            let start = spec
+                .start(folder.root())
+                .unwrap_or_else(|| PathBuf::from("."));
+            if let (Ok(absolute), Ok(start)) = (folder.canonical_path(), start.canonicalize()) {
+                reader.runs.folder = relative(&absolute, &start);
             }
             reader.add_manifest(spec);
             reader.runs.gaps.grid = reader.unfinished_grid(spec);
@@ -148,7 +154,7 @@ impl Reader<'_> {
     /// Leaves out the runs that may be those of other code than the rows, and notes why.
     fn read_only_rows(directory: &Path, sweep: &StoredSweep, flaw: &Flaw) -> SweepRuns {
         let mut reader = Reader {
-            directory,
+            folder: &SweepFolder::on_disk(directory),
             spec: sweep.spec.as_ref(),
             runs: SweepRuns::from_rows(&sweep.records),
         };
@@ -231,15 +237,15 @@ impl Reader<'_> {
 
     /// A damaged folder is left out, so that no result rests on it.
     fn add_simulated(&mut self) {
-        let directory = self.directory.join(Design::SIMULATED_FOLDER);
-        if directory.exists() {
-            self.runs.simulated = SweepRuns::read_so_far(&directory).ok().map(Box::new);
+        let part = self.folder.part(Design::SIMULATED_FOLDER);
+        if part.exists() {
+            self.runs.simulated = SweepRuns::read_in(&part).ok().map(Box::new);
         }
     }
 
     fn add_forecast(&mut self, subfolder: &str, design: Design) {
-        let directory = self.directory.join(subfolder);
-        if !directory.exists() {
+        let part = self.folder.part(subfolder);
+        if !part.exists() {
             return;
         }
         // Until its line is measured, a forecast has no description of its own.
@@ -248,10 +254,10 @@ impl Reader<'_> {
                 .ok()
         });
         let spec = self
-            .or_note(folder::spec_in(&directory))
+            .or_note(part.spec())
             .or(of_parent.filter(|_| !design.tree4));
-        let rows = self.or_note(folder::records_in(&directory));
-        let mut forecast = Reader::read(&directory, spec.as_ref(), &rows, design);
+        let rows = self.or_note(part.rows());
+        let mut forecast = Reader::read(&part, spec.as_ref(), &rows, design);
         forecast.prefix_logs(Path::new(subfolder));
         self.runs
             .gaps
@@ -263,12 +269,12 @@ impl Reader<'_> {
     /// Adds the runs of `confirm`, unless they are left over from another build or from a sweep that was replaced.
     fn add_confirm(&mut self) {
         let subfolder = Path::new(CONFIRM_FOLDER);
-        let directory = self.directory.join(subfolder);
+        let part = self.folder.part(subfolder);
         let mut records = self.records_in(subfolder);
-        if !confirm::are_runs_of(&records, &directory, self.runs.grid(), self.directory) {
+        if !confirm::belongs_to(&part, self.runs.grid(), self.folder) {
             return;
         }
-        let spec = self.or_note(folder::spec_in(&directory));
+        let spec = self.or_note(part.spec());
         self.runs.gaps.confirm = spec.and_then(|spec| confirm::unfinished(&spec, &records));
         self.add_replaced(subfolder, &records, Purpose::Confirm);
         records.retain(RunRecord::is_result);
@@ -282,17 +288,26 @@ impl Reader<'_> {
             attempt.purpose == Purpose::Grid && attempt.design == self.runs.design
         });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
-        let has_answer = self.directory.join(manifest::FOLDER).exists();
-        match self.or_note(Ledger::read(self.directory)) {
+        let has_answer = self.folder.part(manifest::FOLDER).exists();
+        match self.or_note(self.folder.ledger()) {
             Some(mut ledger) => {
                 for attempt in self.or_note(ledger.attempts()) {
                     self.runs.add_unless_known(attempt);
                 }
                 known = known.max(ledger.replaced);
-                ledger
-                    .files
-                    .retain(|file| !self.directory.join(file).exists());
+                ledger.files.retain(|file| {
+                    !self.folder.has_record() && !self.folder.path().join(file).exists()
+                });
+                if let Some(damage) = self.folder.damage()
+                    && !ledger.files.is_empty()
+                {
+                    self.runs
+                        .gaps
+                        .unreadable
+                        .push(format!("{damage}; restore it, or repeat the sweep"));
+                }
                 self.runs.gaps.missing_files = ledger.files;
+                self.runs.keeps_controls = ledger.record.is_some();
                 self.runs.gaps.search = ledger.unfinished;
                 self.runs.gaps.abridged = ledger.abridged;
                 self.runs.set_batching(ledger.batches);
@@ -304,7 +319,7 @@ impl Reader<'_> {
                 self.runs.former_timeouts_ms = ledger.former_timeouts_ms;
             }
             None if self.spec.is_none()
-                && (has_answer || self.directory.join(folder::ORIGIN_FILE).exists()) =>
+                && (has_answer || self.folder.path().join(folder::ORIGIN_FILE).exists()) =>
             {
                 self.runs.gaps.missing_files.push(SPEC_FILE.into());
             }
@@ -319,7 +334,7 @@ impl Reader<'_> {
 
     fn unfinished_grid(&self, spec: &SweepSpec) -> Option<RunCount> {
         let runs = &self.runs;
-        let is_shard = Origin::read(self.directory)
+        let is_shard = Origin::read(&self.folder.path())
             .ok()
             .flatten()
             .is_some_and(|origin| origin.shard.is_some());
@@ -336,7 +351,7 @@ impl Reader<'_> {
         }
         extension::unfinished(
             spec,
-            extension::read(self.directory).ok().flatten().as_ref(),
+            self.folder.extension().ok().flatten().as_ref(),
             runs.grid(),
         )
         .ok()?
@@ -344,11 +359,11 @@ impl Reader<'_> {
 
     /// Adds the checks of the search in the subfolder `search`.
     fn add_checks(&mut self, search: &Path) {
-        for check in folder::check_folders(&self.directory.join(search)) {
-            let subfolder = search.join(check.file_name().unwrap_or_default());
+        for check in self.folder.part(search).checks() {
+            let subfolder = search.join(check);
             let runs = self.records_in(&subfolder);
             self.add_replaced(&subfolder, &runs, Purpose::Check);
-            let planned = self.or_note(folder::spec_in(&check));
+            let planned = self.or_note(self.folder.part(&subfolder).spec());
             let Some(planned) = planned else {
                 self.runs.add(Purpose::Check, runs);
                 continue;
@@ -358,11 +373,9 @@ impl Reader<'_> {
     }
 
     fn add_manifest(&mut self, spec: &SweepSpec) {
-        let mut manifest = self
-            .or_note(Manifest::read(self.directory))
-            .unwrap_or_default();
-        if manifest.tuned.is_none() {
-            derive_from_checks(&mut manifest, self.directory, spec, self.runs.grid());
+        let mut manifest = self.or_note(self.folder.manifest()).unwrap_or_default();
+        if manifest.tuned.is_none() && !self.folder.checks().is_empty() {
+            derive_from_checks(&mut manifest, &self.folder.path(), spec, self.runs.grid());
         }
         for Confirmed {
             check,
@@ -391,7 +404,7 @@ impl Reader<'_> {
         self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();
         self.runs.patch_base = manifest
             .source
-            .map(|source| patch_base(self.directory, &source));
+            .map(|source| patch_base(self.folder, &source));
     }
 
     fn add_replaced(&mut self, subfolder: &Path, last: &[RunRecord], purpose: Purpose) {
@@ -403,7 +416,7 @@ impl Reader<'_> {
 
     /// Reads the attempts in `subfolder` that one of its `last` attempts has replaced.
     fn replaced_in(&mut self, subfolder: &Path, last: &[RunRecord]) -> Vec<Replaced> {
-        let mut replaced = self.or_note(attempts::read(&self.directory.join(subfolder)));
+        let mut replaced = self.or_note(self.folder.part(subfolder).replaced());
         // A sweep that is killed between writing its two files has the attempt in both.
         replaced.retain(|attempt| {
             !last
@@ -425,7 +438,7 @@ impl Reader<'_> {
     }
 
     fn records_in(&mut self, subfolder: &Path) -> Vec<RunRecord> {
-        let mut records = self.or_note(folder::records_in(&self.directory.join(subfolder)));
+        let mut records = self.or_note(self.folder.part(subfolder).rows());
         for record in &mut records {
             self.adopt(record, subfolder);
         }
@@ -474,13 +487,19 @@ fn derive_from_checks(
     }
 }
 
-/// Resolves `source`, which is relative to `directory`. If the source has moved, patches apply in the sweep's folder.
-pub(super) fn patch_base(directory: &Path, source: &Path) -> PatchBase {
-    let sweep = directory.canonicalize().unwrap_or_default();
-    let source = directory
-        .join(source)
-        .canonicalize()
-        .unwrap_or_else(|_| sweep.clone());
+/// Resolves `source`, which is relative to `folder`. If the source has moved, patches apply in the sweep's folder.
+pub(super) fn patch_base(folder: &SweepFolder, source: &Path) -> PatchBase {
+    let sweep = folder.canonical_path().unwrap_or_default();
+    // A part of the record need not exist on the disk, so the way up is not left to the file system.
+    let mut resolved = sweep.clone();
+    for component in source.components() {
+        if component == Component::ParentDir {
+            resolved.pop();
+        } else {
+            resolved.push(component);
+        }
+    }
+    let source = resolved.canonicalize().unwrap_or_else(|_| sweep.clone());
     PatchBase {
         sweep: relative(&sweep, &source),
         source,

@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
+use super::store::{SESSION_FILE, add_recorded_figures};
 use super::versions::{IsReport, VERSION_FILE};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
@@ -24,6 +25,7 @@ use crate::campaign::answer;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
+use crate::record::{ALL_RUNS_FILE, all_runs};
 use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, distribution};
 use crate::spec::SweepSpec;
 use crate::spec::description::{Build, Description};
@@ -266,7 +268,9 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
 }
 
 pub(super) fn is_named_like_ours(file: &Path) -> bool {
-    const NAMES: [&str; 16] = [
+    const NAMES: [&str; 18] = [
+        ALL_RUNS_FILE,
+        SESSION_FILE,
         RECEIPTS_FILE,
         VERSION_FILE,
         CSV_FILE,
@@ -285,6 +289,9 @@ pub(super) fn is_named_like_ours(file: &Path) -> bool {
         COPY_FOLDER,
     ];
     let name = file.file_name().unwrap_or_default().to_string_lossy();
+    if name == ALL_RUNS_FILE {
+        return !all_runs::is_foreign(&file.with_file_name(""));
+    }
     // `replace_file` may have left a temporary `.new` file.
     NAMES.contains(&name.strip_suffix(".new").unwrap_or(&name))
 }
@@ -345,7 +352,7 @@ fn is_added(file: &Path, ended: SystemTime) -> bool {
 /// Reads the side tables in `folder`, and attaches their rows to `records`. Returns the number of unreadable lines.
 pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usize {
     let (mut distributions, unread) = distribution::read_for(folder, records);
-    for record in records {
+    for record in records.iter_mut() {
         let found = distributions.remove(&record.run.identity());
         if record.is_ok() {
             distribution::Distribution::attach(&mut record.measured.distribution, found);
@@ -353,6 +360,7 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
             found.attach_to_failed(&mut record.measured.distribution);
         }
     }
+    add_recorded_figures(records, folder);
     unread
 }
 
@@ -368,11 +376,6 @@ pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
     for record in records {
         record.run.label = spec.label_of(record.run.strategy);
     }
-}
-
-/// Returns the content of the [`IGNORE_FILE`].
-pub(super) fn ignored() -> String {
-    format!("/{RUNS_FOLDER}/\n")
 }
 
 #[doc(hidden)]
@@ -544,10 +547,6 @@ pub(crate) fn write_spec(
         SpecFile::from(spec).to_toml()?,
         build.to_toml()?
     );
-    // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
-    if fs::read_to_string(&path).is_ok_and(|there| there == text) {
-        return Ok(());
-    }
     replace_file(&path, &text)
 }
 
@@ -564,6 +563,11 @@ pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Opti
 
 /// Replaces a file atomically, by writing a temporary file and renaming it.
 pub fn replace_file(path: &Path, text: &str) -> anyhow::Result<()> {
+    // Do not rewrite an unchanged file. Rewriting needs a temporary copy, which fails on a full disk.
+    if fs::read_to_string(path).is_ok_and(|stored| stored == text) {
+        return Ok(());
+    }
+
     let mut fresh = path.as_os_str().to_owned();
     fresh.push(".new");
     let written: io::Result<()> = fs::write(&fresh, text).and_then(|()| fs::rename(&fresh, path));

@@ -3,12 +3,14 @@
 
 use std::path::{Path, PathBuf};
 
+use super::code::{Code, Sameness};
 use super::folder::{
     self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in,
 };
-use super::origin::{Code, Origin, digest_in_spec, stored_provenance};
+use super::origin::{Origin, digest_in_spec, stored_provenance};
 use super::prepared::has_runs;
 use super::receipts::{self, RECEIPTS_FILE};
+use super::store::SweepFolder;
 use crate::campaign::answer::manifest;
 use crate::engine::child::LOG_FILE;
 use crate::record::csv_file;
@@ -38,6 +40,9 @@ impl std::fmt::Display for Flaw {
 impl Flaw {
     /// Examines the folder `sweep` before its runs are reused.
     pub(super) fn find(sweep: &Path) -> Option<Flaw> {
+        if SweepFolder::open(sweep).is_self_contained() {
+            return None;
+        }
         missing_file(sweep)
             .map(Flaw::Missing)
             .or_else(|| Flaw::find_replaced(sweep))
@@ -45,10 +50,14 @@ impl Flaw {
 
     /// Examines the folder `sweep` before it is shown or gated, for which `sweep.toml` and `sweep.csv` are enough.
     pub fn find_replaced(sweep: &Path) -> Option<Flaw> {
-        if !has_runs(sweep) {
+        let folder = SweepFolder::open(sweep);
+        if !has_runs(sweep) || folder.is_self_contained() {
             return None;
         }
         let replaced = replaced_file(sweep, sweep).map(|name| sweep.join(name));
+        if folder.has_record() {
+            return replaced.map(Flaw::Replaced);
+        }
         replaced
             .or_else(|| replaced_in_answer(sweep, &Code::read(sweep)))
             .map(Flaw::Replaced)
@@ -81,13 +90,29 @@ pub(super) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec
     Some(entries)
 }
 
+/// Returns whether the files that identify the code in `folder` are not those of its `sweep.toml` and its rows.
+pub(super) fn has_files_of_other_sweep(folder: &Path) -> bool {
+    replaced_file(folder, folder).is_some()
+}
+
+/// Returns whether git has left only `sweep.toml` to identify the code, and the parts are of other code.
+pub(super) fn has_foreign_parts(sweep: &Path) -> bool {
+    let own = digest_in_spec(sweep).filter(|_| !sweep.join(ORIGIN_FILE).exists());
+    own.is_some_and(|own| {
+        parts(sweep)
+            .iter()
+            .filter_map(|part| digest_in_spec(part))
+            .any(|digest| digest != own)
+    })
+}
+
 /// Finds a file in the folder `answer` of `sweep` that is not from `code`.
 fn replaced_in_answer(sweep: &Path, code: &Code) -> Option<PathBuf> {
     for part in parts(sweep).iter().filter(|part| folder::has_rows(part)) {
         if let Some(name) = replaced_file(part, part) {
             return Some(part.join(name));
         }
-        if code.is_same_as(&Code::read(part)) == Some(false) {
+        if code.compare(&Code::read(part)) == Sameness::Other {
             return Some(part.join(CSV_FILE));
         }
     }
@@ -153,15 +178,10 @@ fn has_run_logs(folder: &Path) -> bool {
         .any(|run| run.join(LOG_FILE).exists())
 }
 
-/// Lists the folders below `answer` that may have a table of their own.
 fn parts(sweep: &Path) -> Vec<PathBuf> {
-    let mut parts = Vec::new();
-    let mut pending = files_in(&sweep.join(manifest::FOLDER));
-    while let Some(entry) = pending.pop() {
-        if entry.is_dir() && !entry.is_symlink() && !entry.ends_with(RUNS_FOLDER) {
-            pending.extend(files_in(&entry));
-            parts.push(entry);
-        }
-    }
-    parts
+    SweepFolder::on_disk(sweep)
+        .parts_of_answer()
+        .iter()
+        .map(SweepFolder::path)
+        .collect()
 }

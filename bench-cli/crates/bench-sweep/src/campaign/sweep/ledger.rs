@@ -1,6 +1,6 @@
 //! The table `[attempts]` of `sweep.toml`, which keeps a failure known when the other files of a folder are gone.
 //!
-//! Users commit only `sweep.toml` and `sweep.csv`, and the second has only the last attempts of the grid. So this table
+//! Some users commit only `sweep.toml` and `sweep.csv`, and the second has only the last attempts of the grid. So this table
 //! repeats every other failure. It also brings the failures of one folder into another that takes its rows.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -10,13 +10,13 @@ use anyhow::Context as _;
 use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{CSV_FILE, RUNS_FOLDER, files_in, read_toml, replace_file};
+use super::folder::{CSV_FILE, read_toml, replace_file};
+use super::store::{Index, SweepFolder};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{Attempt, Design, FailureKind, Purpose, Searcher, StoredAttempt};
 use crate::campaign::answer::manifest;
-use crate::campaign::confirm::CONFIRM_FOLDER;
 use crate::campaign::merge::relocate_log;
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use crate::spec::file::SPEC_FILE;
@@ -48,6 +48,7 @@ pub(crate) struct Ledger {
     /// The correct runs of `confirm` that have missed a limit.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missed: Vec<Entry>,
+    pub record: Option<Index>,
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -61,8 +62,8 @@ struct Entry {
 }
 
 #[derive(Serialize, Deserialize)]
-struct InSpecFile<T> {
-    attempts: Option<T>,
+pub(super) struct InSpecFile<T> {
+    pub attempts: Option<T>,
 }
 
 impl Entry {
@@ -146,8 +147,7 @@ impl Ledger {
                 failed.push(Entry::new(failure.attempt));
             }
         }
-        let mut files = Vec::new();
-        list_files(folder, Path::new(""), &mut files);
+
         Ledger {
             unfinished: runs.gaps.search,
             abridged: runs.gaps.abridged,
@@ -156,7 +156,11 @@ impl Ledger {
             former_timeouts_ms: runs.former_timeouts_ms.clone(),
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.gaps.unknown_attempts),
-            files,
+            files: list_files(folder),
+            record: Ledger::read(folder)
+                .ok()
+                .flatten()
+                .and_then(|stored| stored.record),
             failed,
             missed: runs
                 .attempts()
@@ -179,6 +183,20 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
     let is_needed =
         ledger != Ledger::default() || is_tried_with_partitions(spec) && !runs.gaps.may_lack_answer;
     replace(folder, is_needed.then_some(&ledger))
+}
+
+/// Stores the index of the sweep's record.
+pub(super) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result<()> {
+    match Ledger::read(folder)? {
+        None if record.is_none() => Ok(()),
+        stored => replace(
+            folder,
+            Some(&Ledger {
+                record,
+                ..stored.unwrap_or_default()
+            }),
+        ),
+    }
 }
 
 /// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
@@ -236,30 +254,20 @@ fn without_table(spec_file: &str) -> String {
     format!("{}\n", kept.trim_end())
 }
 
-/// Adds the files below `subfolder` from which the attempts of the sweep in `folder` are read.
-fn list_files(folder: &Path, subfolder: &Path, files: &mut Vec<PathBuf>) {
-    let is_top = subfolder == Path::new("");
-    let mut entries = files_in(&folder.join(subfolder));
-    entries.sort();
-    for entry in entries {
-        let name = entry.file_name().unwrap_or_default().to_string_lossy();
-        let path = subfolder.join(&*name);
-        let is_part = !is_top
-            || [manifest::FOLDER, CONFIRM_FOLDER].contains(&&*name)
-            || name.starts_with("check-");
-        if entry.is_dir()
-            && is_part
-            && name != RUNS_FOLDER
-            && path != Path::new(Design::SIMULATED_FOLDER)
-        {
-            list_files(folder, &path, files);
-        } else if name == ATTEMPTS_FILE
-            || path.ends_with(manifest::FILE)
-            || !is_top && [CSV_FILE, SPEC_FILE].contains(&&*name)
-        {
-            files.push(path);
+/// Lists the files from which the attempts of the sweep in `folder` are read if it lacks `all-runs.csv`.
+fn list_files(folder: &Path) -> Vec<PathBuf> {
+    let mut files = vec![PathBuf::from(ATTEMPTS_FILE), PathBuf::from(manifest::FILE)];
+    for part in SweepFolder::on_disk(folder).parts() {
+        if !part.subfolder().starts_with(Design::SIMULATED_FOLDER) {
+            files.extend(
+                [ATTEMPTS_FILE, manifest::FILE, CSV_FILE, SPEC_FILE]
+                    .map(|name| part.subfolder().join(name)),
+            );
         }
     }
+    files.retain(|file| folder.join(file).exists());
+    files.sort();
+    files
 }
 
 #[cfg(test)]

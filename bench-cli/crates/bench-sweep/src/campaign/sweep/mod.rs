@@ -6,6 +6,7 @@
 //! ```
 
 mod checks;
+pub(crate) mod code;
 pub(crate) mod copy;
 pub mod extension;
 pub mod folder;
@@ -23,6 +24,8 @@ mod resume;
 mod scheduler;
 mod space;
 mod stopping;
+#[doc(hidden)]
+pub mod store;
 #[doc(hidden)]
 pub mod versions;
 

@@ -12,10 +12,13 @@ use bench_source::{Provenance, Source};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
+use super::code::{Code, Sameness};
 use super::folder::{
     CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml,
     replace_file,
 };
+use super::integrity::has_files_of_other_sweep;
+use super::store::SweepFolder;
 use super::versions::Version;
 use crate::record::csv_file;
 use crate::spec::file::SPEC_FILE;
@@ -272,36 +275,6 @@ pub(super) fn store_provenance(
     replace_file(&folder.join(SOURCE_FILE), &toml::to_string(&now)?)
 }
 
-/// What a folder says about the code that it has measured.
-pub(super) struct Code {
-    provenance: Option<Provenance>,
-    origin: Option<Origin>,
-}
-
-impl Code {
-    pub fn read(folder: &Path) -> Code {
-        Code {
-            provenance: stored_provenance(folder),
-            origin: Origin::claimed(folder).ok().flatten(),
-        }
-    }
-
-    /// Returns `None` if the two folders do not tell.
-    pub fn is_same_as(&self, later: &Code) -> Option<bool> {
-        if let (Some(before), Some(after)) = (&self.provenance, &later.provenance) {
-            return Some(before.is_same_as(after));
-        }
-
-        let is_same = self
-            .origin
-            .as_ref()?
-            .has_same_node(later.origin.as_ref()?)?;
-        // Releases without `source.toml` computed the digest of a source in another way.
-        let is_comparable = self.provenance.is_none() && later.provenance.is_none();
-        (is_same || is_comparable).then_some(is_same)
-    }
-}
-
 /// Lists the places where the source of the sweep in `folder` may be, the most likely first.
 pub(super) fn source_places(folder: &Path, program: &Path, stored: &Provenance) -> Vec<PathBuf> {
     let absolute = std::path::absolute(folder).unwrap_or_default();
@@ -322,6 +295,10 @@ pub(crate) fn changed_files(folder: &Path, spec: &SweepSpec) -> Vec<String> {
     let Node::Program(program) = &spec.node else {
         return Vec::new();
     };
+    // The digests of another branch say nothing about this record.
+    if has_files_of_other_sweep(folder) && SweepFolder::open(folder).is_self_contained() {
+        return Vec::new();
+    }
     let Some(source) = super::folder::build_in(folder).source else {
         return Vec::from_iter(is_rebuilt(folder, spec, program).then(|| spec.node.shown()));
     };
@@ -380,7 +357,7 @@ pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
             .filter(|spec| spec.node != Node::Bundled)?;
         let folder = sweep.csv.with_file_name("");
         Some((
-            Origin::read(&folder).ok()??,
+            Code::read(&folder),
             (
                 spec.args.clone(),
                 spec.env.clone(),
@@ -391,7 +368,7 @@ pub fn have_same_node(a: &StoredSweep, b: &StoredSweep) -> bool {
     a.csv.canonicalize().ok() != b.csv.canonicalize().ok()
         && node(a)
             .zip(node(b))
-            .is_some_and(|(a, b)| a.0.has_same_node(&b.0) == Some(true) && a.1 == b.1)
+            .is_some_and(|(a, b)| a.0.compare(&b.0) == Sameness::Same && a.1 == b.1)
 }
 
 #[cfg(test)]

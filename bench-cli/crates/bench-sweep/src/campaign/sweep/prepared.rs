@@ -8,16 +8,16 @@ use anyhow::{Context as _, bail, ensure};
 use bench_runner::process::orphans;
 use bench_source::Source;
 
-use super::folder::IGNORE_FILE;
 use super::integrity::Flaw;
 use super::ledger::Ledger;
 use super::origin::{Origin, store_provenance, stored_provenance};
 use super::resume::Remaining;
+use super::store::{SweepFolder, hide_from_git};
 use super::{
     CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder,
     kept_node, receipts, resume,
 };
-use crate::campaign::answer::{batches, manifest, removal};
+use crate::campaign::answer::removal;
 use crate::engine::Backend;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
@@ -376,9 +376,8 @@ impl Prepared {
         if let Some(source) = options.kept_node.source() {
             store_provenance(source, directory, has_measured(directory, &records))?;
         }
-        if spec.backend().spawns_process() && !directory.join(IGNORE_FILE).exists() {
-            // The sweep does not need it, so a full disk is no error here.
-            let _ = fs::write(directory.join(IGNORE_FILE), folder::ignored());
+        if spec.backend().spawns_process() {
+            hide_from_git(directory);
         }
         if let Some(maelstrom) = &options.programs.maelstrom
             && spec.backend() == Backend::Maelstrom
@@ -426,10 +425,10 @@ fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
 }
 
 fn has_runs_of_answer(directory: &Path) -> bool {
-    let subfolders = batches::subfolders_with_runs(directory, Path::new(manifest::FOLDER));
-    subfolders
+    SweepFolder::open(directory)
+        .parts_of_answer()
         .iter()
-        .any(|subfolder| folder::has_rows(&directory.join(subfolder)))
+        .any(SweepFolder::has_rows)
 }
 
 /// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.

@@ -7,6 +7,7 @@ use anyhow::Context as _;
 
 use super::folder::replace_file;
 use crate::record::attempts::{self, ATTEMPTS_FILE, Replaced, is_same_attempt};
+use crate::record::{ALL_RUNS_FILE, all_runs};
 
 /// Adds those of `replaced` to the file in `folder` that it does not have yet.
 pub(crate) fn store(folder: &Path, replaced: Vec<Replaced>) -> anyhow::Result<()> {
@@ -30,6 +31,9 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     // Most folders have none.
     let _ = fs::remove_file(folder.join(super::receipts::RECEIPTS_FILE));
 
+    if !all_runs::is_foreign(folder) {
+        let _ = fs::remove_file(folder.join(ALL_RUNS_FILE));
+    }
     let file = folder.join(ATTEMPTS_FILE);
     if is_ours(&file) {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;

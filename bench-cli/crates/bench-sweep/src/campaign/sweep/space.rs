@@ -33,7 +33,7 @@ pub(super) fn size_of(directory: &Path) -> u64 {
 /// Names the size of a sweep's folder and the flag that keeps less, if the files of its runs are large.
 #[doc(hidden)]
 pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
-    const MIN_BYTES: u64 = 20_000_000;
+    const MIN_BYTES: u64 = 200_000_000;
     // Runs in this process have no files, so that `--keep` would not help.
     let kept = || records.iter().filter(|run| !run.measured.log.is_empty());
     let mut earlier = History::read(&options.directory, true, None).earlier;
@@ -55,12 +55,12 @@ pub fn size_note(records: &[RunRecord], options: &Options) -> Option<String> {
             of_earlier / 1_000_000
         ),
     };
-    let advice = match kept().any(RunRecord::is_ok) {
-        true => "to save space, add --keep failed",
-        false => "to save space, add --keep none",
+    let advice = match options.keep {
+        Keep::All => "; with --keep failed, further sweeps keep only the logs of failed runs",
+        _ => "",
     };
     Some(format!(
-        "{} takes {} MB{of_earlier}; {advice}",
+        "{} takes {} MB{of_earlier}{advice}",
         options.directory.display(),
         bytes / 1_000_000
     ))

@@ -11,8 +11,8 @@ use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
 use crate::analysis::runs::{Check, Design, Purpose};
 use crate::analysis::{Advice, Series, Warning};
-use crate::campaign::answer::manifest::Manifest;
-use crate::campaign::sweep::{Event, StoredSweep};
+use crate::campaign::sweep::Event;
+use crate::campaign::sweep::store::SweepFolder;
 use crate::record::RunRecord;
 use crate::spec::{Limits, Names, SweepSpec};
 
@@ -237,12 +237,10 @@ pub struct StoredCheck {
 /// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
 /// search did. A folder that holds no search has none.
 pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
-    let folders = (1..)
-        .map(Check::folder_name)
-        .take_while(|name| directory.join(name).is_dir());
-    let manifest = Manifest::read(directory).ok().flatten();
+    let sweep = SweepFolder::open(directory);
+    let manifest = sweep.manifest().ok().flatten();
     let read = |folder: String| {
-        let checked = StoredSweep::read(&directory.join(&folder)).ok()?.records;
+        let checked = sweep.part(&folder).rows().ok()?;
         let configuration = assess(&checked, searched.iter(), limits)?;
         let is_confirmed = match manifest
             .as_ref()
@@ -260,5 +258,5 @@ pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -
             is_confirmed,
         })
     };
-    folders.filter_map(read).collect()
+    sweep.checks().into_iter().filter_map(read).collect()
 }

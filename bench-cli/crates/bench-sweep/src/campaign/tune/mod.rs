@@ -57,6 +57,7 @@ use self::race::{Cost, Race};
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::answer::batches;
+use super::sweep::store::{Session, SweepFolder};
 use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::analysis::passing::Judge;
@@ -235,7 +236,9 @@ pub fn run_from(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
-    search(spec, &spec.sweep.grid, given, options, observer)
+    Session::during(options, || {
+        search(spec, &spec.sweep.grid, given, options, observer)
+    })
 }
 
 /// Runs a search in a folder that it may share with other searches of the grid `whole`.
@@ -287,7 +290,9 @@ pub fn is_search(sweep: &StoredSweep) -> bool {
         .spec
         .as_ref()
         .map_or(u32::MAX, |spec| spec.grid.repetitions);
-    sweep.csv.with_file_name(Check::folder_name(1)).is_dir()
+    !SweepFolder::open(&sweep.csv.with_file_name(""))
+        .checks()
+        .is_empty()
         || sweep
             .records
             .iter()

@@ -6,7 +6,7 @@ use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
 use super::{Flaw, Version};
-use crate::campaign::sweep::origin::{Code, Origin};
+use crate::campaign::sweep::code::{Code, Sameness};
 use crate::campaign::sweep::prepared::has_runs;
 use crate::campaign::sweep::{differences, folder};
 use crate::compat::versions as released;
@@ -224,9 +224,8 @@ impl History {
             .find_map(|sweep| {
                 let table = folder::build_in(sweep).source?;
                 source.select(&[], &table.vary).ok()?;
-                let origin = Origin::claimed(sweep).ok()??;
-                (origin.is_of(source, sweep) && Flaw::find_replaced(sweep).is_none())
-                    .then_some(table)
+                let is_same = Code::read(sweep).compare(&Code::Source(source)) == Sameness::Same;
+                (is_same && Flaw::find_replaced(sweep).is_none()).then_some(table)
             })
     }
 
@@ -258,7 +257,7 @@ impl History {
 struct Measurement<'a> {
     folder: &'a Path,
     spec: Option<SweepSpec>,
-    code: Code,
+    code: Code<'static>,
     has_rows: bool,
 }
 
@@ -279,7 +278,7 @@ impl<'a> Measurement<'a> {
             return false;
         };
         (self.has_rows || !earlier.has_rows)
-            && earlier.code.is_same_as(&self.code) == Some(true)
+            && earlier.code.compare(&self.code) == Sameness::Same
             && before
                 .limits
                 .iter()

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use bench_runner::text;
+
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
@@ -17,6 +17,7 @@ use crate::campaign::answer::manifest;
 use crate::campaign::confirm::CONFIRM_FOLDER;
 use crate::campaign::sweep::copy::{STAGING_FOLDER, copy_atomically};
 use crate::campaign::sweep::folder::{self, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file};
+use crate::campaign::sweep::store::is_own_ignore_file;
 use crate::spec::file::SPEC_FILE;
 
 const JOURNAL_FILE: &str = ".moving";
@@ -155,9 +156,7 @@ fn own_entries(directory: &Path, is_report: IsReport) -> Vec<PathBuf> {
             .to_string_lossy()
             .as_ref()
         {
-            IGNORE_FILE => {
-                text::read(entry).is_ok_and(|text| text.trim() == folder::ignored().trim())
-            }
+            IGNORE_FILE => is_own_ignore_file(entry),
             manifest::FOLDER => manifest::is_claimed(directory),
             CONFIRM_FOLDER => entry.join(SPEC_FILE).exists() || entry.join(RUNS_FOLDER).exists(),
             VERSION_FILE => Version::is_stored_in(directory),

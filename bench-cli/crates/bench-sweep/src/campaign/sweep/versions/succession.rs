@@ -11,6 +11,7 @@ use super::history::settings_that_differ;
 use super::relocation::discard;
 use super::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::sweep::code::{Code, Sameness};
 use crate::campaign::sweep::integrity::entries_that_complete;
 use crate::campaign::sweep::origin::{Origin, stored_provenance};
 use crate::campaign::sweep::prepared::has_runs;
@@ -273,17 +274,22 @@ impl Request<'_> {
         if stored.node == Node::Bundled || self.spec.node == Node::Bundled {
             return Ok((origin.is_none() && stored.node == self.spec.node).then_some(true));
         }
-        let Some(origin) = origin.filter(|origin| origin.is_whole) else {
+        if !origin.is_some_and(|origin| origin.is_whole) {
             return Ok(None);
-        };
-        if let Some(source) = self.options.kept_node.source() {
-            return Ok(Some(origin.is_of(source, directory)));
         }
-        let node = self.options.node_command(&self.spec.first_run()?)?;
-        Ok(origin.has_same_node(&Origin::of_node(
-            &node.bin,
-            kept_node::script(&node).as_deref(),
-        )?))
+
+        let now = match self.options.kept_node.source() {
+            Some(source) => Code::Source(source),
+            None => {
+                let node = self.options.node_command(&self.spec.first_run()?)?;
+                Code::Program(Origin::of_node(
+                    &node.bin,
+                    kept_node::script(&node).as_deref(),
+                )?)
+            }
+        };
+        let sameness = Code::read(directory).compare(&now);
+        Ok((sameness != Sameness::Unknown).then_some(sameness == Sameness::Same))
     }
 
     fn changed_files(&self, directory: &Path) -> Vec<String> {

@@ -81,14 +81,11 @@ impl Version {
             .filter(|stored| stored.digest == digest)
             .unwrap_or_default();
         let is_latest_already = stored.number.is_none();
-        let git = match (stored.git, &self.git) {
-            // The first commit that has the code names it, and not one that comes back to it.
-            (Some(first), now)
-                if !first.modified || now.as_ref().is_none_or(|now| now.modified) =>
-            {
-                Some(first)
-            }
-            (_, now) => now.clone(),
+        // A later commit of the same code is looked up when it is needed, so that it changes no file.
+        let git = if stored.latest_since_us.is_some() {
+            stored.git
+        } else {
+            stored.git.or(self.git.clone())
         };
         let latest_since_us = if is_latest_already {
             stored.latest_since_us

@@ -1,0 +1,220 @@
+//! The record of a sweep: how it is read, and how it is made from the working material.
+
+use std::collections::{HashMap, HashSet};
+use std::path::Path;
+
+use anyhow::ensure;
+use bench_harness::settings::Topology;
+
+use super::document::Table;
+use super::index::spec_table;
+use super::{Index, SweepFolder};
+use crate::analysis::SweepRuns;
+use crate::analysis::runs::{Design, Purpose};
+use crate::campaign::confirm::{self, CONFIRM_FOLDER};
+use crate::campaign::sweep::folder::{CSV_FILE, replace_file};
+use crate::campaign::sweep::{ledger, receipts};
+use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
+use crate::record::attempts::is_same_attempt;
+use crate::record::distribution::LATENCIES_FILE;
+use crate::record::{Distribution, RunRecord, csv_file};
+use crate::spec::Node;
+use crate::spec::file::SPEC_FILE;
+
+/// An `all-runs.csv` that belongs to the `sweep.toml` beside it. The default has no parts.
+#[derive(Debug, Default)]
+pub(super) struct Record {
+    pub index: Index,
+    /// The sweep's own spec, from which those of the parts differ.
+    pub spec: Table,
+    entries: Vec<Entry>,
+}
+
+impl Record {
+    /// Returns `None` if `all-runs.csv` is absent.
+    pub fn read(root: &Path, index: Index) -> anyhow::Result<Option<Record>> {
+        let Some(entries) = all_runs::read(root)? else {
+            return Ok(None);
+        };
+        ensure!(
+            checksum(&entries) == index.checksum,
+            "{} does not have the runs that its {SPEC_FILE} expects",
+            root.join(ALL_RUNS_FILE).display()
+        );
+        Ok(Some(Record {
+            index,
+            spec: spec_table(root)?,
+            entries,
+        }))
+    }
+
+    pub fn entries_of(&self, part: &Path) -> impl Iterator<Item = &Entry> {
+        self.entries
+            .iter()
+            .filter(move |entry| entry.stored_in.iter().any(|folder| folder == part))
+    }
+
+    /// Returns whether the `sweep.csv` in `root` has only rows of this record.
+    pub fn has_all_rows(&self, root: &Path) -> bool {
+        let known: HashSet<String> = self
+            .entries_of(Path::new(""))
+            .map(|entry| fingerprint(&entry.record))
+            .collect();
+        let csv = root.join(CSV_FILE);
+        csv.exists()
+            && csv_file::read_to_extend(&csv).is_ok_and(|rows| {
+                rows.records
+                    .iter()
+                    .all(|row| known.contains(&fingerprint(row)))
+            })
+    }
+}
+
+/// Identifies a run by its status and its main figures, in a way that survives a spreadsheet.
+pub(super) fn fingerprint(record: &RunRecord) -> String {
+    format!(
+        "{} {}",
+        record.measured.status,
+        receipts::fingerprint(record)
+    )
+}
+
+/// Hashes the entries, in whatever order they are.
+fn checksum(entries: &[Entry]) -> String {
+    let mut lines = Vec::new();
+    for Entry {
+        record,
+        retried,
+        stored_in,
+        ..
+    } in entries
+    {
+        lines.extend(stored_in.iter().map(|part| {
+            format!(
+                "{} {} {}",
+                part.display(),
+                retried.is_some(),
+                fingerprint(record)
+            )
+        }));
+    }
+    lines.sort();
+    format!("{:08x}", crc32fast::hash(lines.join("\n").as_bytes()))
+}
+
+/// Gives the `rows` of the sweep in `root` the figures that `all-runs.csv` has of them. The side tables may be missing,
+/// or be those of another branch.
+pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
+    // The bundled node has no branches, and its sweeps may be too large to read twice.
+    let is_bundled = rows.first().is_none_or(|row| row.run.node == Node::Bundled);
+    if is_bundled && root.join(LATENCIES_FILE).exists() {
+        return;
+    }
+    let Ok(Some(entries)) = all_runs::read(root) else {
+        return;
+    };
+
+    let of_grid = entries
+        .into_iter()
+        .filter(|entry| entry.retried.is_none() && entry.stored_in == [Path::new("")]);
+    let mut recorded: HashMap<_, _> = of_grid
+        .map(|entry| (entry.record.run.identity(), entry.record))
+        .collect();
+    for row in rows {
+        if let Some(same) = recorded.remove(&row.run.identity())
+            && fingerprint(&same) == fingerprint(row)
+        {
+            Distribution::attach(&mut row.measured.distribution, same.measured.distribution);
+        }
+    }
+}
+
+/// Writes the record of `sweep`, whose working material is in `root`. `sweep.toml` comes last, and makes it valid.
+pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()> {
+    let mut parts = root.parts();
+    parts.retain(|part| {
+        part.part != Path::new(CONFIRM_FOLDER) || confirm::belongs_to(part, sweep.grid(), root)
+    });
+
+    let mut entries = entries_of(root, sweep.grid().to_vec(), sweep)?;
+    for part in &parts {
+        for entry in entries_of(part, part.rows()?, sweep)? {
+            // Maelstrom's part has copies of the simulated runs with partitions.
+            let is_simulated_part = part.part.starts_with(Design::SIMULATED_FOLDER);
+            match entries
+                .iter_mut()
+                .find(|known| is_simulated_part && known.record == entry.record)
+            {
+                Some(copy) => copy.stored_in.extend(entry.stored_in),
+                None => entries.push(entry),
+            }
+        }
+    }
+    // `sweep.toml` has attempts that were made in other folders.
+    for attempt in root.ledger()?.unwrap_or_default().attempts()? {
+        let is_known = entries.iter().any(|known| {
+            known.record.run.seed == attempt.record.run.seed
+                && is_same_attempt(&known.record, &attempt.record)
+        });
+        if !is_known && attempt.purpose != Purpose::Probe {
+            entries.push(Entry {
+                record: attempt.record,
+                purpose: attempt.purpose.name().to_owned(),
+                forecast: attempt.design.name().to_owned(),
+                retried: attempt.retried,
+                stored_in: Vec::new(),
+            });
+        }
+    }
+
+    let index = Index::new(root, &parts, checksum(&entries))?;
+    replace_file(
+        &root.root.join(ALL_RUNS_FILE),
+        &all_runs::to_csv(&entries, sweep.grid()),
+    )?;
+    let is_only_grid = entries.len() == sweep.grid().len() && index.paths().next().is_none();
+    let is_needed = !is_only_grid || sweep.spec.as_ref().is_some_and(|spec| spec.has_source());
+    ledger::set_record(&root.root, is_needed.then_some(index))
+}
+
+fn entries_of(
+    part: &SweepFolder,
+    rows: Vec<RunRecord>,
+    sweep: &SweepRuns,
+) -> anyhow::Result<Vec<Entry>> {
+    let replaced = part
+        .replaced()?
+        .into_iter()
+        .map(|attempt| (attempt.record, Some(attempt.reason)));
+    let listed = sweep
+        .spec
+        .as_ref()
+        .map(|spec| spec.outline())
+        .transpose()?
+        .unwrap_or_default();
+    let lists_tree = listed
+        .iter()
+        .any(|run| run.settings.topology == Topology::Tree4);
+
+    let mut entries = Vec::new();
+    for (record, retried) in rows.into_iter().map(|row| (row, None)).chain(replaced) {
+        let design = Design {
+            batcher: record.run.has_batcher(),
+            tree4: !part.is_root() && record.settings().topology == Topology::Tree4 && !lists_tree,
+        };
+        let purpose = match Purpose::of_folder(&part.part) {
+            Purpose::Search if sweep.is_as_written(&record.run) && !design.batcher => {
+                Purpose::AsWritten
+            }
+            purpose => purpose,
+        };
+        entries.push(Entry {
+            record,
+            purpose: purpose.name().to_owned(),
+            forecast: design.name().to_owned(),
+            retried,
+            stored_in: vec![part.part.clone()],
+        });
+    }
+    Ok(entries)
+}

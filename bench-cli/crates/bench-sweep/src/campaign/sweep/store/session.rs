@@ -1,0 +1,260 @@
+//! The time during which a command adds runs to a sweep.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use super::document::Table;
+use super::index::DESCRIPTIONS;
+use super::record::{self, Record, fingerprint};
+use super::{Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, hide_from_git};
+use crate::analysis::SweepRuns;
+use crate::analysis::runs::Design;
+use crate::campaign::answer::manifest;
+use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::campaign::sweep::folder::{self, CSV_FILE, IGNORE_FILE, files_in, replace_file};
+use crate::campaign::sweep::integrity::{Flaw, has_files_of_other_sweep};
+use crate::campaign::sweep::origin::digest_in_spec;
+use crate::campaign::sweep::{CannotResume, Existing, Options, replaced};
+use crate::record::all_runs::{self, ALL_RUNS_FILE};
+use crate::record::csv_file::CsvFile;
+use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
+use crate::record::parameter_columns::ParameterColumns;
+use crate::spec::file::SPEC_FILE;
+
+/// While it lasts, the working material is ahead of the record. If it is never saved, as after a kill, it stays open
+/// until the next one is, so that no finished run is lost.
+#[derive(Debug)]
+#[must_use]
+pub struct Session {
+    root: PathBuf,
+}
+
+impl Session {
+    /// Calls `measure` in a session, and saves that even if it fails.
+    pub(crate) fn during<T>(
+        options: &Options,
+        measure: impl FnOnce() -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let root = &options.directory;
+        let had_record = SweepFolder::open(root).has_record();
+        // With `--force` too, so that the sweep stays whole if the new one cannot start.
+        let session = Session::begin(root)?;
+
+        match measure() {
+            Ok(result) => session.save().map(|()| result),
+            Err(error) => {
+                let is_refused =
+                    error.is::<CannotResume>() || options.existing == Existing::Replace;
+                if (had_record || !is_refused)
+                    && let Err(unsaved) = session.save()
+                {
+                    log::debug!("the record was not saved: {unsaved:#}");
+                }
+                Err(error)
+            }
+        }
+    }
+
+    /// Makes the working material in `root` that of the record. The caller holds the lock.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn begin(root: &Path) -> anyhow::Result<Session> {
+        let folder = SweepFolder::open(root);
+        restore_side_tables(&folder)?;
+        if let Some(record) = folder.record() {
+            hide_from_git(root);
+            restore_parts(&folder, record)
+                .with_context(|| format!("cannot prepare {}", root.display()))?;
+            replace_file(&root.join(SESSION_FILE), &token(root, &record.index))?;
+        }
+        Ok(Session { root: folder.root })
+    }
+
+    /// Writes the record, unless the folder is damaged or holds no sweep.
+    ///
+    /// # Errors
+    /// If a file cannot be written. The session then stays open.
+    pub fn save(self) -> anyhow::Result<()> {
+        let root = &self.root;
+        let stored = SweepFolder::open(root);
+        let is_users_file = Index::read(root).is_none() && all_runs::is_foreign(root);
+        if !root.join(SPEC_FILE).exists() || is_users_file || Flaw::find_replaced(root).is_some() {
+            return Ok(());
+        }
+        let working = SweepFolder::on_disk(root);
+        let sweep = SweepRuns::read_in(&working)?;
+        let gaps = &sweep.gaps;
+        if !gaps.unreadable.is_empty() || !gaps.missing_files.is_empty() || gaps.may_lack_answer {
+            return Ok(());
+        }
+
+        if stored.damage().is_some() {
+            Leftovers::new(root).take(&root.join(ALL_RUNS_FILE))?;
+        }
+        record::write(&working, &sweep)?;
+        // A new sweep has none.
+        let _ = fs::remove_file(root.join(SESSION_FILE));
+        Ok(())
+    }
+}
+
+fn token(root: &Path, index: &Index) -> String {
+    format!(
+        "{} {}\n",
+        index.checksum,
+        digest_in_spec(root).unwrap_or_default()
+    )
+}
+
+/// Returns whether a session that has started from `index` is unsaved, and still has its working material.
+pub(super) fn is_open(root: &Path, index: &Index) -> bool {
+    fs::read_to_string(root.join(SESSION_FILE)).is_ok_and(|stored| stored == token(root, index))
+        && index
+            .parts()
+            .all(|part| root.join(part).join(CSV_FILE).exists())
+}
+
+/// Leaves only the record, if git has put that among the files of another sweep.
+pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> {
+    if !folder.is_self_contained() || !has_files_of_other_sweep(&folder.root) {
+        return Ok(());
+    }
+    let leftovers = Leftovers::new(&folder.root);
+    for file in files_in(&folder.root) {
+        let stays = [SPEC_FILE, CSV_FILE, ALL_RUNS_FILE, IGNORE_FILE]
+            .iter()
+            .any(|name| file.ends_with(name));
+        if folder::is_named_like_ours(&file) && !stays {
+            leftovers.take(&file)?;
+        }
+    }
+    Ok(())
+}
+
+/// Writes the tables beside `sweep.csv` again, if only the record was copied.
+fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
+    let root = &folder.root;
+    if folder.has_record() {
+        replaced::store(root, folder.replaced()?)?;
+    }
+    if root.join(ALL_RUNS_FILE).exists()
+        && !root.join(LATENCIES_FILE).exists()
+        && let Ok(rows) = folder.rows()
+        && !rows.is_empty()
+    {
+        let parameters = ParameterColumns::of(rows.iter().map(|row| &row.run));
+        LatencyFile::open(root, parameters, false)?.rewrite(&rows)?;
+    }
+    Ok(())
+}
+
+fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
+    let root = &folder.root;
+    let working = SweepFolder::on_disk(root);
+    let leftovers = Leftovers::new(root);
+    // The innermost come first, so that their parents can become empty.
+    for part in working.parts().iter().rev() {
+        let recorded = folder.part(&part.part);
+        // `confirm` may have measured another build, which is no part of the record.
+        let is_apart = part.part == Path::new(CONFIRM_FOLDER) && !recorded.exists();
+        if !is_apart && !is_copy(part, &recorded) {
+            leftovers.take_part(&part.path())?;
+        }
+    }
+    for patch in files_in(&root.join(Design::PATCHES_FOLDER)) {
+        if fs::read(&patch).is_ok_and(|text| !record.index.has_patch(&patch, &text)) {
+            leftovers.take(&patch)?;
+        }
+    }
+    if folder.manifest()?.is_none() {
+        leftovers.take(&root.join(manifest::FILE))?;
+    }
+
+    for path in record.index.paths() {
+        let file = root.join(path);
+        let table = record.index.table(path, &record.spec).unwrap_or_default();
+        if folder::read_toml(&file).ok().flatten().as_ref() != Some(&table) {
+            fs::create_dir_all(file.with_file_name(""))?;
+            replace_file(&file, &toml::to_string(&table)?)?;
+        }
+    }
+    folder
+        .parts()
+        .iter()
+        .filter(|part| !part.path().join(CSV_FILE).exists())
+        .try_for_each(write_tables)
+}
+
+/// Returns whether the `working` part has the descriptions and the runs of the `recorded` one.
+fn is_copy(working: &SweepFolder, recorded: &SweepFolder) -> bool {
+    let [on_disk, in_record] = [working, recorded].map(|part| {
+        let descriptions = DESCRIPTIONS.map(|name| part.toml::<Table>(name).ok());
+        let rows: Vec<_> = part
+            .rows()
+            .ok()?
+            .into_iter()
+            .map(|row| (fingerprint(&row), row.measured.distribution))
+            .collect();
+        Some((descriptions, rows, part.replaced().ok()?.len()))
+    });
+    recorded.exists() && on_disk == in_record && !has_files_of_other_sweep(&working.path())
+}
+
+fn write_tables(part: &SweepFolder) -> anyhow::Result<()> {
+    let directory = part.path();
+    let rows = part.rows()?;
+    if rows.is_empty() {
+        return replace_file(&directory.join(CSV_FILE), "");
+    }
+
+    let parameters = ParameterColumns::of(rows.iter().map(|row| &row.run));
+    replaced::store(&directory, part.replaced()?)?;
+    LatencyFile::open(&directory, parameters.clone(), false)?.rewrite(&rows)?;
+    let (mut csv, _) = CsvFile::open(&directory.join(CSV_FILE), parameters, false, false)?;
+    csv.rewrite(&rows)
+}
+
+/// A new folder for files that do not belong to the record. It is created with its first file.
+struct Leftovers<'a> {
+    root: &'a Path,
+    folder: PathBuf,
+}
+
+impl Leftovers<'_> {
+    fn new(root: &Path) -> Leftovers<'_> {
+        Leftovers {
+            root,
+            folder: folder::free_folder_beside(&root.join(LEFTOVERS_FOLDER).join("sweep")),
+        }
+    }
+
+    /// Moves what a sweep has written directly into `part`.
+    fn take_part(&self, part: &Path) -> anyhow::Result<()> {
+        let mut files = files_in(part);
+        files.retain(|file| folder::is_named_like_ours(file));
+        files.extend([part.join(manifest::FILE), part.join(Design::PATCHES_FOLDER)]);
+        files.iter().try_for_each(|file| self.take(file))?;
+
+        // Other parts and the user's files keep a folder.
+        let _ = fs::remove_dir(part.join(manifest::FOLDER));
+        let _ = part
+            .ancestors()
+            .take_while(|folder| *folder != self.root)
+            .try_for_each(fs::remove_dir);
+        Ok(())
+    }
+
+    fn take(&self, file: &Path) -> anyhow::Result<()> {
+        if !file.exists() {
+            return Ok(());
+        }
+        let target = self.folder.join(file.strip_prefix(self.root)?);
+        fs::create_dir_all(target.with_file_name(""))
+            .and_then(|()| fs::write(self.folder.with_file_name(IGNORE_FILE), "*\n"))
+            .and_then(|()| fs::rename(file, &target))
+            .with_context(|| format!("cannot move {} to {}", file.display(), target.display()))
+    }
+}

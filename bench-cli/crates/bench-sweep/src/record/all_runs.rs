@@ -1,0 +1,208 @@
+//! `all-runs.csv`: every attempt of a sweep. It has the columns of `sweep.csv`, then why each run was made, and then
+//! the figures of the side tables.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use bench_runner::causes::Causes;
+use bench_runner::routes::Followed;
+use bench_runner::runner::budget::Tally;
+use bench_runner::text;
+
+use super::attempts::{self, RetryReason};
+use super::lines::Lines;
+use super::parameter_columns::ParameterColumns;
+use super::side_table::SideRow;
+use super::table::Table;
+use super::{Distribution, RunRecord, columns, layout};
+use crate::recent;
+
+/// The name of the file in the folder of a sweep.
+pub const ALL_RUNS_FILE: &str = "all-runs.csv";
+
+const OWN_COLUMNS: [&str; 5] = [
+    "purpose",
+    "forecast",
+    "retry_reason",
+    "stored_in",
+    "stable_percentiles_ms",
+];
+
+/// One attempt.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Entry {
+    /// Its log is relative to the first of `stored_in`. In the file, it is relative to the sweep's folder.
+    pub record: RunRecord,
+    /// This and `forecast` are for the reader. They follow from `stored_in`.
+    pub purpose: String,
+    pub forecast: String,
+    pub retried: Option<RetryReason>,
+    /// The subfolders whose tables have the attempt. The sweep's own folder is the empty path.
+    pub stored_in: Vec<PathBuf>,
+}
+
+fn own_columns() -> Vec<String> {
+    [
+        OWN_COLUMNS.map(str::to_owned).into(),
+        Followed::columns(),
+        Causes::columns(),
+        Tally::columns(),
+    ]
+    .concat()
+}
+
+/// Formats the file. The columns of `rows`, which are those of `sweep.csv`, come first.
+pub(crate) fn to_csv(entries: &[Entry], rows: &[RunRecord]) -> String {
+    let of_rows = ParameterColumns::of(rows.iter().map(|row| &row.run));
+    let mut names: Vec<String> = columns::names(&of_rows).collect();
+    // A forecast may have a parameter of its own.
+    for name in ParameterColumns::of(entries.iter().map(|entry| &entry.record.run)).names() {
+        if !names.contains(&name) {
+            names.push(name);
+        }
+    }
+
+    let mut text = columns::encoded(names.iter().cloned().chain(own_columns()));
+    for entry in entries {
+        let mut record = entry.record.clone();
+        if let Some(folder) = entry.stored_in.first() {
+            record.prefix_log(folder);
+        }
+        let mut fields = attempts::to_fields(&record);
+        let of_row = names
+            .iter()
+            .map(|name| fields.remove(name).unwrap_or_default());
+        text.extend(columns::encoded(of_row.chain(own_fields(entry))));
+    }
+    String::from_utf8_lossy(&text).into_owned()
+}
+
+fn own_fields(entry: &Entry) -> Vec<String> {
+    let record = &entry.record;
+    let folders: Vec<String> = entry
+        .stored_in
+        .iter()
+        .map(|folder| Path::new(".").join(folder).display().to_string())
+        .collect();
+    let first = vec![
+        entry.purpose.clone(),
+        entry.forecast.clone(),
+        entry
+            .retried
+            .map(|reason| reason.to_string())
+            .unwrap_or_default(),
+        folders.join(" "),
+        record
+            .stable_distribution()
+            .map(|latencies| latencies.fields().join(" "))
+            .unwrap_or_default(),
+    ];
+    [
+        first,
+        side_fields::<Followed>(record),
+        side_fields::<Causes>(record),
+        side_fields::<Tally>(record),
+    ]
+    .concat()
+}
+
+fn side_fields<R: SideRow>(record: &RunRecord) -> Vec<String> {
+    R::of(record).map_or_else(|| vec![String::new(); R::columns().len()], R::fields)
+}
+
+/// Reads the file in `folder`. Returns `None` if it is absent.
+///
+/// # Errors
+/// If it is damaged.
+pub(crate) fn read(folder: &Path) -> anyhow::Result<Option<Vec<Entry>>> {
+    let path = folder.join(ALL_RUNS_FILE);
+    let entries = match text::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => Err(error.into()),
+        Ok(text) => recent::parsed(&text, parse).map_err(anyhow::Error::msg),
+    };
+    entries
+        .map(Some)
+        .with_context(|| format!("cannot read {}", path.display()))
+}
+
+/// Returns whether `folder` has a file of this name that no sweep wrote, such as the user's own table of runs.
+pub(crate) fn is_foreign(folder: &Path) -> bool {
+    text::read(&folder.join(ALL_RUNS_FILE))
+        .is_ok_and(|text| !text.is_empty() && Table::find(&text, &OWN_COLUMNS).is_err())
+}
+
+fn parse(text: &str) -> Result<Vec<Entry>, String> {
+    let table = Table::find(text, &layout::REQUIRED)
+        .map_err(|column| format!("there is no column {column:?}"))?;
+    let lines = Lines::parse(&table, &own_columns(), parse_own_fields, false);
+    if let Some(problem) = lines.unread.first() {
+        return Err(problem.clone());
+    }
+    if let Some(line) = lines.torn {
+        return Err(format!("line {line} is cut off"));
+    }
+
+    let mut entries = Vec::new();
+    for (mut record, entry) in lines.rows {
+        Distribution::attach(
+            &mut record.measured.distribution,
+            entry.record.measured.distribution,
+        );
+        if let Some(Ok(log)) = entry
+            .stored_in
+            .first()
+            .map(|folder| Path::new(&record.measured.log).strip_prefix(folder))
+        {
+            record.measured.log = log.display().to_string();
+        }
+        entries.push(Entry { record, ..entry });
+    }
+    Ok(entries)
+}
+
+/// Returns an entry whose record has only the figures of the side tables.
+fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
+    let [purpose, forecast, retried, stored_in, percentiles] =
+        std::array::from_fn(|index| fields[index].trim().to_lowercase());
+    let mut rest = &fields[OWN_COLUMNS.len()..];
+
+    let percentiles: Vec<&str> = percentiles.split_whitespace().collect();
+    let mut record = columns::blank();
+    let figures = &mut record.measured.distribution;
+    if percentiles.len() == Distribution::columns().len() {
+        *figures = Some(Distribution::parse(&percentiles)?);
+    }
+    Distribution::set_routes(figures, take_side_row(&mut rest)?);
+    Distribution::set_causes(figures, take_side_row(&mut rest)?.unwrap_or_default());
+    Distribution::set_tally(figures, take_side_row(&mut rest)?);
+
+    let retried = if retried.is_empty() {
+        None
+    } else {
+        Some(attempts::parse_reason(&[&retried])?)
+    };
+    let stored_in = stored_in
+        .split_whitespace()
+        .map(|folder| folder.trim_start_matches("./").into())
+        .collect();
+    Ok(Entry {
+        record,
+        purpose,
+        forecast,
+        retried,
+        stored_in,
+    })
+}
+
+/// Parses the first of `fields`, and leaves the others.
+fn take_side_row<R: SideRow>(fields: &mut &[&str]) -> Result<Option<R>, String> {
+    let (own, rest) = fields.split_at(R::columns().len());
+    *fields = rest;
+    if own.iter().all(|field| field.trim().is_empty()) {
+        Ok(None)
+    } else {
+        R::parse(own).map(Some)
+    }
+}

@@ -1,0 +1,83 @@
+//! `sweep.toml`, `sweep.csv` and `all-runs.csv` are the whole record of a sweep.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::truth::{answer, status};
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, fixtures};
+
+const RECORD: [&str; 3] = ["sweep.toml", "sweep.csv", "all-runs.csv"];
+
+fn read_record(place: &Place, folder: &str) -> [String; 3] {
+    RECORD.map(|name| fs::read_to_string(place.path(folder).join(name)).unwrap())
+}
+
+/// Copies the three files of `whole`, and compares the result and the gates. Returns the folder of the copy.
+pub(super) fn assert_copy_agrees(place: &Place, whole: &str) -> String {
+    let copy = format!("{whole}-copy");
+    fs::create_dir(place.path(&copy)).unwrap();
+    for name in RECORD {
+        fs::copy(place.path(whole).join(name), place.path(&copy).join(name)).unwrap();
+    }
+
+    for gate in [
+        "plot THIS --fail-if unmet",
+        "compare THIS WHOLE --fail-on-regression",
+        "compare WHOLE THIS --fail-on-regression",
+    ] {
+        let [expected, actual] = [whole, &copy]
+            .map(|folder| status(place, &gate.replace("THIS", folder).replace("WHOLE", whole)));
+        assert_eq!(actual, expected, "{gate}");
+    }
+    let mut expected = answer(place, whole);
+    expected["patch"] = Value::Null;
+    assert_eq!(answer(place, &copy), expected);
+    copy
+}
+
+/// Checks that the `copy` of a finished sweep resumes without a change, and gets the patch again.
+pub(super) fn assert_copy_resumes(place: &Place, whole: &str, copy: &str) {
+    status(
+        place,
+        &format!("sweep --spec {copy} --out {copy} --answer-only --no-plots"),
+    );
+    assert_eq!(read_record(place, copy), read_record(place, whole));
+    let [expected, actual] =
+        [whole, copy].map(|folder| fs::read_to_string(place.path(folder).join("best.patch")).ok());
+    assert_eq!(actual, expected);
+}
+
+#[test]
+fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
+    let place = &Place::new();
+    let mut tar = Command::new("tar");
+    tar.arg("-xzf")
+        .arg(fixtures().join("sweeps/answer-7c18b02d.tar.gz"))
+        .current_dir(place.0.path());
+    assert!(tar.status().unwrap().success());
+
+    let released = answer(place, "out");
+    assert_eq!(status(place, "plot out --fail-if unmet"), 0);
+    for (key, value) in released.as_object().unwrap() {
+        assert_eq!(answer(place, "out")[key], *value, "{key}");
+    }
+    if !has(Tool::Go) {
+        return;
+    }
+
+    let rows = place.records();
+    assert_eq!(
+        status(place, "sweep --spec out --out out --answer-only --no-plots"),
+        0
+    );
+    assert_eq!(place.records(), rows);
+    assert_eq!(
+        answer(place, "out")["batch_timeout_ms"],
+        released["batch_timeout_ms"]
+    );
+    let copy = assert_copy_agrees(place, "out");
+    assert_copy_resumes(place, "out", &copy);
+}
