@@ -131,6 +131,16 @@ fn read(program: &Program<'_>, file: usize, start: usize) -> (usize, Option<Form
         };
         end += 2;
     }
+    if let Some(unit_ms) = (start..end).find_map(|at| code.chrono_literal_ms(at)) {
+        return (
+            end,
+            Some(Form::Duration {
+                ms: value * unit_ms,
+                around: ["", "ms"],
+            }),
+        );
+    }
+
     let is_factor = is_among("* / %", code.before(start)) || is_among("* /", code.text(end));
     if (start..end).any(|at| matches!(code.kind(at), Kind::Unit(_))) {
         // Beside a variable, a unit alone only gives that variable its unit.
@@ -317,7 +327,8 @@ impl Constant {
                 let size = value.size().unwrap_or_default();
                 let unit = match value {
                     Value::Duration(_) => unit.clone().ok_or_else(|| {
-                        anyhow::anyhow!("its unit is unknown; add :ms or :s to its --vary")
+                        let name = self.name.as_deref().unwrap_or("NAME");
+anyhow::anyhow!("its unit is unknown; add :ms or :s to its --vary. If it is a count, such as a fan-out, replace --vary with --param {name}=2,5,24")
                     })?,
                     _ => Unit::fixed(1.0),
                 };
@@ -520,6 +531,30 @@ mod tests {
         ] {
             assert_eq!(rewritten(name, code), [code.replace("300", "250")]);
         }
+    }
+
+    #[test]
+    fn the_literals_and_types_of_chrono_give_the_unit() {
+        for code in [
+            "sleep_for(300ms);",
+            "ready.wait_for(lock, 300ms);",
+            "auto kFlush = 300ms;",
+            "std::chrono::milliseconds every{300};",
+            "milliseconds every(300);",
+            "sleep_for(milliseconds{300});",
+            "int k = 300;\nsleep_for(milliseconds{k});",
+        ] {
+            assert_eq!(rewritten("a.cpp", code), [code.replace("300", "250")]);
+        }
+        assert_eq!(
+            rewritten("a.cpp", "sleep_for(0.5s);"),
+            ["sleep_for(250ms);"]
+        );
+        assert_eq!(
+            rewritten("a.cpp", "f(chrono::seconds(1));"),
+            ["f(chrono::milliseconds(250));"]
+        );
+        assert_eq!(rewritten("a.cpp", "std::vector<int> slots(300u);"), [""; 0]);
     }
 
     #[test]

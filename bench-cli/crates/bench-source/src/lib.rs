@@ -54,9 +54,9 @@ use bench_runner::signals;
 pub use self::cache::clean_up;
 pub use self::commit::Commit;
 use self::constant::Constant;
-#[doc(hidden)]
-pub use self::experiment::RepeatedCrash;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
+#[doc(hidden)]
+pub use self::experiment::{RepeatedCrash, StoppedTrial};
 #[doc(hidden)]
 pub use self::git_log::GitLog;
 use self::other_files::Survey;
@@ -146,6 +146,7 @@ pub struct Source {
     description: Option<PathBuf>,
     /// Made on first use, since only sweeps need it.
     survey: OnceLock<Survey>,
+    stopped_trial: OnceLock<StoppedTrial>,
     warning_of_newer_files: Once,
     is_quiet: bool,
 }
@@ -243,6 +244,7 @@ impl Source {
             builds: Mutex::default(),
             description: None,
             survey: OnceLock::new(),
+            stopped_trial: OnceLock::new(),
             warning_of_newer_files: Once::new(),
             project,
             profile,

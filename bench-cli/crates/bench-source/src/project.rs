@@ -6,6 +6,7 @@ use anyhow::bail;
 use bench_runner::options::usage::UsageError;
 
 use super::snapshot::Snapshot;
+use super::suggestion::TsConfig;
 use super::tokens::Language;
 use super::toolchain::{Cargo, Go, Script, Toolchain, UserCommand};
 use super::tree::parent;
@@ -53,12 +54,25 @@ impl Project {
             _ if found.ends_with("Cargo.toml") || found.ends_with("go.mod") => {
                 found = parent(&found).to_owned()
             }
-            _ if found.is_file() => return Ok((Project::from_main(&found)?, None)),
+            _ if found.is_file() => {
+                if let Some(project) =
+                    TsConfig::above(&found).filter(|project| project.must_compile(&found))
+                {
+                    return Err(NeedsBuild::for_typescript(&project, &found)?.into_error());
+                }
+                return Ok((Project::from_main(&found)?, None));
+            }
             _ => {}
         }
 
         let repository = Repository::scan(path, &found)?;
-        match repository.best_named(&repository.programs, purpose)[..] {
+        let chosen = repository.choose(purpose);
+        let mut best = Vec::from_iter(&chosen);
+        // The user has asked for a node here, whose messages may be in a library that was not read.
+        if best.is_empty() {
+            best = repository.best_named(&repository.programs, purpose);
+        }
+        match best[..] {
             [] => Err(NeedsBuild::new(&found, purpose)?.into_error()),
             [only] => Ok((Project::from_main(only)?, repository.choice(only))),
             ref several => bail!(repository.ambiguity(several)),

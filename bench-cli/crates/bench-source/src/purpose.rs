@@ -51,16 +51,13 @@ impl<'a> Purpose<'a> {
             nouns.extend(["effic", " 3 d ", " 3 e "]);
         }
 
-        // A number alone, as in `broadcast2`, may count anything.
         let mut is_named =
             !letter.is_empty() && shortlist.prefer_any(&[&format!(" {number} {letter} ")]);
         is_named |= shortlist.prefer_any(&nouns);
-        if !is_named && number == "3" {
-            is_named = shortlist.prefer_parts_of_broadcast();
-        }
-        if letter.is_empty() || !is_named {
-            is_named |= shortlist.prefer_any(&[&spaced(number)]);
-        }
+        // A number counts only if no word does, since in `unique-ids/v2` it may count anything.
+        is_named = is_named
+            || number == "3" && shortlist.prefer_parts_of_broadcast()
+            || shortlist.prefer_any(&[&spaced(number)]);
         if !is_named {
             shortlist.prefer(|path| self.workload.is_none() || !names_any_workload(path));
             return;
@@ -284,6 +281,25 @@ mod tests {
                 paths(root, expected).iter().collect::<Vec<_>>()
             );
         }
+    }
+
+    #[test]
+    fn the_number_of_an_attempt_is_not_that_of_a_challenge() {
+        let root = Path::new("/");
+        let purpose = Purpose {
+            challenge: Some("2"),
+            workload: Some(WorkloadKind::UniqueIds),
+        };
+        assert_eq!(
+            purpose
+                .narrowed(&paths(root, "echo unique-ids/v1 unique-ids/v2"), root)
+                .len(),
+            2
+        );
+        assert_eq!(
+            purpose.narrowed(&paths(root, "c1 c2 c3"), root),
+            [&root.join("c2")]
+        );
     }
 
     #[test]

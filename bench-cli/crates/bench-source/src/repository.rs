@@ -8,6 +8,7 @@ use bench_runner::options::usage::UsageError;
 
 use crate::project::{Choice, Project};
 use crate::purpose::Naming;
+use crate::suggestion::TsConfig;
 use crate::toolchain::{Cargo, Go, Script, Toolchain as _};
 use crate::tree::{self, parent};
 use crate::{Purpose, relative, shown};
@@ -41,12 +42,19 @@ impl Repository {
 
     /// Lists the programs that fit `purpose` best, as values of `--source`. There may be none.
     pub fn programs_for(&self, purpose: Purpose<'_>) -> Vec<PathBuf> {
+        self.choose(purpose)
+            .iter()
+            .map(|program| self.as_typed(program))
+            .collect()
+    }
+
+    /// Selects, among the programs that may serve `purpose`, those whose names fit best. Every command chooses so.
+    pub(crate) fn choose(&self, purpose: Purpose<'_>) -> Vec<PathBuf> {
         let mut fitting = self.programs.clone();
         fitting.retain(|program| self.may_serve(program, purpose));
-
-        let best = self.best_named(&fitting, purpose);
-        best.into_iter()
-            .map(|program| self.as_typed(program))
+        self.best_named(&fitting, purpose)
+            .into_iter()
+            .cloned()
             .collect()
     }
 
@@ -160,7 +168,12 @@ fn programs(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
 }
 
 fn programs_among(files: &[PathBuf], folder: &Path) -> Vec<PathBuf> {
-    [Go::programs, Cargo::programs, Script::programs]
+    let mut programs = [Go::programs, Cargo::programs, Script::programs]
         .map(|list| list(folder, files))
-        .concat()
+        .concat();
+    programs.retain(|program| {
+        TsConfig::above(program)
+            .is_none_or(|project| !project.generates(program) && !project.must_compile(program))
+    });
+    programs
 }

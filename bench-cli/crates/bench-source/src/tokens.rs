@@ -20,7 +20,7 @@ impl Language {
             "rs" => Language::Rust,
             "py" => Language::Python,
             "js" | "mjs" | "cjs" | "ts" | "mts" => Language::JavaScript,
-            "c" | "h" | "cc" | "cpp" | "hpp" | "swift" => Language::Other(true, "//"),
+            "c" | "h" | "cc" | "cpp" | "cxx" | "hpp" | "swift" => Language::Other(true, "//"),
             "java" | "kt" | "scala" | "cs" | "fs" | "zig" | "dart" | "gleam" | "ml" => {
                 Language::Other(false, "//")
             }

@@ -345,14 +345,18 @@ impl Source {
         Ok(Varied::new(parameter, found[number - 1], unit.as_deref()))
     }
 
-    /// Varies the constant that is named like `parameter`, in any letter case.
-    pub fn vary_namesake(&mut self, parameter: &str) -> anyhow::Result<()> {
+    /// Lists the constants that are named like `parameter`, in any letter case.
+    pub(crate) fn namesakes(&self, parameter: &str) -> Vec<&Constant> {
         let plain = |name: &str| name.replace('_', "").to_lowercase();
-        let named: Vec<&Constant> = self
-            .constants
+        self.constants
             .iter()
             .filter(|one| one.name.as_deref().map(plain) == Some(plain(parameter)))
-            .collect();
+            .collect()
+    }
+
+    /// Varies the constant that is named like `parameter`, in any letter case.
+    pub fn vary_namesake(&mut self, parameter: &str) -> anyhow::Result<()> {
+        let named = self.namesakes(parameter);
         let [only] = named[..] else {
             bail!(UsageError::new(format!(
                 "nothing uses the parameter {parameter}; name its constant with --vary {parameter}=NAME, or write {{{parameter}}} in \

@@ -182,6 +182,7 @@ impl RunArgs {
             is_quiet: self.verbosity.quiet,
             is_dry_run,
             measures_crash: false,
+            wants_timeout: false,
         }
     }
 

@@ -32,6 +32,8 @@ pub(crate) struct Mode {
     pub is_dry_run: bool,
     /// Whether a node that crashes in its first short run is measured as it is, so that the crash becomes the result.
     pub measures_crash: bool,
+    /// Whether the batch timeout is looked for even if `--param` varies another constant.
+    pub wants_timeout: bool,
 }
 
 /// What the command line says about the source, beyond the description.
@@ -119,6 +121,13 @@ pub(super) fn open(
         ..file.clone()
     };
     provisional.node.env.push(recipe.variable(&source.varied()));
+    let adds_timeout = mode.wants_timeout
+        && !provisional.has_default_timeouts()
+        && !file.parameters.contains_key(BATCH_TIMEOUT);
+    if adds_timeout {
+        list_default_timeouts(&mut provisional);
+    }
+
     let spec = provisional
         .resolve(EngineKind::Simulated, 0)
         .map_err(|error| UsageError::caused_by(&error))?;
@@ -140,6 +149,10 @@ pub(super) fn open(
     if run.batch_timeout.is_none() && !file.parameters.contains_key(BATCH_TIMEOUT) {
         found.notes.extend(source.fixed_timeout_note());
     }
+    // The timeout is then passed in the environment, which the description does not show.
+    if adds_timeout && found.timer == Timer::Batch && !source.varies(BATCH_TIMEOUT) {
+        list_default_timeouts(file);
+    }
     source.announce(&found);
     file.node.env.push(recipe.variable(&source.varied()));
     file.node
@@ -147,7 +160,7 @@ pub(super) fn open(
         .get_or_insert_with(|| source.name().to_owned());
     if let Some(table) = &mut build.source {
         table.vary = source.anchors(&run.values());
-        if found.timer == Timer::None {
+        if found.timer == Timer::None && !adds_timeout {
             let listed = file.parameters.insert(
                 BATCH_TIMEOUT.to_owned(),
                 ValueList(NO_BATCH_TIMEOUT.to_owned()),
@@ -156,6 +169,13 @@ pub(super) fn open(
         }
     }
     Ok(KeptNode::new(build.clone(), Some(source)))
+}
+
+fn list_default_timeouts(file: &mut SpecFile) {
+    file.parameters.insert(
+        BATCH_TIMEOUT.to_owned(),
+        ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()),
+    );
 }
 
 /// Names the programs in `folder` that belong to other `challenges` than the one whose program is `measured`.

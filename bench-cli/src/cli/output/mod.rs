@@ -11,6 +11,7 @@ pub mod live;
 pub mod progress;
 pub(crate) mod provisional;
 pub(crate) mod results;
+mod second_constant;
 mod ticker;
 
 use std::path::{Component, Path, PathBuf};
@@ -83,11 +84,18 @@ impl Reports<'_> {
             }
 
             // The result comes last, and even if a file could not be written.
-            let ending = if ended.stopped && options.is_some() {
+            let mut ending = if ended.stopped && options.is_some() {
                 without_resume(conclusions)
             } else {
                 Ending::new(conclusions, MAX_BLOCKS)
             };
+            if let Some(source) = options.and_then(|options| options.kept_node.source())
+                && !ended.stopped
+            {
+                ending
+                    .closing
+                    .extend(second_constant::advice(conclusions, source));
+            }
             print_ending(
                 ending,
                 conclusions,

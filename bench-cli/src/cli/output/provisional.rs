@@ -1,21 +1,48 @@
 //! Prints the provisional verdict of a sweep's first short run.
 
-use std::sync::Once;
+use std::path::PathBuf;
+use std::sync::OnceLock;
+use std::sync::mpsc::{self, Sender};
 
 use bench_report::block::provisional::describe;
-use bench_runner::errln;
 use bench_runner::runner::estimate::Estimate;
+use bench_runner::runner::flood_alert;
+use bench_runner::{errln, listing};
 use bench_sweep::analysis::Goal;
 use bench_sweep::spec::Limits;
 
-/// Only the first call prints. It comes from the search for the timer if there is one, and otherwise from the sweep.
-pub(crate) fn announce(estimate: Estimate, limits: &[Limits]) {
-    static ANNOUNCED: Once = Once::new();
+static VERDICT: OnceLock<String> = OnceLock::new();
 
+/// Only the first verdict is printed. It comes from the search for the timer if there is one, and otherwise from the sweep.
+pub(crate) fn announce(estimate: Estimate, limits: &[Limits]) {
     let goals: Vec<Goal> = limits.iter().map(Limits::goal).collect();
-    ANNOUNCED.call_once(|| {
-        for paragraph in describe(estimate, &goals) {
-            errln!("{paragraph}");
-        }
-    });
+    let verdict = describe(estimate, &goals).join("\n");
+    if !verdict.is_empty() && VERDICT.set(verdict.clone()).is_ok() {
+        errln!("{verdict}");
+    }
+}
+
+/// Prints the verdict again, for a sweep that was interrupted before it knew more.
+pub(crate) fn repeat() {
+    if let Some(verdict) = VERDICT.get() {
+        errln!("{verdict}");
+    }
+}
+
+/// Announces a flood in a run that is still going on, until it is dropped.
+pub(crate) struct FloodWatch {
+    _end: Sender<()>,
+}
+
+impl FloodWatch {
+    /// `runs` is the folder in which the run will get its directory.
+    pub fn start(runs: PathBuf, limits: Vec<Limits>) -> FloodWatch {
+        let (sender, end) = mpsc::channel();
+        std::thread::spawn(move || {
+            if let Some(tally) = flood_alert::wait(|| listing::paths(&runs), &end) {
+                announce(Estimate::Flood(tally), &limits);
+            }
+        });
+        FloodWatch { _end: sender }
+    }
 }

@@ -7,6 +7,8 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
 use bench_sweep::campaign::sweep::store::SweepFolder;
+use bench_sweep::spec::description::Description;
+use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
@@ -75,6 +77,9 @@ impl LocalSweep {
         let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
         resumed.history.clone_from(&history);
         let is_resumed = resumed.description.is_some();
+        // A stored sweep that has left the timeout alone resumes as it began.
+        let wants_timeout =
+            args.answer_only && resumed.description.as_ref().is_none_or(varies_timeout);
         let Request {
             description,
             node,
@@ -89,6 +94,7 @@ impl LocalSweep {
                 resumed,
                 Mode {
                     measures_crash: true,
+                    wants_timeout,
                     ..args.runs.mode(args.dry_run)
                 },
             )?
@@ -229,7 +235,7 @@ impl LocalSweep {
         if args.answer_only && !question.may_skip_runs() {
             no_effect::warn(
                 "--answer-only",
-                "unless --source or --batcher has one series, with a limit on latency",
+                "here: it needs --source or --batcher, a batch timeout, a latency limit, and no --nemesis",
             );
         }
 
@@ -285,4 +291,12 @@ impl LocalSweep {
         }
         Ok(())
     }
+}
+
+fn varies_timeout(stored: &Description) -> bool {
+    stored
+        .file
+        .parameters
+        .get(BATCH_TIMEOUT)
+        .is_some_and(|list| list.0 != NO_BATCH_TIMEOUT)
 }

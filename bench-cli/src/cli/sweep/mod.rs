@@ -15,7 +15,9 @@ use std::process::ExitCode;
 
 use anyhow::{anyhow, bail};
 use bench_harness::plural::{are, count};
+use bench_runner::error::RunError;
 use bench_runner::options::usage::UsageError;
+use bench_sweep::analysis::conclusions::ChallengeOutcome;
 
 use bench_runner::options::engine::ClockKind;
 
@@ -46,7 +48,7 @@ use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
-use super::output::{Reports, answer_files, artifacts, invocation};
+use super::output::{Reports, answer_files, artifacts, invocation, provisional};
 use super::signals::INTERRUPTED;
 
 /// Find a node's best batch timeout, or vary other parameters
@@ -121,7 +123,8 @@ pub struct SweepArgs {
     /// Find the best timeout, and skip the runs for plots
     ///
     /// This flag needs --source or --batcher, and the default timeouts. To add the runs for the plots later, repeat
-    /// the command without it.
+    /// the command without it. With --param, the sweep searches the timeout for each value, and proves the best
+    /// combination.
     #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing
@@ -151,6 +154,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         return slurm::run(args, shards);
     }
     let sweep = LocalSweep::new(args).inspect_err(|error| {
+        if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
+            provisional::repeat();
+        }
         if args.place.given()
             && !args.dry_run
             && !error.is::<UsageError>()
@@ -189,6 +195,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     match ended.end {
         End::Finished => finish(args, ended.sweep, directory, None),
         End::Interrupted => {
+            if !plan.is_answered && !has_result(directory, args) {
+                provisional::repeat();
+            }
             errln!(
                 "{}; to resume:\n  {}",
                 interruption(&ended.sweep, &plan, directory),
@@ -207,6 +216,20 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             finish(args, ended.sweep, directory, Some(anyway))
         }
     }
+}
+
+/// Returns whether the runs in `directory` have decided any challenge.
+fn has_result(directory: &Path, args: &SweepArgs) -> bool {
+    let runs = SweepRuns::read_so_far(directory).unwrap_or_default();
+    let limits = runs
+        .spec
+        .as_ref()
+        .and_then(|spec| args.limits.for_spec(spec).ok())
+        .unwrap_or_default();
+    conclude(&runs, View::new(&limits))
+        .answers()
+        .iter()
+        .any(|answer| !matches!(answer.outcome, ChallengeOutcome::Undecided(_)))
 }
 
 /// Says how far an interrupted sweep has got. The rows alone tell that only if the sweep has no other runs.

@@ -6,7 +6,7 @@ use bench_report::sentences;
 use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{Agenda, Question, plan};
-use bench_sweep::analysis::runs::Length;
+use bench_sweep::analysis::runs::{Design, Length, Purpose};
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer, folder};
@@ -17,6 +17,7 @@ use super::SweepArgs;
 use super::local::LocalSweep;
 use crate::cli::output::files::Outputs;
 use crate::cli::output::progress::{Screen, rounded};
+use crate::cli::output::provisional::FloodWatch;
 use crate::cli::output::results::Results;
 use crate::cli::output::{answer, answer_files, artifacts, provisional};
 
@@ -35,6 +36,7 @@ pub(super) struct Narration<'a> {
     has_told_failure: bool,
     has_told_of_timer: bool,
     has_introduced_batcher: bool,
+    flood_watch: Option<FloodWatch>,
 }
 
 /// A value that the user has been told.
@@ -88,6 +90,7 @@ impl<'a> Narration<'a> {
             has_told_failure: false,
             has_told_of_timer: false,
             has_introduced_batcher: false,
+            flood_watch: None,
         }
     }
 
@@ -160,14 +163,56 @@ impl<'a> Narration<'a> {
     }
 
     /// Explains the batcher before its first run, since the user has not asked for one.
-    fn introduce_batcher(&mut self, plan: &Agenda) {
+    fn introduce_batcher(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) {
         let mut batches = plan.wave.iter().flat_map(|wave| &wave.batches);
         if !self.has_introduced_batcher && batches.any(|batch| batch.design.batcher) {
             self.has_introduced_batcher = true;
+            if let Some(attempts) = attempts {
+                self.show_result_before_forecast(attempts);
+            }
             self.screen.note(
                 "The next runs add a batcher to your node, to forecast what batching would gain.",
             );
         }
+    }
+
+    /// Shows `failed` or `missed`, which no forecast can change.
+    fn show_result_before_forecast(&self, attempts: &SweepRuns) {
+        let mut attempts = attempts.clone();
+        // A forecast begins only after the node's own search has ended.
+        attempts.gaps.search = None;
+        attempts.gaps.grid = None;
+        let conclusions = conclude(&attempts, View::new(&self.question.limits));
+        let mut answers = conclusions.answers();
+        answers.retain(|answer| {
+            matches!(
+                answer.outcome,
+                ChallengeOutcome::Incorrect { .. } | ChallengeOutcome::Missed(_)
+            )
+        });
+        if !answers.is_empty() {
+            self.show(&answers, &conclusions);
+        }
+    }
+
+    /// Returns `None` unless the next wave is the short run of the unmodified node.
+    fn watch_first_run(&self, plan: &Agenda) -> Option<FloodWatch> {
+        let batch = plan.wave.as_ref()?.batches.first()?;
+        let [run] = &batch.runs[..] else { return None };
+        let is_unmodified =
+            !run.has_batcher() && (run.batch_timeout.is_none() || self.question.is_as_written(run));
+        if batch.purpose != Purpose::Probe || !is_unmodified || self.args.runs.verbosity.quiet {
+            return None;
+        }
+
+        let mut directory = self.sweep.options.directory.clone();
+        if self.is_simulated_part {
+            directory.push(Design::SIMULATED_FOLDER);
+        }
+        Some(FloodWatch::start(
+            directory.join(&batch.folder).join(folder::RUNS_FOLDER),
+            self.question.limits.clone(),
+        ))
     }
 
     /// Says how the answers have changed since they were last told.
@@ -363,7 +408,8 @@ impl Narrator for Narration<'_> {
             }
         }
 
-        self.introduce_batcher(plan);
+        self.introduce_batcher(plan, attempts);
+        self.flood_watch = self.watch_first_run(plan);
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.question.spec.first_run()?.settings);
             self.screen

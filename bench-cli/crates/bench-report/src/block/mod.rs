@@ -29,7 +29,9 @@ mod undecided;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss};
+use bench_sweep::analysis::conclusions::{
+    Basis, ChallengeOutcome, ChallengeResult, Doubt, Lever, Miss,
+};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Node;
 use bench_sweep::spec::names::first_names;
@@ -155,6 +157,11 @@ impl Block {
         };
 
         parts.extend(rejections::refutations(answer).map(Part::Text));
+        parts.extend(
+            answer
+                .lever()
+                .map(|lever| Part::Cause(describe_lever(lever))),
+        );
         parts.extend(note_on_maelstrom(answer).map(Part::Text));
         parts.extend(
             answer
@@ -223,6 +230,18 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
         (_, EngineKind::Maelstrom) => " (measured by Maelstrom)",
         _ if record.is_simulated() => " (simulated)",
         _ => " (measured in real time)",
+    }
+}
+
+fn describe_lever(lever: Lever) -> String {
+    match lever {
+        Lever::ManyHops(hops) => format!(
+            "A typical value makes {hops} hops. With fewer hops, a longer timeout would fit within the limits."
+        ),
+        Lever::EarlyBatches => {
+            "Batches leave before their timer, so a longer timeout saves less than it could."
+                .to_owned()
+        }
     }
 }
 

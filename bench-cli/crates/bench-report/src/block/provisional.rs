@@ -2,6 +2,7 @@
 
 use bench_harness::plural::enumeration;
 use bench_runner::runner::estimate::Estimate;
+use bench_runner::runner::flood_alert;
 use bench_sweep::analysis::plan::provisional::Provisional;
 use bench_sweep::analysis::{Goal, MetricDef};
 
@@ -9,6 +10,13 @@ use bench_sweep::analysis::{Goal, MetricDef};
 pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
     match estimate {
         Estimate::Flood(_) if goals.is_empty() => Vec::new(),
+        Estimate::Flood(tally) if !tally.has_ended_early() => {
+            let is_miss = goals.iter().any(|goal| {
+                goal.bound(MetricDef::MSGS_PER_OP)
+                    .is_some_and(|limit| 2.0 * limit < flood_alert::MESSAGES_PER_OPERATION)
+            });
+            Vec::from_iter(is_miss.then(|| format!("Provisional: your current code floods the network. It sent {} messages in the first {:.1} s of a short run.", tally.messages, tally.elapsed_ms as f64 / 1e3)))
+        }
         Estimate::Flood(tally) => vec![format!(
             "Provisional: your current code floods the network. A short run was stopped after {} messages.",
             tally.messages

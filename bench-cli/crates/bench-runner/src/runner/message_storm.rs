@@ -2,8 +2,12 @@
 
 use std::time::Duration;
 
+use bench_harness::address::Address;
+use serde_json::Value as Json;
+
 use super::budget::MIN_MESSAGES;
 use crate::error::RunError;
+use crate::store::journal::Message;
 
 /// Returns a generous upper bound on the messages per operation that a sensible algorithm needs in a cluster
 /// of `nodes` nodes.
@@ -49,6 +53,51 @@ pub(crate) fn ensure_no_storm<'a>(
         busiest()
     );
     Err(RunError::Limit { what })
+}
+
+/// Describes a storm whose latest `messages` mostly go to a service. Returns `None` if they go to other nodes.
+pub(super) fn at_service(messages: &[Message], names: &[String]) -> Option<RunError> {
+    const SAMPLE: usize = 1000;
+    /// So many equal requests among the sample are a loop, even if all nodes take part in the storm.
+    const MIN_COPIES: usize = 10;
+
+    let latest = &messages[messages.len().saturating_sub(SAMPLE)..];
+    let requests: Vec<&Message> = latest
+        .iter()
+        .filter(|message| matches!(message.dest, Address::Service(_)))
+        .collect();
+    if 2 * requests.len() <= latest.len() {
+        return None;
+    }
+
+    let identities: Vec<_> = requests
+        .iter()
+        .map(|request| (request.src, request.content_hash()))
+        .collect();
+    let counts = identities
+        .iter()
+        .map(|one| identities.iter().filter(|other| *other == one).count());
+    let (copies, request) = counts.zip(&requests).max_by_key(|(copies, _)| *copies)?;
+    let body: Json = serde_json::from_str(&request.body).ok()?;
+    let reply: Json = serde_json::from_str(request.reply.as_deref()?).ok()?;
+    let kind = body["type"].as_str()?;
+    let node = &names[request.src.index()];
+    let service = request.dest;
+
+    let answer = match reply["code"].as_u64() {
+        Some(20) => "key-does-not-exist. Create the key before you retry".to_owned(),
+        Some(22) => "precondition-failed. Read the value again before each retry".to_owned(),
+        Some(code) => format!("with the error {code}"),
+        None => format!("{kind}_ok. Pause between the requests, or check what ends that loop"),
+    };
+    let what = if copies >= MIN_COPIES {
+        format!("{node} repeats the same {kind} to {service}, which keeps answering {answer}")
+    } else {
+        format!(
+            "the nodes send {service} requests without end, such as a {kind} from {node}. Check what ends that loop"
+        )
+    };
+    Some(RunError::Limit { what })
 }
 
 #[cfg(test)]

@@ -28,7 +28,10 @@ pub mod estimate;
 mod examined;
 mod files;
 pub mod flood;
+#[doc(hidden)]
+pub mod flood_alert;
 mod forwarding;
+mod growth;
 #[doc(hidden)]
 pub mod hold;
 pub mod lateness;

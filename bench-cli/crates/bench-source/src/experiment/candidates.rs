@@ -48,6 +48,25 @@ impl Source {
         })
     }
 
+    /// Lists the names and values of the whole numbers that `--param NAME=…` can vary, and that are not durations.
+    #[doc(hidden)]
+    pub fn named_counts(&self) -> Vec<(&str, u64)> {
+        let mut counts = Vec::new();
+        for constant in self.free_constants() {
+            if let Some(name) = constant.name.as_deref()
+                && let Some(number) = constant.bare_number()
+                && number >= 2.0
+                && number.fract() == 0.0
+                && !constant.is_candidate()
+                && is_definition(&self.code(constant, Some("{}")), name)
+                && self.namesakes(name).len() == 1
+            {
+                counts.push((name, number as u64));
+            }
+        }
+        counts
+    }
+
     /// Iterates over the constants of the node itself that no parameter varies.
     fn free_constants(&self) -> impl Iterator<Item = &Constant> {
         let is_excluded: Vec<bool> = self
@@ -65,6 +84,19 @@ impl Source {
             varied.constant.file == constant.file && varied.constant.span == constant.span
         })
     }
+}
+
+/// Returns whether the placeholder `{}` in `line` is all that is assigned to `name`.
+fn is_definition(line: &str, name: &str) -> bool {
+    let before = line
+        .trim_end_matches([';', ','])
+        .strip_suffix("{}")
+        .unwrap_or_default()
+        .trim_end();
+    before.ends_with(name)
+        || before.ends_with(['=', ':'])
+            && !before.contains(['<', '>', '!'])
+            && !before.contains("==")
 }
 
 fn mentions_time(line: &str) -> bool {

@@ -1,9 +1,13 @@
 //! Executes one trial, and reduces it to the figures that the experiment compares.
 
+use std::sync::mpsc;
+use std::time::{Duration, Instant};
+
 use anyhow::Context as _;
 use bench_harness::checker::Validity;
 use bench_harness::checker::set_full::Quantiles;
 use bench_harness::settings::{NodeCommand, Settings};
+use bench_runner::causes::Causes;
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::judge::Cause;
@@ -11,17 +15,13 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::routes;
 use bench_runner::runner::budget::Tally;
 use bench_runner::runner::estimate::{self, Estimate};
-use bench_runner::runner::{ExecutedRun, RunControl, budget, execute};
+use bench_runner::runner::{ExecutedRun, RunControl, budget, execute, flood_alert};
 
-use super::Conditions;
+use super::{Conditions, OnEstimate};
 use crate::{Source, tree};
 
 /// Trials share their seed, so that only the changed constant tells them apart.
 const SEED: u64 = 1;
-/// A trial ends once the nodes have sent this many messages for each planned operation. That is over three times
-/// the highest limit of a challenge, and a node that sends more would take minutes for its trials.
-const MAX_MESSAGES_PER_OPERATION: f64 = 100.0;
-
 /// Added to latencies, so that a change from 1 ms to 2 ms is no effect.
 const LATENCY_FLOOR_MS: f64 = 20.0;
 
@@ -63,6 +63,17 @@ impl Cost {
     pub fn size(self) -> f64 {
         (-self.messages).max(0.0) + self.latency.max(0.0)
     }
+}
+
+/// A trial that was stopped because of its messages. A sweep need not make such a run again.
+#[derive(Debug)]
+pub struct StoppedTrial {
+    pub settings: Settings,
+    pub seed: u64,
+    pub duration: Duration,
+    pub tally: Tally,
+    pub reason: String,
+    pub causes: Causes,
 }
 
 /// What one trial has measured.
@@ -148,8 +159,40 @@ impl Source {
         conditions: &Conditions<'_>,
         clock: ClockKind,
     ) -> anyhow::Result<Figures> {
-        let (run, tally) = self.execute_trial(node, settings, clock, SEED)?;
+        self.measure_and_watch(node, settings, conditions, clock, None)
+    }
+
+    /// Returns the simulated trial of the unmodified node, if that was stopped because of its messages.
+    #[doc(hidden)]
+    pub fn stopped_trial(&self) -> Option<&StoppedTrial> {
+        self.stopped_trial.get()
+    }
+
+    /// Like [`Source::measure`]. The trial of the unmodified node has `on_flood`, and is remembered if it is stopped.
+    pub(super) fn measure_and_watch(
+        &self,
+        node: NodeCommand,
+        settings: &Settings,
+        conditions: &Conditions<'_>,
+        clock: ClockKind,
+        on_flood: Option<OnEstimate<'_>>,
+    ) -> anyhow::Result<Figures> {
+        let start = Instant::now();
+        let (run, tally) = self.execute_trial(node, settings, clock, SEED, on_flood)?;
         if tally.has_ended_early() {
+            if on_flood.is_some()
+                && clock == ClockKind::Simulated
+                && let (Err(error), Some((history, journal))) = (&run.result, &run.partial)
+            {
+                self.stopped_trial.get_or_init(|| StoppedTrial {
+                    settings: settings.clone(),
+                    seed: SEED,
+                    duration: start.elapsed(),
+                    tally,
+                    reason: error.to_string(),
+                    causes: Causes::find(history, journal, None, &[]),
+                });
+            }
             return Ok(Figures::extrapolated(tally, settings));
         }
         Figures::from_run(run, tally, conditions.settings)
@@ -162,7 +205,7 @@ impl Source {
         settings: &Settings,
         clock: ClockKind,
     ) -> bool {
-        self.execute_trial(node, settings, clock, SEED + 1)
+        self.execute_trial(node, settings, clock, SEED + 1, None)
             .is_ok_and(|(run, _)| {
                 let had_operations = run
                     .partial
@@ -177,6 +220,7 @@ impl Source {
         settings: &Settings,
         clock: ClockKind,
         seed: u64,
+        on_flood: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<(ExecutedRun, Tally)> {
         let mut folder = tempfile::Builder::new()
             .prefix("trial-")
@@ -193,15 +237,24 @@ impl Source {
             seed,
             ..TestConfig::silent(node, settings.clone(), clock, folder.path().to_owned())
         };
-        let run = execute(
-            &config,
-            &RunControl {
-                keeps_clock: true,
-                is_disposable: true,
-                ..RunControl::default()
-            },
-            &mut |_| (),
-        );
+        let control = RunControl {
+            keeps_clock: true,
+            is_disposable: true,
+            ..RunControl::default()
+        };
+        let run = std::thread::scope(|scope| {
+            let (_while_running, end) = mpsc::channel();
+            let directory = &config.directory;
+            if let Some(on_flood) = on_flood {
+                scope.spawn(move || {
+                    if let Some(tally) = flood_alert::wait(|| vec![directory.clone()], &end) {
+                        on_flood(Estimate::Flood(tally));
+                    }
+                });
+            }
+            execute(&config, &control, &mut |_| ())
+        });
+
         // The error points to the node's log, so that file must stay.
         folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
 
@@ -213,9 +266,10 @@ fn log_with_floor(latency_ms: u64) -> f64 {
     (latency_ms as f64 + LATENCY_FLOOR_MS).ln()
 }
 
+/// Returns the messages at which a trial ends. A node that sends more would take minutes for its trials.
 fn max_messages(settings: &Settings) -> u64 {
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    budget::MIN_MESSAGES.max((MAX_MESSAGES_PER_OPERATION * operations) as u64)
+    budget::MIN_MESSAGES.max((flood_alert::MESSAGES_PER_OPERATION * operations) as u64)
 }
 
 /// Adds the variables of [`QUICK_START`] that the user has not set.

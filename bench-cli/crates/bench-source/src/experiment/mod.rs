@@ -15,6 +15,7 @@ use bench_runner::runner::estimate::Estimate;
 use bench_runner::signals::CaughtSignals;
 
 use self::measurement::Cost;
+pub use self::measurement::StoppedTrial;
 pub use self::trials::RepeatedCrash;
 use self::trials::{Baseline, Trial, fastest_clock};
 use super::constant::Constant;
@@ -34,6 +35,9 @@ const WEIGHT_WITH_LATENCY: f64 = 1.5;
 
 /// A runner-up with this share of the largest effect leaves the choice to the user.
 const TIE: f64 = 0.85;
+
+/// Hears what the short run of the unmodified node shows, perhaps while that is still going on.
+type OnEstimate<'a> = &'a (dyn Fn(Estimate) + Sync);
 
 /// How the node will be run.
 pub struct Conditions<'a> {
@@ -186,7 +190,7 @@ impl Source {
         &mut self,
         conditions: &Conditions<'_>,
         effort: Effort,
-        on_estimate: &dyn Fn(Estimate),
+        on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<Found> {
         let (mut found, varied) = match (effort, &self.candidates_with_annotations()[..]) {
             (Effort::ReadOnly, _) | (_, []) if self.mentions_variable() => {
@@ -223,7 +227,7 @@ impl Source {
     fn find_by_experiment(
         &self,
         conditions: &Conditions<'_>,
-        on_estimate: &dyn Fn(Estimate),
+        on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<(Found, Option<Varied>)> {
         let experiment = self.experiment(conditions, on_estimate)?;
         let Some((best, others)) = experiment.effects.split_first() else {
@@ -292,7 +296,7 @@ impl Source {
         let listed = candidates.get(..MAX_LISTED).unwrap_or(&candidates);
         (!listed.is_empty()).then(|| {
             format!(
-                "note: with --param, the batch timeout keeps the value in your code; to vary it too, add its constant:{}",
+                "note: with --param, the batch timeout keeps the value in your code; to vary it too, add its constant, or let sweep --answer-only find it:{}",
                 self.list(BATCH_TIMEOUT, listed)
             )
         })
@@ -349,7 +353,7 @@ impl Source {
     fn experiment(
         &self,
         conditions: &Conditions<'_>,
-        on_estimate: &dyn Fn(Estimate),
+        on_estimate: OnEstimate<'_>,
     ) -> anyhow::Result<Experiment<'_>> {
         let mut all = self.candidates();
         let ask = |why: &str, constants: &[&Constant]| {
@@ -360,7 +364,8 @@ impl Source {
         };
         if self.mentions_variable() {
             // Far apart, since a node may not batch at all at the shorter one.
-            let baseline = self.baseline(Trial::Variable(100), conditions, fastest_clock())?;
+            let baseline =
+                self.baseline(Trial::Variable(100), conditions, fastest_clock(), None)?;
             let changes = self.compare(&baseline, &[Trial::Variable(800)], conditions)?;
             if changes[0]
                 .as_ref()
@@ -375,7 +380,12 @@ impl Source {
             ask("the node has too many durations to try each", &all)
         );
 
-        let baseline = self.baseline(Trial::AsWritten, conditions, fastest_clock())?;
+        let baseline = self.baseline(
+            Trial::AsWritten,
+            conditions,
+            fastest_clock(),
+            Some(on_estimate),
+        )?;
         on_estimate(baseline.figures.estimate);
 
         // Most numbers in annotations are not durations, so they are worth a run only if the node has a timer.

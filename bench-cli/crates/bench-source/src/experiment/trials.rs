@@ -13,7 +13,7 @@ use bench_runner::runner::estimate::Estimate;
 use bench_runner::runner::probe;
 use bench_runner::signals;
 
-use super::Conditions;
+use super::{Conditions, OnEstimate};
 
 use super::measurement::{Cost, Figures};
 use crate::builds::unreached;
@@ -91,6 +91,7 @@ impl Source {
         trial: Trial<'a>,
         conditions: &Conditions<'_>,
         clock: ClockKind,
+        on_flood: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Baseline<'a>> {
         let progress = self.progress("building");
         let node = self.node(trial, &self.edits(conditions.values)?, conditions)?;
@@ -100,7 +101,8 @@ impl Source {
             probe::warm_up([&node], &node_names(conditions.settings.node_count));
         }
         let short = short_settings(conditions.settings);
-        let error = match self.measure(node.clone(), &short, conditions, clock) {
+        let error = match self.measure_and_watch(node.clone(), &short, conditions, clock, on_flood)
+        {
             Ok(figures) => {
                 return Ok(Baseline {
                     trial,
@@ -113,7 +115,9 @@ impl Source {
         drop(progress);
 
         match error.downcast_ref() {
-            Some(RunError::NotSimulated(_)) => self.baseline(trial, conditions, ClockKind::Real),
+            Some(RunError::NotSimulated(_)) => {
+                self.baseline(trial, conditions, ClockKind::Real, on_flood)
+            }
             // Running the node from a copy of its folder cannot have caused these errors.
             Some(RunError::Limit { .. } | RunError::Interrupted(_)) | None => Err(error),
             Some(_) => Err(self.blame(error, node, conditions, clock)),

@@ -26,8 +26,12 @@ pub(super) fn suggest(manifest: &Path, root: &Path) -> Suggestion {
     let mut command =
         wrapper_or("mvn", directory, "mvnw", ".mvn/wrapper") + " -q -DskipTests package";
     let assembly = pom.text("/descriptorRef");
-    if assembly.is_some() && !pom.texts("/goals/goal").any(|goal| goal == "single") {
+    if assembly.is_some() && !packages_assembly(&pom) {
         command += " assembly:single";
+        // Maven runs the goal in every module that it builds, and the others have no assembly.
+        if directory != project {
+            command += " -Dassembly.ignoreMissingDescriptor";
+        }
     }
     if directory != project {
         command += &format!(" -am -pl {}", shell::path(&relative(project, directory)));
@@ -59,6 +63,17 @@ pub(super) fn suggest(manifest: &Path, root: &Path) -> Suggestion {
         program: project.join(format!("target/{name}.jar")),
         missing: (!is_runnable).then_some("`maven-shade-plugin` with your `mainClass`"),
     }
+}
+
+/// Returns whether `package` runs the assembly plugin. Maven does not run a plugin that is only managed.
+fn packages_assembly(pom: &XmlElements) -> bool {
+    let lists_plugin = |path| {
+        pom.texts(path)
+            .any(|plugin| plugin == "maven-assembly-plugin")
+    };
+    let is_only_managed = lists_plugin("/pluginManagement/plugins/plugin/artifactId")
+        && !lists_plugin("/build/plugins/plugin/artifactId");
+    !is_only_managed && pom.texts("/goals/goal").any(|goal| goal == "single")
 }
 
 fn final_name(pom: &XmlElements, project: &Path) -> String {

@@ -9,6 +9,7 @@ mod maven;
 mod mix;
 #[cfg(test)]
 mod tests;
+mod typescript;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ use bench_runner::listing;
 use bench_runner::options::usage::{PROGRAM, UsageError};
 use bench_runner::options::{command_line, shell};
 
-use crate::toolchain::UserCommand;
+pub(crate) use self::typescript::TsConfig;
+use crate::toolchain::{Script, Toolchain as _, UserCommand};
 use crate::tree::{self, parent};
 use crate::{Purpose, kinds, relative, shown};
 
@@ -55,6 +57,11 @@ impl NeedsBuild {
             .iter()
             .filter_map(|file| suggest(file, &root))
             .collect();
+        let mut scripts = Script::programs(folder, &files);
+        scripts.retain(|script| typescript::is_typescript(script));
+        for main in purpose.narrowed(&scripts, folder) {
+            suggestions.extend(TsConfig::above(main).map(|project| project.suggest(main)));
+        }
         suggestions.retain(|suggestion| !is_dependency(&suggestion.manifest, folder));
         // Beside a project that builds a program, the others are its libraries and tests.
         if suggestions
@@ -74,6 +81,14 @@ impl NeedsBuild {
             folder: folder.to_owned(),
             root,
             suggestions,
+        })
+    }
+
+    pub(crate) fn for_typescript(project: &TsConfig, main: &Path) -> anyhow::Result<NeedsBuild> {
+        Ok(NeedsBuild {
+            folder: main.to_owned(),
+            root: UserCommand::working_directory(&project.folder)?,
+            suggestions: vec![project.suggest(main)],
         })
     }
 

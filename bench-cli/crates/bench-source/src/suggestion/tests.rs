@@ -133,3 +133,31 @@ fn mix_names_an_escript_after_its_options_or_its_application() {
         "bin/g",
     );
 }
+
+#[test]
+fn maven_is_told_to_run_a_plugin_that_is_only_managed() {
+    let pom = "<project><artifactId>node</artifactId><version>1</version><build><pluginManagement><plugins><plugin>\
+               <artifactId>maven-assembly-plugin</artifactId><manifest><mainClass>Main</mainClass></manifest>\
+               <descriptorRef>all</descriptorRef><goals><goal>single</goal></goals>\
+               </plugin></plugins></pluginManagement></build></project>";
+    assert_suggests(
+        &[("pom.xml", pom)],
+        "mvn -q -DskipTests package assembly:single",
+        "target/node-1-all.jar",
+    );
+}
+
+#[test]
+fn tsc_writes_the_script_of_the_challenge_below_its_out_dir() {
+    let config = "{ // \"outDir\": \"old\",\n \"compilerOptions\": {\"outDir\": \"./lib\",}}";
+    assert_suggests(
+        &[
+            ("tsconfig.json", config),
+            ("src/echo.ts", "init_ok"),
+            ("src/broadcast.ts", "init_ok"),
+            ("lib/broadcast.js", "init_ok"),
+        ],
+        "npm install && npx tsc",
+        "lib/broadcast.js",
+    );
+}

@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{anyhow, ensure};
+use bench_runner::listing;
 use bench_runner::options::usage::UsageError;
+use bench_runner::program::is_executable;
 
 use super::cargo;
 use super::{Build, Toolchain, output};
@@ -17,9 +19,10 @@ use crate::kinds::is_script;
 use crate::linux::Needs;
 use crate::project::Project;
 use crate::snapshot::Snapshot;
+use crate::suggestion::TsConfig;
 use crate::tokens::Language;
 use crate::tree::{self, parent, stem};
-use crate::{references, shown};
+use crate::{references, relative, shown};
 
 /// Code in such a folder, beside the program, is the output of a compiler.
 const OUTPUT_FOLDERS: [&str; 3] = ["dist", "build", "out"];
@@ -173,9 +176,19 @@ impl Toolchain for UserCommand {
         }
         ensure!(
             built.is_file(),
-            "--bin {} does not exist after the build",
-            shown(&self.bin).display()
+            "--bin {} does not exist after the build{}",
+            shown(&self.bin).display(),
+            similar_files(&built, &root)
         );
+
+        if Language::from_path(&built) == Some(Language::JavaScript)
+            && !(is_script(&built) && is_executable(&built))
+        {
+            return build
+                .write_launcher("", &["node".to_owned(), built.display().to_string()])
+                .map(|()| None);
+        }
+
         // The program may load files next to itself, as a script or the launcher of .NET does.
         if is_script(&built) {
             return build
@@ -219,6 +232,7 @@ impl Toolchain for UserCommand {
             .take_while(|above| !self.folder.starts_with(above));
         self.command.is_some()
             && (file == self.bin
+                || TsConfig::above(file).is_some_and(|project| project.generates(file))
                 || folders.any(|above| file.starts_with(above) && is_output_folder(above)))
     }
 
@@ -240,6 +254,21 @@ impl Toolchain for UserCommand {
             file.starts_with(&project.folder) && Language::from_path(file).is_some()
         };
         Ok([inputs.iter().filter(is_code).cloned().collect(), inputs])
+    }
+}
+
+/// Names the files beside the `missing` program that have its extension, as the end of an error.
+fn similar_files(missing: &Path, root: &Path) -> String {
+    let mut files = listing::paths(parent(missing));
+    files.retain(|file| file.extension().is_some() && file.extension() == missing.extension());
+    let names: Vec<String> = files
+        .iter()
+        .map(|file| relative(file, root).display().to_string())
+        .collect();
+    if names.is_empty() {
+        String::new()
+    } else {
+        format!("; that folder has {}", names.join(", "))
     }
 }
 

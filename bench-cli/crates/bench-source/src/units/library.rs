@@ -48,6 +48,51 @@ impl Code<'_> {
         })
     }
 
+    /// Returns the unit of a literal such as C++'s `200ms`.
+    pub fn chrono_literal_ms(&self, index: usize) -> Option<f64> {
+        if !self.may_be_cpp() {
+            return None;
+        }
+        match split_suffix(self.text(index)).1 {
+            "ns" => Some(1e-6),
+            "us" => Some(1e-3),
+            "ms" => Some(1.0),
+            "s" => Some(1e3),
+            "min" => Some(6e4),
+            _ => None,
+        }
+    }
+
+    /// Returns the token of the type in `milliseconds{200}` or `milliseconds period(200)`, for that of the argument.
+    pub(super) fn chrono_type(&self, argument: usize) -> Option<usize> {
+        if !self.may_be_cpp() || !is_among("( {", self.before(argument)) {
+            return None;
+        }
+        let name = argument
+            .checked_sub(2)
+            .filter(|at| self.kind(*at) == Kind::Name)?;
+        [name, name.wrapping_sub(1)]
+            .into_iter()
+            .find(|at| is_among("microseconds milliseconds seconds", self.text(*at)))
+    }
+
+    pub(super) fn chrono_unit(&self, file: usize, argument: &Range<usize>) -> Option<Unit> {
+        let kind = self
+            .chrono_type(argument.start)
+            .filter(|_| is_among(") }", self.text(argument.end)))?;
+        // Without its namespace, `milliseconds` may not be in scope.
+        let rescale =
+            (self.before(kind) == "::").then(|| vec![self.replacement(file, kind, "milliseconds")]);
+        Some(Unit {
+            ms: self.sink(self.text(kind))?,
+            rescale,
+        })
+    }
+
+    fn may_be_cpp(&self) -> bool {
+        self.language == Language::Other(true, "//")
+    }
+
     /// Returns the unit of the argument in `poll(300, TimeUnit.MILLISECONDS)` or `TimeUnit.MILLISECONDS.sleep(300)`.
     pub(super) fn java_time_unit(
         &self,

@@ -165,6 +165,13 @@ impl<'a> Code<'a> {
         if self.follows_definition(index) {
             return Some(index - 1);
         }
+        if self
+            .chrono_type(index)
+            .is_some_and(|kind| kind + 3 == index)
+        {
+            return Some(index - 2);
+        }
+
         // A chain of methods continues the line above.
         let continues = |at: &usize| {
             self.tokens[*at].line == self.tokens[at + 1].line || self.text(at + 1) == "."
@@ -293,6 +300,10 @@ impl<'a> Program<'a> {
                 _ => range.start - 1..range.end + 1,
             };
         }
+        if let Some(unit) = code.chrono_unit(file, &range) {
+            return Some(scaled(unit, scale));
+        }
+
         let (before, after) = (code.before(range.start), code.text(range.end));
         let call = code.enclosing(range.start).filter(|(open, _)| {
             code.text(*open) == "(" && code.kind(open.wrapping_sub(1)) == Kind::Name

@@ -81,12 +81,15 @@ impl EngineResult {
         self
     }
 
-    fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
+    pub(crate) fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
         Distribution::set_causes(&mut self.distribution, causes);
         self
     }
 
-    fn with_tally(mut self, tally: Option<bench_runner::runner::budget::Tally>) -> EngineResult {
+    pub(crate) fn with_tally(
+        mut self,
+        tally: Option<bench_runner::runner::budget::Tally>,
+    ) -> EngineResult {
         Distribution::set_tally(&mut self.distribution, tally);
         self
     }

@@ -236,9 +236,12 @@ impl Workload for Kafka {
                 let [messages] = fields(body, caller.request, [("msgs", Shape::Object)])?;
                 let highest = highest_offsets(messages)?;
                 let thread = self.thread(process);
-                for (key, offset) in &highest {
+                for (key, _) in messages.as_object().into_iter().flatten() {
                     let position = thread.positions.entry(key.clone()).or_default();
-                    *position = (offset + 1).max(*position);
+                    *position = highest
+                        .get(key)
+                        .map_or(0, |offset| offset + 1)
+                        .max(*position);
                 }
                 thread.polled = Some((json::to_edn(messages), highest.clone()));
                 if highest.is_empty() {
@@ -255,15 +258,16 @@ impl Workload for Kafka {
             }
             _ => {
                 let [committed] = fields(body, caller.request, [("offsets", Shape::Object)])?;
+                for (key, offset) in committed.as_object().into_iter().flatten() {
+                    int(key, offset)?;
+                }
+
                 let positions = std::mem::take(&mut self.thread(process).positions);
                 let mut assigned = Offsets::new();
                 for key in value.items().into_iter().flatten() {
                     let Value::Str(key) = key else { continue };
-                    let offset = match (positions.get(key), committed.get(key)) {
-                        (Some(own), _) => *own,
-                        (None, Some(committed)) if !committed.is_null() => int(key, committed)?,
-                        _ => 0,
-                    };
+                    // Maelstrom looks for the key outside of `offsets`, so it never starts at a committed offset.
+                    let offset = positions.get(key).copied().unwrap_or(0);
                     assigned.insert(key.clone(), offset);
                 }
                 self.thread(process).positions = assigned;
@@ -298,6 +302,10 @@ fn highest_offsets(messages: &Json) -> Result<Offsets, Malformed> {
                 short(list)
             ))
         };
+        // Maelstrom's schemas take `null` for any list, and Go writes it for a nil slice.
+        if list.is_null() {
+            continue;
+        }
         for pair in list.as_array().ok_or_else(wrong)? {
             let Some([offset, _]) = pair.as_array().map(Vec::as_slice) else {
                 return Err(wrong());

@@ -174,3 +174,36 @@ fn a_message_that_is_no_whole_number_is_shown_as_it_was_written() {
         );
     }
 }
+
+/// Answers a `request` of an operation on the key 7, and returns where the client will poll next.
+fn positions_after(request: &'static str, reply: &Json) -> Result<Json, Malformed> {
+    let mut kafka = Kafka::new(&Settings::default());
+    let operation = &Invocation::new(Function::Assign, keys(["7".to_owned()]));
+    kafka.answered(
+        Caller {
+            process: 0,
+            operation,
+            request,
+        },
+        reply.as_object().unwrap(),
+    )?;
+    Ok(json!(kafka.thread(0).positions))
+}
+
+#[test]
+fn null_is_an_empty_list_but_no_map() {
+    let polled = |msgs| positions_after("poll", &json!({"type": "poll_ok", "msgs": msgs}));
+    assert_eq!(polled(json!({"7": null})), Ok(json!({"7": 0})));
+    assert!(polled(Json::Null).is_err());
+}
+
+#[test]
+fn a_new_key_is_polled_from_its_start_as_under_maelstrom() {
+    for committed in [-1, 5] {
+        let reply = json!({"type": "list_committed_offsets_ok", "offsets": {"7": committed}});
+        assert_eq!(
+            positions_after("list_committed_offsets", &reply),
+            Ok(json!({"7": 0}))
+        );
+    }
+}

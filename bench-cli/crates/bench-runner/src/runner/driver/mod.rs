@@ -26,6 +26,7 @@ use bench_harness::network::counts::MessageCounts;
 use bench_harness::network::traffic::Traffic;
 use bench_harness::run::{Run, RunPhase};
 use bench_harness::schedule::{Plan, PlanOption};
+use bench_harness::settings::WorkloadKind;
 use node::Time;
 use rustix::event::Timespec;
 use rustix::time::{ClockId, clock_gettime};
@@ -38,7 +39,9 @@ use super::budget::{self, Ending, Tally};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::flood::FloodGuard;
+use super::flood_alert;
 use super::forwarding::ForwardingGuard;
+use super::growth::GrowthGuard;
 use super::hold;
 use super::lateness::Lateness;
 use super::message_storm;
@@ -254,6 +257,8 @@ struct Driver<'a> {
     journal: Journal,
     flood: FloodGuard,
     forwarding: ForwardingGuard<'a>,
+    growth: GrowthGuard,
+    has_raised_flood_alert: bool,
     /// The number of messages between nodes at which a sweep wants the run to end.
     max_messages: Option<u64>,
     tally: Tally,
@@ -312,6 +317,8 @@ impl<'a> Driver<'a> {
             journal: Journal::new(!crate::process::orphans::is_marked()),
             flood: FloodGuard::new(count),
             forwarding: ForwardingGuard::new(spec),
+            growth: GrowthGuard::default(),
+            has_raised_flood_alert: false,
             max_messages: None,
             tally: Tally::default(),
             copied_requests: 0,
@@ -370,6 +377,7 @@ impl<'a> Driver<'a> {
                     is_recovering,
                     self.max_messages,
                 )?;
+                self.alert_if_flooding()?;
             }
             self.run.handle_timeout(now);
             let begins = set_up.is_none() && *self.run.phase() == RunPhase::Main;
@@ -419,12 +427,27 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
+    fn alert_if_flooding(&mut self) -> io::Result<()> {
+        if self.max_messages.is_some()
+            && !self.has_raised_flood_alert
+            && flood_alert::is_plain(self.tally, self.spec.settings.rate)
+        {
+            self.has_raised_flood_alert = true;
+            flood_alert::raise(&self.spec.directory, self.tally)?;
+        }
+        Ok(())
+    }
+
     fn ensure_no_storm(&mut self) -> Result<(), RunError> {
         let counts = self.run.message_counts();
         let sent = counts.servers.sent + self.flood.batched();
         // An operation has two events, unless it is pending.
         let operations = self.run.history().events().len() as u64 / 2;
         self.forwarding.check(sent, operations, &self.journal)?;
+        if self.spec.settings.workload == WorkloadKind::Broadcast {
+            self.growth
+                .check(self.journal.messages(), operations as usize)?;
+        }
         if let Clock::Simulated(_) = self.clock {
             let busiest = || self.names.of(self.flood.busiest(&self.names));
             message_storm::ensure_no_storm(
@@ -433,7 +456,11 @@ impl<'a> Driver<'a> {
                 counts.request_delays.count,
                 self.now().saturating_since(Time::ZERO),
                 busiest,
-            )?;
+            )
+            .map_err(|storm| {
+                message_storm::at_service(self.journal.messages(), &self.spec.names)
+                    .unwrap_or(storm)
+            })?;
         }
         Ok(())
     }

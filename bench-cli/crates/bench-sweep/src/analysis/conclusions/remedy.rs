@@ -206,7 +206,7 @@ fn latency_without_waiting(run: &RunRecord, metric: &MetricDef) -> Option<f64> {
 }
 
 /// Returns whether the slowest value of `run` went only from neighbour to neighbour.
-fn follows_topology(run: &RunRecord) -> bool {
+pub(super) fn follows_topology(run: &RunRecord) -> bool {
     let settings = run.settings();
     let Some(routes) = routes(run) else {
         return false;

@@ -43,7 +43,7 @@ impl<'a> Planner<'a> {
                 let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
                 is_confirmed |= self
                     .search_from_probes(&search, None)?
-                    .is_none_or(|found| found.is_confirmed);
+                    .is_none_or(|found| found.confirmed_ms.is_some());
             }
             self.searched.push(Design::BATCHER);
             if !is_confirmed {
@@ -85,7 +85,7 @@ impl<'a> Planner<'a> {
         let begun = forecast
             .first()
             .and_then(|attempt| attempt.record.run.parameters.first());
-        let lacks_answer = self.found.iter().any(|found| !found.is_confirmed);
+        let lacks_answer = self.found.iter().any(|found| found.confirmed_ms.is_none());
         let proposed = proposal::timer_behind_batcher(self.sweep).filter(|_| lacks_answer);
         let measured = self
             .timer_behind_batcher()
@@ -164,7 +164,7 @@ impl<'a> Planner<'a> {
             .found
             .iter()
             .zip(&self.question.limits)
-            .filter(|(found, _)| !found.is_confirmed);
+            .filter(|(found, _)| found.confirmed_ms.is_none());
         open.find_map(|(found, limits)| match found.aim {
             // Replies wait in the batcher too, so a short timer would retry even more.
             Aim::TooCostly(ms) if found.line.delays_nothing() => Some(ms),

@@ -7,14 +7,15 @@
 //!
 //! [`plan`] walks through these steps from the start each time. A step whose runs exist returns what they show, and the
 //! first that lacks runs returns them as a [`Halt`]. So a sweep resumes wherever it was stopped, and `plot` can tell what
-//! is missing. Where the user has listed the timeouts, or several series, the grid comes first and takes the place of
-//! the look and the probes.
+//! is missing. Where the user has listed the timeouts, or several series without `--answer-only`, the grid comes first
+//! and takes the place of the look and the probes.
 //!
 //! | module | what it decides |
 //! |---|---|
 //! | `steps` | the order of the steps, and which a node needs |
 //! | `look` | what the first run of the node as it is written makes needless |
 //! | `provisional` | what that first run says about the limits |
+//! | `lines` | which of several combinations `--answer-only` proves |
 //! | `listed` | the rows of `sweep.csv` |
 //! | `partitions` | when the runs of the proof are made |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
@@ -29,6 +30,7 @@
 pub(crate) mod check;
 mod forecast;
 mod line;
+mod lines;
 mod listed;
 mod look;
 mod loss;
@@ -270,7 +272,9 @@ impl Question {
     pub fn may_skip_runs(&self) -> bool {
         let attempts = SweepRuns::default();
         let planner = Planner::new(self, &attempts);
-        planner.begins_with_answer() || self.batched.is_some() && !planner.has_timeouts()
+        planner.begins_with_answer()
+            || planner.searches_each_line()
+            || self.batched.is_some() && !planner.has_timeouts()
     }
 
     /// Returns what was asked of a stored sweep, but within `limits`. Returns `None` if that is not stored.

@@ -196,7 +196,11 @@ impl Planner<'_> {
 
     /// Returns whether the answer is known, or lacks only its runs with partitions and the first row.
     fn has_finished_searching(&self) -> bool {
-        let confirmed = self.found.iter().filter(|found| found.is_confirmed).count();
+        let confirmed = self
+            .found
+            .iter()
+            .filter(|found| found.confirmed_ms.is_some())
+            .count();
         self.is_answered || self.batched.is_none() && confirmed == self.question.limits.len()
     }
 

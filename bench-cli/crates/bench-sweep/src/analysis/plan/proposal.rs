@@ -55,6 +55,16 @@ pub(super) fn first_timeout_ms(sweep: &SweepRuns, design: Design, limits: Limits
     best_run(decision)?.batch_timeout_ms()
 }
 
+/// Returns the timeout of the simulated answer, if that lies on the line of `run`.
+pub(super) fn timeout_on_line_ms(sweep: &SweepRuns, run: &RunSpec, limits: Limits) -> Option<u64> {
+    let conclusions = conclude(finished(sweep)?, View::new(&[limits]));
+    let mut best = conclusions
+        .decisions()
+        .filter_map(|(_, decision)| best_run(decision));
+    best.find(|best| best.is_on_line_of(run))?
+        .batch_timeout_ms()
+}
+
 fn best_run<'a>(decision: &Decision<'a>) -> Option<&'a RunSpec> {
     match decision.recommendation() {
         Some(answer) => Some(answer.run()),

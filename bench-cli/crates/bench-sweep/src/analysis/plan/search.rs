@@ -49,7 +49,7 @@ pub(super) struct Search<'a> {
 /// How a search has ended.
 #[derive(Clone, Debug)]
 pub(super) struct Found {
-    pub is_confirmed: bool,
+    pub confirmed_ms: Option<u64>,
     pub aim: Aim,
     pub line: Line,
 }
@@ -383,7 +383,7 @@ impl<'a> Search<'a> {
                 Err(Halt::Machine)
             }
             _ => Ok(Found {
-                is_confirmed: best.is_some(),
+                confirmed_ms: best,
                 aim,
                 line,
             }),

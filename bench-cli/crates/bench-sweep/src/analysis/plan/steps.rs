@@ -67,6 +67,8 @@ impl<'a> Planner<'a> {
 
         if self.begins_with_answer() {
             self.look_and_search()?;
+        } else if self.searches_each_line() {
+            self.search_each_line()?;
         } else {
             if !self.has_timeouts()
                 && spec.has_source()
@@ -158,7 +160,7 @@ impl<'a> Planner<'a> {
             .is_empty()
     }
 
-    fn written_ms(&self) -> Option<u64> {
+    pub(super) fn written_ms(&self) -> Option<u64> {
         self.question
             .written
             .iter()
@@ -191,6 +193,14 @@ impl<'a> Planner<'a> {
             self.question.earlier_answer_ms
         } else {
             None
+        }
+    }
+
+    /// Returns the timeout around which the first probes lie.
+    pub(super) fn center_ms(&self, look: Option<Sample<'_>>, limits: &Limits) -> f64 {
+        match self.earlier_answer_ms(limits) {
+            Some(ms) => ms as f64,
+            None => first_guess(look, limits),
         }
     }
 
@@ -261,10 +271,7 @@ impl<'a> Planner<'a> {
         search: &Search<'a>,
         look: Option<Sample<'a>>,
     ) -> Result<Option<Found>, Halt> {
-        let center_ms = match self.earlier_answer_ms(&search.limits) {
-            Some(ms) => ms as f64,
-            None => first_guess(look, &search.limits),
-        };
+        let center_ms = self.center_ms(look, &search.limits);
         let needs_probes = search.proposed_ms.is_none();
         let Some(runs) = self.sweep.of_design(search.design) else {
             let known = if needs_probes {

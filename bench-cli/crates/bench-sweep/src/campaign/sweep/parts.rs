@@ -16,7 +16,7 @@ use super::scheduler::{self, Completed, Events, Job, Schedule};
 use super::stopping::StoppingRule;
 use super::{
     End, Ended, Event, Existing, Observer, Options, Plan, Runs, SweepResult, checks, disk_warning,
-    folder, list_jobs, measured_duration, resume, validate, validate_chosen,
+    folder, list_jobs, measured_duration, resume, trial, validate, validate_chosen,
 };
 use crate::analysis::plan::has_lost;
 use crate::campaign::answer::manifest;
@@ -265,6 +265,11 @@ async fn run(
         recorders,
         owners,
     };
+    if let [job] = &jobs[..]
+        && let Some(trial) = trial::in_place_of(job, &parts[0])
+    {
+        trial::adopt(trial, jobs.remove(0), &mut events)?;
+    }
     let pacing =
         scheduler::execute(engine, &jobs, &schedule, options.stop.clone(), &mut events).await;
     events.on(Event::Ended)?;

@@ -525,3 +525,41 @@ fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
         first.missing
     );
 }
+
+#[test]
+fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
+    let plain = Sweep::with_timer(120, 1)
+        .answer_only()
+        .finished(&quiet(go_node));
+    for (loses_at_24, winner) in [(false, "24"), (true, "5")] {
+        let mut sweep = Sweep::with_timer(120, 1).answer_only();
+        sweep.question.batched = None;
+        sweep.question.spec.grid.give("fanout", "2,24,5").unwrap();
+        sweep
+            .question
+            .written
+            .extend(sweep.question.spec.first_run().unwrap().parameters);
+        sweep.attempts.written.clone_from(&sweep.question.written);
+        sweep.attempts.spec = Some(sweep.question.spec.clone());
+
+        let sweep = sweep.finished(&|run| match run.parameters[0].1.to_string().as_str() {
+            "2" => quiet(|ms| (900.0 / ms, 600.0 + 3.0 * ms))(run),
+            "5" => quiet(|ms| (900.0 / ms, 400.0 + 2.0 * ms))(run),
+            _ if loses_at_24 => with_lost_values(quiet(go_node)(run)),
+            _ => quiet(|ms| (900.0 / ms, 200.0 + ms))(run),
+        });
+        let proven = &sweep.attempts.confirmations.last().unwrap().runs[0].run;
+        assert_eq!(
+            proven.parameters[0].1.to_string(),
+            winner,
+            "{:?}",
+            sweep.waves
+        );
+        assert_eq!(sweep.answer_ms(), proven.batch_timeout_ms());
+        assert!(
+            sweep.run_count() <= 3 * plain.run_count(),
+            "{:?}",
+            sweep.waves
+        );
+    }
+}

@@ -1,0 +1,186 @@
+//! With `--answer-only` and further parameters: searches the timeout for each combination, and proves only the best.
+
+use super::line::{Aim, Line, Sample};
+use super::listed::missing_rows;
+use super::search::Search;
+use super::steps::Planner;
+use super::{Abridged, Halt, Question, Revision, proposal, varies_only_timeout};
+use crate::analysis::conclusions::MIN_GAIN;
+use crate::analysis::runs::{Design, Purpose};
+use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
+
+/// One combination of the other parameters, after its short runs.
+struct Contender<'a> {
+    search: Search<'a>,
+    row: Option<Sample<'a>>,
+    /// Its expected msgs/op within the limits. Infinite if no timeout is expected to meet them.
+    messages: f64,
+}
+
+impl<'a> Planner<'a> {
+    /// Returns whether each line gets a search in place of its listed runs.
+    pub(super) fn searches_each_line(&self) -> bool {
+        let Question {
+            spec,
+            freedom,
+            can_search,
+            ..
+        } = self.question;
+        freedom.skips_rest && freedom.of_timeouts && *can_search && self.has_timeouts()
+            && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
+            // A finished grid tells more than short runs would.
+            && missing_rows(self.sweep, spec).is_ok_and(|runs| !runs.is_empty())
+            && self.one_run_of_each_line().is_ok_and(|runs| runs.iter().all(|run| self.can_probe(&self.line_of(run))))
+    }
+
+    pub(super) fn search_each_line(&mut self) -> Result<(), Halt> {
+        self.abridge(Abridged::OnRequest);
+        let mut runs = self.one_run_of_each_line()?;
+        let mut missing = missing_rows(self.sweep, &self.question.spec)?;
+        missing.retain(|run| runs.contains(run));
+        if !missing.is_empty() {
+            return Halt::run("Measuring each combination once", self.rows(missing));
+        }
+        self.as_written()?;
+
+        let faults = self.sweep.faults();
+        runs.retain(|run| !faults.iter().any(|fault| fault.run.is_on_line_of(run)));
+        // Other settings, such as another topology, are another question. Only the node's parameters compete.
+        while let Some(settings) = runs.first().map(|run| run.settings.clone()) {
+            let rivals: Vec<RunSpec> = runs
+                .extract_if(.., |run| run.settings == settings)
+                .collect();
+            for &limits in &self.question.limits {
+                self.choose_among(&rivals, limits)?;
+            }
+        }
+        self.searched.push(Design::OWN);
+        Ok(())
+    }
+
+    /// Returns the first listed run of each line at the source's own timeout, or else at a middle one.
+    fn one_run_of_each_line(&self) -> anyhow::Result<Vec<RunSpec>> {
+        let mut runs = self.question.spec.runs()?;
+        let mut timeouts: Vec<u64> = runs.iter().filter_map(RunSpec::batch_timeout_ms).collect();
+        timeouts.sort_unstable();
+        let middle = timeouts.get(timeouts.len() / 2).copied();
+        let chosen = self
+            .written_ms()
+            .filter(|ms| timeouts.contains(ms))
+            .or(middle);
+        runs.retain(|run| run.repetition == 1 && run.batch_timeout_ms() == chosen);
+        Ok(runs)
+    }
+
+    /// Returns the sweep of all listed timeouts, with the other values of `run`.
+    fn line_of(&self, run: &RunSpec) -> SweepSpec {
+        let whole = &self.question.spec;
+        let mut grid = whole.grid.clone().among(&[run]);
+        for (parameter, values) in &mut grid.axes {
+            if *parameter == Parameter::BatchTimeout {
+                *values = whole.grid.values(parameter).to_vec();
+            }
+        }
+        SweepSpec {
+            grid,
+            ..whole.clone()
+        }
+    }
+
+    /// Confirms the most promising line, and further ones only while they may be clearly better.
+    fn choose_among(&self, rivals: &[RunSpec], limits: Limits) -> Result<(), Halt> {
+        let mut contenders = Vec::new();
+        for run in rivals {
+            contenders.push(self.contender(run, limits)?);
+        }
+
+        // Maelstrom needs no short runs if it confirms what simulated time has found.
+        if let Some(proposed) = contenders
+            .iter()
+            .find(|one| one.search.proposed_ms.is_some())
+            && self.confirmed_messages(proposed)?.is_some()
+        {
+            return Ok(());
+        }
+
+        for contender in &mut contenders {
+            let Contender { search, row, .. } = contender;
+            let probes = search.probe(Vec::from_iter(*row), self.center_ms(*row, &limits))?;
+            let line = Line::new(&probes, &limits);
+            if let Aim::Roomy(ms) | Aim::Squeezed(ms) = search.aim(&line) {
+                contender.messages = line.messages_at(ms);
+            }
+            log::debug!(
+                "{:?} promises {} msgs/op",
+                search.run.parameters,
+                contender.messages
+            );
+        }
+        contenders.sort_by(|a, b| a.messages.total_cmp(&b.messages));
+
+        let mut best: Option<(f64, &Search<'a>)> = None;
+        for contender in &contenders {
+            if best.is_some_and(|(fewest, _)| contender.messages > fewest * (1.0 - 2.0 * MIN_GAIN))
+            {
+                break;
+            }
+            if let Some(messages) = self.confirmed_messages(contender)?
+                && best.is_none_or(|(fewest, _)| messages < fewest)
+            {
+                best = Some((messages, &contender.search));
+            }
+        }
+        best.map_or(Ok(()), |(_, search)| self.ensure_latest(search))
+    }
+
+    fn contender(&self, run: &RunSpec, limits: Limits) -> anyhow::Result<Contender<'a>> {
+        let search = Search {
+            written_ms: self
+                .written_ms()
+                .filter(|_| self.question.is_as_written(run)),
+            proposed_ms: proposal::timeout_on_line_ms(self.sweep, run, limits),
+            ..Search::new(self.sweep, Design::OWN, self.line_of(run), limits)?
+        };
+        let row = search
+            .samples(&[Purpose::Grid])
+            .into_iter()
+            .find(|row| row.record.run.slot() == run.slot());
+        Ok(Contender {
+            search,
+            row,
+            messages: f64::INFINITY,
+        })
+    }
+
+    /// Searches the line to its end, and returns the msgs/op of the timeout that is confirmed.
+    fn confirmed_messages(
+        &self,
+        Contender { search, row, .. }: &Contender<'a>,
+    ) -> Result<Option<f64>, Halt> {
+        let found = self.search_from_probes(search, *row)?;
+        Ok(found.and_then(|found| Some(found.line.messages_at(found.confirmed_ms?))))
+    }
+
+    /// Halts unless the last confirmation among the rivals is that of `winner`, since the last one is recommended.
+    fn ensure_latest(&self, winner: &Search<'a>) -> Result<(), Halt> {
+        let bounds = winner.limits.goal().bounds;
+        let mut newest_first = self
+            .sweep
+            .confirmations
+            .iter()
+            .rev()
+            .filter(|confirmation| confirmation.goal.bounds == bounds)
+            .filter_map(|confirmation| Some((&confirmation.runs.first()?.run, &confirmation.check)))
+            .filter(|(run, _)| run.settings == winner.run.settings)
+            .enumerate();
+        match newest_first.find(|(_, (run, _))| run.is_on_line_of(&winner.run)) {
+            Some((1.., (_, check))) => Err(Halt::Revise(Revision {
+                design: Design::OWN,
+                limits: winner.limits,
+                confirmed: vec![check.clone()],
+                withdrawn: Vec::new(),
+            })),
+            _ => Ok(()),
+        }
+    }
+}

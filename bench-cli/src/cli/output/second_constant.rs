@@ -1,0 +1,109 @@
+//! Offers the command that varies one of the node's constants together with its batch timeout.
+
+use std::collections::BTreeSet;
+
+use bench_harness::plural::enumeration;
+use bench_report::block::{Part, Step};
+use bench_runner::options::command_line::{with_flags, without_options};
+use bench_runner::options::shell;
+use bench_source::Source;
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::Lever;
+use bench_sweep::spec::Parameter;
+
+use super::invocation;
+
+const MAX_CANDIDATES: usize = 5;
+
+/// Returns nothing unless the runs have shown a [`Lever`].
+pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
+    let answers = conclusions.answers();
+    let Some((lever, answer)) = answers
+        .iter()
+        .rev()
+        .find_map(|answer| Some((answer.lever()?, answer)))
+    else {
+        return Vec::new();
+    };
+
+    let mut candidates = source.named_counts();
+    candidates.retain(|(name, _)| matches!(Parameter::named(name), Ok(Parameter::User(_))));
+    candidates.sort_by_key(|(name, _)| rank(name, lever));
+    candidates.truncate(MAX_CANDIDATES);
+
+    let (what, example) = match lever {
+        Lever::ManyHops(_) => ("fan-out", ("fanout", 2)),
+        Lever::EarlyBatches => ("batch size", ("batch_size", 10)),
+    };
+    let (name, own) = candidates.first().copied().unwrap_or(example);
+    let text = if candidates.is_empty() {
+        format!(
+            "If a number in your code sets the {what}, make it a constant named {name}, and tune it with the timeout."
+        )
+    } else {
+        let listed: Vec<String> = candidates
+            .iter()
+            .map(|(name, value)| format!("{name} = {value}"))
+            .collect();
+        format!(
+            "If a constant sets the {what}, you can tune it with the timeout. Your code has {}.",
+            enumeration(&listed)
+        )
+    };
+
+    let nodes = answer.scenario.settings.node_count as u64;
+    let values = BTreeSet::from(match lever {
+        Lever::ManyHops(_) => [own, nodes.isqrt(), nodes - 1],
+        Lever::EarlyBatches => [own, own.saturating_mul(4), own.saturating_mul(40)],
+    });
+    vec![
+        Part::Text(text),
+        Part::Step(Step::Literal("Try", command(name, &values))),
+    ]
+}
+
+/// Orders the candidates by their names. That is a guess, so it excludes none of them.
+fn rank(name: &str, lever: Lever) -> usize {
+    let words: &[&str] = match lever {
+        Lever::ManyHops(_) => &[
+            "fan", "branch", "child", "degree", "arity", "neighb", "peer", "tree", "group",
+        ],
+        Lever::EarlyBatches => &[
+            "batch",
+            "flush",
+            "threshold",
+            "pending",
+            "size",
+            "max",
+            "limit",
+        ],
+    };
+    let name = name.to_lowercase();
+    words
+        .iter()
+        .position(|word| name.contains(word))
+        .unwrap_or(words.len())
+}
+
+/// Adds the parameter to the user's command. It needs a new folder, since a stored sweep cannot gain a parameter.
+fn command(name: &str, values: &BTreeSet<u64>) -> String {
+    let mut words = without_options(
+        invocation::command_line(),
+        &[
+            "--out",
+            "--name",
+            "--batch-timeout",
+            "--batch-timeouts",
+            "--timeouts",
+        ],
+    );
+    words.retain(|word| word != "--answer-only");
+    let values: Vec<String> = values.iter().map(u64::to_string).collect();
+    let flags = [
+        "--param",
+        &format!("{name}={}", values.join(",")),
+        "--answer-only",
+    ]
+    .map(str::to_owned);
+    invocation::as_typed(&shell::join(&with_flags(words, flags)), None)
+}
