@@ -69,7 +69,7 @@ def build_edited(bugs: list[Bug], folder: Path) -> dict[str, Path]:
 
 def check_plan(options: argparse.Namespace, bug: Bug, output: str) -> str:
     """Returns the exit statuses of the plan with the bug, after the edit, and without the bug."""
-    plan = re.search(r"To repeat this run: .* --replay (\S+)", output)
+    plan = re.search(r"Replay: .* --replay (\S+)", output)
     if not plan:
         return "no plan"
     statuses = []

@@ -21,6 +21,7 @@ use bench_sweep::analysis::compare::answers::{changes, has_searched, have_compar
 use bench_sweep::analysis::compare::{
     CompareOptions, NEGLIGIBLE, compare, compare_bytes, new_failures, standings,
 };
+use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{
     Conclusions, FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
@@ -79,6 +80,10 @@ pub struct CompareArgs {
     /// Whether the table of designs comes before the verdict, as in `plot`.
     #[arg(skip)]
     pub(super) begins_with_designs: bool,
+
+    /// Whether the sweeps are versions of one node, whose table says which have failed.
+    #[arg(skip)]
+    pub(super) are_versions: bool,
 }
 
 /// Parses a percentage such as `5%` into a fraction.
@@ -206,22 +211,25 @@ impl ComparisonEnding {
     }
 }
 
-/// Names each sweep's failed attempts.
-fn failed_attempts(
-    Sweeps {
-        stored,
-        labels,
-        runs,
-        ..
-    }: &Sweeps,
-) -> Vec<String> {
+/// Returns whether the table of versions says that this one has failed.
+fn is_shown_as_failed(runs: &SweepRuns, limits: &[Limits]) -> bool {
+    conclude(runs, View::new(limits))
+        .answers()
+        .iter()
+        .any(|answer| matches!(answer.outcome, ChallengeOutcome::Incorrect { .. }))
+}
+
+/// Describes the failed attempts that are not rows of their sweeps.
+fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
     let mut sentences = Vec::new();
-    for ((label, runs), sweep) in labels.iter().zip(runs).zip(stored) {
-        sentences.extend(failures::in_short(
-            label,
-            &sweep.csv.with_file_name(""),
-            runs,
-        ));
+    for ((label, runs), sweep) in all.labels.iter().zip(&all.runs).zip(&all.stored) {
+        if !(are_versions && is_shown_as_failed(runs, limits)) {
+            sentences.extend(failures::in_short(
+                label,
+                &sweep.csv.with_file_name(""),
+                runs,
+            ));
+        }
     }
     sentences
 }
@@ -250,8 +258,12 @@ fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> V
 }
 
 /// Lists what a table of the sweeps' answers does not show.
-pub(super) fn caveats(all: &Sweeps, limits: &[Limits]) -> Vec<String> {
-    let mut caveats = [failed_attempts(all), gaps(all, limits, |_| true)].concat();
+pub(super) fn caveats(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
+    let mut caveats = [
+        failed_attempts(all, limits, are_versions),
+        gaps(all, limits, |_| true),
+    ]
+    .concat();
     caveats.extend(Warning::mixed_engines(all.records()).map(|warning| warning.to_string()));
     caveats
 }
@@ -427,9 +439,11 @@ pub(super) fn report(
     };
     let mut failed: Vec<String> = named
         .iter()
-        .filter_map(|(label, series)| failures::by_configuration(label, series))
+        .zip(&all.runs)
+        .filter(|(_, runs)| !(args.are_versions && is_shown_as_failed(runs, &limits)))
+        .filter_map(|((label, series), _)| failures::by_configuration(label, series))
         .collect();
-    failed.extend(failed_attempts(all));
+    failed.extend(failed_attempts(all, &limits, args.are_versions));
     // The overview names a sweep that lacks listed runs.
     failed.extend(gaps(all, &limits, |runs| {
         runs.gaps.grid.is_none() || !runs.changed_files.is_empty()

@@ -88,7 +88,7 @@ fn row(
     let sleeping = start(&place, &embedded, fault);
 
     let text = command(&format!("test -q {RUN}"), test);
-    assert_eq!(text.starts_with("Test passed, but "), test == 0, "{text}");
+    assert_eq!(text.starts_with("Test: passed, but "), test == 0, "{text}");
     let stored = fs::read_to_string(place.path("store/latest/findings.json")).unwrap();
     assert!(stored.contains(words), "{stored}");
     cell(
@@ -121,7 +121,7 @@ fn row(
     );
 
     let text = command(&format!("{SOAK} --node-count 1 --for 6s"), soak);
-    if let Some((_, again)) = text.split_once("To repeat this run: ") {
+    if let Some((_, again)) = text.split_once("Replay: ") {
         let mut shell = Command::new("sh");
         cell(
             again,
@@ -152,10 +152,13 @@ fn row(
             sweep,
         );
     }
+
+    // In real time, our runner does not wait for the proof of a deadlock.
+    let in_real_time = if fault == "deadlock" { 0 } else { sweep };
     cell(
         &embedded,
         said(&sleeping.wait_with_output().unwrap()),
-        sweep,
+        in_real_time,
     );
 }
 
@@ -189,7 +192,7 @@ fn slow_a_deadlock_of_one_request_type_fails_soak_and_replays() {
     row(
         "deadlock",
         "n0 stopped answering broadcast",
-        Statuses([0, 1, 1, 0]),
+        Statuses([0, 1, 1, 1]),
         false,
     );
 }
@@ -240,7 +243,7 @@ fn a_slow_answer_or_a_lost_one_is_no_deadlock() {
     for fault in ["none", "slow", "drops-one"] {
         let (status, text) = run(&place, &format!("test -q --strict {RUN}"), fault);
         assert!(
-            status == 0 && text.starts_with("Test passed") && !text.contains(", but "),
+            status == 0 && text.starts_with("Test: passed") && !text.contains(", but "),
             "{fault}: {text}"
         );
     }
@@ -268,7 +271,7 @@ fn a_crash_during_the_check_for_deadlocks_excuses_nothing() {
             format!("{SOAK} --node-count 1"),
             "dies-of-repeat",
             4,
-            "To repeat the first: ",
+            "Rerun: ",
         ),
     ] {
         let (status, text) = run(&place, &command, fault);
@@ -303,7 +306,7 @@ fn a_warning_of_soak_comes_with_its_command() {
     let Some(place) = place() else { return };
     let (status, text) = run(&place, &format!("{SOAK} --node-count 1"), "panic");
     let again = text
-        .split_once("To repeat the first: ")
+        .split_once("Rerun: ")
         .unwrap()
         .1
         .split_once(" -- panic")

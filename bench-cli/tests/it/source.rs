@@ -80,7 +80,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
     let said = says(&place, &sweep, 0, "its earlier sweep is now out.v1");
     let change = said
         .lines()
-        .find(|line| line.starts_with("since the last version: "));
+        .find(|line| line.starts_with("  The change since the last version: "));
     assert!(
         change.is_some_and(|line| line.contains("(both within the noise)")),
         "{said}"

@@ -107,6 +107,6 @@ fn the_only_program_serves_every_challenge() {
         &with_files(&[("node.py", &both)]),
         &format!("{TEST} 1,2 -q"),
         0,
-        "Challenge 2 is passed",
+        "Challenge 2: passed",
     );
 }

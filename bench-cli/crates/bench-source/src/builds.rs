@@ -117,7 +117,10 @@ impl Source {
             self.project
                 .toolchain
                 .activity()
-                .filter(|_| !self.is_quiet)
+                // A terminal has a spinner instead. A command of the user's may come from a file, so it is always shown.
+                .filter(|_| {
+                    !self.is_quiet && (terminal::bars().is_hidden() || self.command.is_some())
+                })
                 .iter()
                 .for_each(|what| errln!("building: {what}"));
             builds.has_begun = true;

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 
 /// A sweep with its answer and two forecasts has about half as many files.
 const MAX_TEXTS: usize = 100;
-const MAX_TEXT_BYTES: usize = 32 << 10;
+const MAX_TEXT_BYTES: usize = 64 << 10;
 
 struct Entry {
     text: String,

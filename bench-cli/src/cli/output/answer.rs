@@ -14,6 +14,7 @@ use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::spec::RunSpec;
 use console::Color;
 
+use super::status_area::{self, EarlyResult};
 use super::{invocation, prose_width};
 
 /// Prints the `ending` of the sweep in `folder` on stdout.
@@ -38,6 +39,25 @@ pub(crate) fn announce(ending: Ending, conclusions: &Conclusions<'_>, folder: &P
     );
 }
 
+/// Keeps the block of `question` on the terminal while later runs are made.
+pub(crate) fn pin(question: String, ending: Ending, conclusions: &Conclusions<'_>, folder: &Path) {
+    let mut summary = ending.clone();
+    for block in &mut summary.blocks {
+        block
+            .parts
+            .retain(|part| matches!(part, Part::Step(Step::Apply(_))));
+    }
+    let [block, summary] = [ending, summary].map(|ending| {
+        text(
+            ending,
+            conclusions,
+            folder,
+            console::colors_enabled_stderr(),
+        )
+    });
+    status_area::pin(question, EarlyResult { block, summary });
+}
+
 fn text(
     mut ending: Ending,
     conclusions: &Conclusions<'_>,
@@ -53,11 +73,11 @@ fn text(
     block::render(&ending, &style)
 }
 
-fn highlight(verdict: &str, has_colours: bool) -> String {
+pub(crate) fn highlight(verdict: &str, has_colours: bool) -> String {
     let colour = match verdict {
-        "passed" => Color::Green,
-        "undecided" => Color::Yellow,
-        _ => Color::Red,
+        "passed" | "within the limits" => Color::Green,
+        "failed" | "missed" => Color::Red,
+        _ => Color::Yellow,
     };
     console::style(verdict)
         .fg(colour)

@@ -4,14 +4,15 @@ use std::path::Path;
 
 use bench_report::sentences::{answer, change};
 use bench_runner::options::shell;
-use bench_runner::output::wrap::wrapped;
-use bench_runner::{errln, out, outln};
+
+use bench_report::block::{Ending, Part, Step};
 use bench_sweep::analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use bench_sweep::campaign::sweep::versions::{Flaw, History, Member, Request};
 use bench_sweep::spec::Limits;
 
 use super::invocation;
+use super::progress::Screen;
 
 const LAST_VERSION: &str = "the last version";
 
@@ -93,7 +94,7 @@ impl Earlier {
     }
 
     /// Prints the figures of the source as it was written, so that they stand beside the first ones of the new code.
-    pub fn announce(&self) {
+    pub fn announce(&self, screen: &Screen) {
         let Some(Version { name, runs, .. }) = self
             .alike()
             .find(|version| !version.is_repeated && !version.runs.grid().is_empty())
@@ -113,17 +114,32 @@ impl Earlier {
                 .batch_timeout_ms()
                 .map(|ms| format!(", at {ms} ms"))
                 .unwrap_or_default();
-            errln!("{}", answer::medians(&format!("{name}{timeout}"), &shown));
+            screen.progress(&answer::medians(&format!("{name}{timeout}"), &shown));
         }
     }
 
-    pub(super) fn print_change(&self, now: &Conclusions<'_>, directory: &Path) {
+    /// Says in the last block what the edit has changed.
+    pub(super) fn add_change(&self, ending: &mut Ending, now: &Conclusions<'_>, directory: &Path) {
         if self.versions.iter().all(|version| version.is_repeated) {
             return;
         }
-        self.change(now).iter().for_each(|line| out!("{line}"));
+
+        if let Some(change) = self.change(now) {
+            let parts = ending
+                .blocks
+                .last_mut()
+                .map_or(&mut ending.closing, |block| &mut block.parts);
+            let index = parts
+                .iter()
+                .position(|part| matches!(part, Part::Step(_)))
+                .unwrap_or(parts.len());
+            parts.insert(index, Part::Text(change));
+        }
         let command = format!("bench-cli plot {} --versions", shell::path(directory));
-        outln!("all versions: {}", invocation::as_typed(&command, None));
+        ending.closing.push(Part::Step(Step::Literal(
+            "Compare",
+            invocation::as_typed(&command, None),
+        )));
     }
 
     /// Words the change from the latest version that has an answer to the same question, or else the same timeout.
@@ -142,20 +158,18 @@ impl Earlier {
                 break;
             }
         }
-        let line = match pairs
+        match pairs
             .iter()
             .find(|(_, changes)| changes.is_ok())
             .or(pairs.first())?
         {
-            (version, Ok(changes)) => {
-                change::line(changes).map(|line| format!("since {}: {line}", version.name))
-            }
+            (version, Ok(changes)) => change::line(changes)
+                .map(|line| format!("The change since {}: {line}", version.name)),
             (version, Err(unpaired)) => Some(format!(
-                "no comparison: {}",
+                "There is no comparison: {}",
                 unpaired.describe([&version.name, "this one"])
             )),
-        };
-        line.map(|line| wrapped(&line, super::width()))
+        }
     }
 }
 

@@ -12,6 +12,7 @@ pub mod progress;
 pub(crate) mod provisional;
 pub(crate) mod results;
 mod second_constant;
+pub(crate) mod status_area;
 mod ticker;
 
 use std::path::{Component, Path, PathBuf};
@@ -77,18 +78,17 @@ impl Reports<'_> {
             options
                 .iter()
                 .for_each(|options| print_size(&ended.records, options));
-            if let Some(earlier) = earlier
-                && !ended.stopped
-            {
-                earlier.print_change(conclusions, self.directory);
-            }
-
             // The result comes last, and even if a file could not be written.
             let mut ending = if ended.stopped && options.is_some() {
                 without_resume(conclusions)
             } else {
                 Ending::new(conclusions, MAX_BLOCKS)
             };
+            if let Some(earlier) = earlier
+                && !ended.stopped
+            {
+                earlier.add_change(&mut ending, conclusions, self.directory);
+            }
             if let Some(source) = options.and_then(|options| options.kept_node.source())
                 && !ended.stopped
             {

@@ -16,10 +16,10 @@ use bench_sweep::engine::Phase;
 use bench_sweep::record::RunRecord;
 use indicatif::{ProgressBar, ProgressState, ProgressStyle};
 
-use super::artifacts;
 use super::estimate::{Estimate, time_left};
 use super::live::LiveReport;
 use super::ticker::Ticker;
+use super::{artifacts, status_area};
 use crate::cli::flags::display::Detail;
 
 /// Shows a sweep's progress on the terminal.
@@ -151,6 +151,15 @@ impl Screen {
         }
     }
 
+    /// Like [`Screen::note`], for a line that need not stay on a terminal once the runs have ended.
+    pub(crate) fn progress(&self, text: &str) {
+        if status_area::is_open() {
+            status_area::note(text);
+        } else {
+            self.note(text);
+        }
+    }
+
     fn has_bars(&self) -> bool {
         self.detail != Detail::Quiet && !terminal::bars().is_hidden()
     }
@@ -220,20 +229,20 @@ impl Screen {
         }
         let after = self.runs_after();
         if after > 0 && self.whole.as_ref().is_some_and(Estimate::wave_has_cuts) {
-            return self.note(&format!(
+            return self.progress(&format!(
                 "starting with {} under network partitions; saving to {directory}",
                 count(runs, "run")
             ));
         }
         if after > 0 {
             let jobs = describe_parallelism(jobs, runs + after);
-            return self.note(&format!(
+            return self.progress(&format!(
                 "about {}, {jobs}; saving to {directory}",
                 count(runs + after, "run")
             ));
         }
         if done > 0 {
-            self.note(&format!(
+            self.progress(&format!(
                 "{done} of {} runs {} done already",
                 done + runs,
                 are(done)
@@ -243,7 +252,7 @@ impl Screen {
             (jobs.now.is_some() || runs == 1) && plan.duration() >= Duration::from_secs(1);
         let all = self.estimate(plan).filter(|_| is_worth_saying);
         let about = all.map(|all| format!(", about {all}")).unwrap_or_default();
-        self.note(&format!(
+        self.progress(&format!(
             "{}, {}{about}; saving to {directory}",
             count(runs, "run"),
             describe_parallelism(jobs, runs)
@@ -314,10 +323,17 @@ impl Screen {
         let left = left
             .map(|left| format!("; about {} left", rounded(left)))
             .unwrap_or_default();
-        let (start, timing) = (
-            format!("[{done}/{all}] {name}"),
-            format!(" ({seconds:.0} s{left})"),
-        );
+        // The waves of one plan share a counter. Its total is an estimate until the search has ended.
+        let counter = match self.whole.as_ref().and(self.sweep.length()) {
+            Some(total) => format!("{}/{total}", self.sweep.position()),
+            None => format!("{done}/{all}"),
+        };
+        let start = if status_area::is_open() {
+            name.clone()
+        } else {
+            format!("[{counter}] {name}")
+        };
+        let timing = format!(" ({seconds:.0} s{left})");
         let line = match record.storm() {
             Some(tally) => format!("{start}: stopped after {} messages", tally.messages),
             None if !record.is_ok() && self.detail != Detail::Phases => {
@@ -383,7 +399,9 @@ impl Observer for Screen {
                         )
                     }
                 };
-                if self.wave_size > 1 {
+                if status_area::is_open() {
+                    status_area::note(&note);
+                } else if self.wave_size > 1 {
                     self.on(Event::Noted(&note))?;
                 }
             }

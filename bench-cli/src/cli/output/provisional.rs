@@ -11,13 +11,20 @@ use bench_runner::{errln, listing};
 use bench_sweep::analysis::Goal;
 use bench_sweep::spec::Limits;
 
+use super::status_area;
+
 static VERDICT: OnceLock<String> = OnceLock::new();
 
 /// Only the first verdict is printed. It comes from the search for the timer if there is one, and otherwise from the sweep.
 pub(crate) fn announce(estimate: Estimate, limits: &[Limits]) {
     let goals: Vec<Goal> = limits.iter().map(Limits::goal).collect();
     let verdict = describe(estimate, &goals).join("\n");
-    if !verdict.is_empty() && VERDICT.set(verdict.clone()).is_ok() {
+    if verdict.is_empty() || VERDICT.set(verdict.clone()).is_err() {
+        return;
+    }
+    if status_area::is_open() {
+        status_area::provisional(&verdict);
+    } else {
         errln!("{verdict}");
     }
 }

@@ -1,4 +1,4 @@
-//! The lines that stay on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
+//! The notes on a terminal while a sweep goes on: one for each configuration, as soon as its runs have ended.
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::plan::Wave;
@@ -82,7 +82,7 @@ impl Group {
             _ if correct.is_empty() => None,
             Purpose::Partitions => Some(format!("{name}, with {}: ok", Cuts::describe(&first.run))),
             // The figures of a short run are far from those of a full one.
-            Purpose::Probe => Some(format!("Tried {name} in a short run")),
+            Purpose::Probe => None,
             _ => Some(format!(
                 "{name}, {}: {}",
                 count(correct.len(), "run"),

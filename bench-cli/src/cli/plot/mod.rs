@@ -425,13 +425,14 @@ fn compare_all(
         all: args.verbose,
         threshold: None,
         begins_with_designs: true,
+        are_versions: args.versions,
     };
     let outcome = if args.formats.has_markdown() && !args.verbose && !args.fail_on_regression {
         out!(
             "{}",
             markdown::comparison::designs(&combined, &args.paper.rename)
         );
-        compare::caveats(&sweeps, view.limits)
+        compare::caveats(&sweeps, view.limits, args.versions)
             .iter()
             .for_each(|caveat| errln!("warning: {caveat}"));
         None

@@ -1,5 +1,6 @@
 //! `bench-cli soak --bin`: searches for the run that breaks a program.
 
+use std::io::IsTerminal as _;
 use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -23,7 +24,8 @@ use bench_test::suite::{Observer, RunReport};
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::output::invocation;
-use crate::cli::test::text::{CHECKING_REPETITION, print_page, spinner};
+use crate::cli::test::ending::{self, Headline};
+use crate::cli::test::text::{CHECKING_REPETITION, spinner};
 use crate::cli::{container, gate, signals, usage};
 
 /// The longest plan file that is also printed.
@@ -77,7 +79,7 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
             args.without
                 .iter()
                 .for_each(|_| outln!("Its tactics: {}", tactics.join(" ")));
-            outln!("Its command: {}", report.command(&invocation::program()));
+            ending::print_step("Rerun", &report.command(&invocation::program()));
         }),
         Progress::RealTime(reason) => bar.suspend(|| {
             outln!("Searching in real time, since {reason}");
@@ -101,10 +103,8 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         Some((first, _)) => print_first(first),
     }
     let answer = exploration.ledger.answer();
-    if let (SearchAnswer::Undecided(why) | SearchAnswer::NothingJudged(why), false) =
-        (&answer, is_interrupted)
-    {
-        outln!("The search is undecided: {why}.");
+    if !is_interrupted {
+        print_headline(&explorer, &answer, exploration.ledger.passed as usize);
     }
     Ok(match answer {
         _ if is_interrupted => ExitCode::from(signals::INTERRUPTED),
@@ -112,6 +112,28 @@ pub(super) fn run(args: &SearchArgs, bin: &Path) -> anyhow::Result<ExitCode> {
         SearchAnswer::Fail | SearchAnswer::NothingJudged(_) => ExitCode::FAILURE,
         SearchAnswer::Undecided(_) => ExitCode::from(gate::UNDECIDED),
     })
+}
+
+/// Ends a search that has found no failure. A failure has the headline of its run.
+fn print_headline(explorer: &Explorer, answer: &SearchAnswer, passed: usize) {
+    let (result, reason) = match answer {
+        SearchAnswer::Pass => ("passed", format!(" in {}", count(passed, "run"))),
+        SearchAnswer::Undecided(why) | SearchAnswer::NothingJudged(why) => {
+            ("undecided", format!(" – {why}"))
+        }
+        SearchAnswer::Fail => return,
+    };
+    // The search may have ended before its run with the challenge's own settings.
+    let title = explorer.challenge.map_or("Search".to_owned(), |challenge| {
+        format!("Search of challenge {}", challenge.name)
+    });
+    outln!();
+    Headline {
+        title,
+        result,
+        reason,
+    }
+    .print();
 }
 
 fn print_subject(explorer: &Explorer) {
@@ -156,10 +178,7 @@ fn print_account(
             sentence(count(tally.runs as usize, "run"), first.with_doubt())
         );
         tally.report.iter().for_each(|report| {
-            outln!(
-                "  To repeat the first: {}",
-                report.command(&invocation::program())
-            )
+            ending::print_step("Rerun", &report.command(&invocation::program()))
         });
     };
     print(&ledger.warned, &|runs, first| {
@@ -188,13 +207,10 @@ fn print_first(first: &FirstFailure) {
     print_explanation(&first.report);
     if first.has_recurred == Some(false) {
         outln!("\nWARN This failure did not repeat: the node depends on more than the seed.");
-        outln!(
-            "To run this test again: {}",
-            first.report.command(&invocation::program())
-        );
-    } else {
-        outln!("\n{}", first.report.repeat_advice(&invocation::program()));
     }
+    outln!();
+    ending::print_failure(&first.report);
+    ending::print_repetition(&first.report);
 }
 
 /// Executes the smallest failing run again for its files, and explains it. Returns whether a signal ended that.
@@ -229,7 +245,7 @@ fn print_smallest(
             run.sentence()
         );
         first.make_latest();
-        print_repetition(first);
+        print_ending(first);
         return run.signal.is_some();
     }
     if let Some(name) = explorer.challenge.map(|challenge| challenge.name)
@@ -239,7 +255,7 @@ fn print_smallest(
             "\nChallenge {name} has {latency}, unlike this run; test --challenge {name} shows whether it fails, too."
         );
     }
-    print_repetition(run);
+    print_ending(run);
     run.signal.is_some()
 }
 
@@ -247,46 +263,36 @@ fn has_failed(run: &RunReport) -> bool {
     !run.judgement.failures().is_empty()
 }
 
-fn print_repetition(run: &RunReport) {
+fn print_ending(run: &RunReport) {
     match run.plan_text() {
         Some(plan) if !run.has_plan_file() => {
             out!("\nSave this plan as plan.txt:\n\n{plan}");
-            outln!(
-                "\nTo repeat this run: {}",
-                run.case
-                    .replay_command(&invocation::program(), Path::new("plan.txt"))
+            outln!();
+            ending::print_failure(run);
+            ending::print_step(
+                "Replay",
+                &run.case
+                    .replay_command(&invocation::program(), Path::new("plan.txt")),
             );
         }
         plan => {
             // The log of a CI job may be all that is left of the run.
             plan.iter()
-                .filter(|plan| plan.lines().count() <= MAX_PRINTED_LINES)
+                .filter(|plan| {
+                    plan.lines().count() <= MAX_PRINTED_LINES && !std::io::stdout().is_terminal()
+                })
                 .for_each(|plan| out!("\n{plan}"));
-            outln!("\n{}", run.repeat_advice(&invocation::program()));
+            outln!();
+            ending::print_failure(run);
+            ending::print_repetition(run);
         }
     }
 }
 
 fn print_explanation(report: &RunReport) {
-    // Most explanations begin with their headline.
-    let is_headless = !report
-        .explanation
-        .split_whitespace()
-        .take(4)
-        .eq(report.headline.split_whitespace().take(4));
-    let verdict = (report.case.challenge.is_some() || is_headless).then(|| report.sentence());
-    let paragraphs = verdict
-        .iter()
-        .chain([&report.explanation])
-        .filter(|text| !text.is_empty());
-    outln!(
-        "{}",
-        paragraphs
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .join("\n\n")
-    );
-    print_page(report);
+    if !report.explanation.is_empty() {
+        outln!("{}", report.explanation);
+    }
 }
 
 /// An observer that prints the explanation when the smallest failing run is repeated for the report.

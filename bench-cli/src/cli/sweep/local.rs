@@ -162,9 +162,9 @@ impl LocalSweep {
             && !args.runs.verbosity.quiet
             && !folder::has_rows(&self.options.directory)
         {
-            earlier.announce();
+            earlier.announce(&screen);
         }
-        screen.note(&format!(
+        screen.progress(&format!(
             "engine: {} ({})",
             self.spec.engine, self.engine_reason
         ));

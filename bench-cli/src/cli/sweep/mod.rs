@@ -42,13 +42,13 @@ use self::local::LocalSweep;
 use self::shard::ShardChoice;
 use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
-use super::flags::display::{FormatArgs, PlotsArgs};
+use super::flags::display::{Detail, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
 use super::output::invocation::Commands;
 use super::output::progress::Screen;
-use super::output::{Reports, answer_files, artifacts, invocation, provisional};
+use super::output::{Reports, answer_files, artifacts, invocation, provisional, status_area};
 use super::signals::INTERRUPTED;
 
 /// Find a node's best batch timeout, or vary other parameters
@@ -153,6 +153,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     if let Some(shards) = args.cluster.shards {
         return slurm::run(args, shards);
     }
+    let is_drawn_in_place =
+        args.runs.detail() == Detail::Runs && !args.dry_run && args.shard.is_none();
+    let _status_area = is_drawn_in_place.then(status_area::open);
     let sweep = LocalSweep::new(args).inspect_err(|error| {
         if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
             provisional::repeat();

@@ -19,7 +19,7 @@ use crate::cli::output::files::Outputs;
 use crate::cli::output::progress::{Screen, rounded};
 use crate::cli::output::provisional::FloodWatch;
 use crate::cli::output::results::Results;
-use crate::cli::output::{answer, answer_files, artifacts, provisional};
+use crate::cli::output::{answer, answer_files, artifacts, provisional, status_area};
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
@@ -97,6 +97,7 @@ impl<'a> Narration<'a> {
     /// Removes the progress bar, and returns whether the sweep has opened its folder.
     pub fn finish(self) -> bool {
         self.screen.finish();
+        status_area::close();
         self.has_begun
     }
 
@@ -121,7 +122,16 @@ impl<'a> Narration<'a> {
     }
 
     fn show(&self, answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) {
-        if !self.args.runs.verbosity.quiet {
+        if status_area::is_open() {
+            for answer in answers {
+                answer::pin(
+                    answer.title(),
+                    Ending::from_answers(std::slice::from_ref(answer)),
+                    conclusions,
+                    &self.sweep.options.directory,
+                );
+            }
+        } else if !self.args.runs.verbosity.quiet {
             answer::announce(
                 Ending::from_answers(answers),
                 conclusions,
@@ -141,6 +151,9 @@ impl<'a> Narration<'a> {
                 && self.question.is_as_written(&failure.run)
                 && !std::mem::replace(&mut self.has_told_failure, true)
             {
+                if status_area::is_open() {
+                    return self.show(&conclusions.answers(), conclusions);
+                }
                 self.screen.note(&format!(
                     "{}. The sweep goes on to measure its messages and latency.",
                     Block::new(&answer).headline()
@@ -170,7 +183,7 @@ impl<'a> Narration<'a> {
             if let Some(attempts) = attempts {
                 self.show_result_before_forecast(attempts);
             }
-            self.screen.note(
+            self.screen.progress(
                 "The next runs add a batcher to your node, to forecast what batching would gain.",
             );
         }
@@ -236,7 +249,7 @@ impl<'a> Narration<'a> {
                         } else {
                             ""
                         };
-                        self.screen.note(&format!(
+                        self.screen.progress(&format!(
                             "{title}: Maelstrom confirms {forecast}{}",
                             sentences::answer::values(&now.run)
                         ));
@@ -244,6 +257,7 @@ impl<'a> Narration<'a> {
                     is_confirmed
                 }
                 (Some(before), _) => {
+                    status_area::unpin(&title);
                     let by = if before.awaits_maelstrom {
                         "Maelstrom disagrees, and "
                     } else {
@@ -262,7 +276,7 @@ impl<'a> Narration<'a> {
                 self.show(&[answer], conclusions);
                 if !plan.is_answered {
                     self.screen
-                        .note("The search goes on. Ctrl-C keeps this result.");
+                        .progress("The search goes on. Ctrl-C keeps this result.");
                 }
             }
             self.announced.extend(now);
@@ -275,7 +289,7 @@ impl<'a> Narration<'a> {
             && !self.question.freedom.skips_rest
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
         {
-            self.screen.note("The other runs are for the plots. Ctrl-C keeps this result, and --answer-only skips them.");
+            self.screen.progress("The other runs are for the plots. Ctrl-C keeps this result, and --answer-only skips them.");
         }
     }
 
@@ -286,7 +300,7 @@ impl<'a> Narration<'a> {
         if let Some((earlier, simulated)) = self.sweep.earlier.as_ref().zip(conclusions.simulated())
             && let Some(change) = earlier.in_simulated_time().change(simulated)
         {
-            self.screen.note(change.trim_end());
+            self.screen.progress(change.trim_end());
         }
         let answers = conclusions.answers();
         self.show(&answers, &conclusions);
@@ -337,14 +351,16 @@ impl Observer for Narration<'_> {
             Event::Completed(_, record) => {
                 self.reconsider_after(record)?;
                 lines.extend(self.results.add(record, &self.goals()));
-                lines.extend(self.note_on_missed_timer(record));
+                if let Some(note) = self.note_on_missed_timer(record) {
+                    self.screen.note(&note);
+                }
             }
             Event::Ended => lines = self.results.finish(&self.goals()),
             _ => {}
         }
 
         self.screen.on(event)?;
-        lines.iter().for_each(|line| self.screen.note(line));
+        lines.iter().for_each(|line| self.screen.progress(line));
         Ok(())
     }
 }
@@ -360,7 +376,7 @@ impl Narrator for Narration<'_> {
                 self.note_beginning()?;
                 self.screen.await_measurement();
                 self.screen
-                    .note("Searching in simulated time first, which takes seconds");
+                    .progress("Searching in simulated time first, which takes seconds");
             }
             Stage::Check {
                 attempts,
@@ -369,7 +385,7 @@ impl Narrator for Narration<'_> {
             } => {
                 self.screen.restart();
                 self.tell_simulated_answer(attempts)?;
-                self.screen.note(&format!("Maelstrom now checks this in about {}, which take {}. Ctrl-C keeps the simulated result.", count(runs, "run"), rounded(duration)));
+                self.screen.progress(&format!("Maelstrom now checks this in about {}, which take {}. Ctrl-C keeps the simulated result.", count(runs, "run"), rounded(duration)));
             }
             Stage::OnlyMaelstrom { obstacle } => {
                 if let Some(reason) = obstacle {

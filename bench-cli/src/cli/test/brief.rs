@@ -1,5 +1,5 @@
-//! The brief output of `bench-cli test`, used on a terminal or with `--quiet`. It shows the verdict first,
-//! followed only by what the user needs for the next step.
+//! The brief output of `bench-cli test`, used on a terminal or with `--quiet`. It has the result,
+//! and only what the user needs for the next step.
 
 use bench_harness::plural::count;
 use bench_runner::config::TestConfig;
@@ -10,6 +10,7 @@ use bench_runner::{out, outln};
 use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
 use indicatif::ProgressBar;
 
+use super::ending::{self, Headline};
 use super::text::{self, CHECKING_REPETITION, spinner};
 use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
@@ -124,7 +125,7 @@ impl Observer for Printer {
     fn run_finished(&mut self, report: &RunReport) {
         self.spinner.finish_and_clear();
         if report.verdict.blames_node() {
-            outln!("\n{}", report.repeat_advice(&invocation::program()));
+            ending::print_repetition(report);
             if self.cases_left > 0 {
                 outln!();
             }
@@ -137,7 +138,8 @@ impl Printer {
         let screen = Screen {
             columns: terminal::columns().unwrap_or(usize::MAX),
         };
-        let mut lines = screen.wrapped(&report.sentence());
+        self.rows += Headline::of_run(report).print();
+        let mut lines = Vec::new();
         lines.extend(
             report
                 .performance()
@@ -180,7 +182,7 @@ impl Printer {
         });
         lines.extend(footer);
         self.rows += screen.rows(&lines);
-        out!("{}\n", lines.join("\n"));
+        lines.iter().for_each(|line| out!("{line}\n"));
     }
 
     /// Describes the last run: its size, clock and seed.
@@ -205,47 +207,35 @@ impl Printer {
         )
     }
 
+    /// Prints the evidence, and then the headline, which a long explanation must not push off the screen.
     fn print_failure(&self, report: &RunReport, run: &ExecutedRun) {
-        outln!("{}", report.sentence());
         if report.verdict == Verdict::Interrupted {
+            Headline::of_run(report).print();
             return print_interrupted(run);
         }
-        report
-            .cause()
-            .iter()
-            .for_each(|cause| outln!("{}", text::as_paragraph(cause)));
-        report
-            .performance()
-            .iter()
-            .for_each(|text| outln!("{text}"));
+
+        let mut paragraphs = Vec::from_iter(report.performance().map(str::to_owned));
         let explanation = text::explanation(report);
-        let details = without_prefix(&explanation, &report.headline);
-        if !details.is_empty() {
-            // If the explanation continues the headline, print it directly below. If it describes a different
-            // cause, separate it with a blank line.
-            outln!(
-                "{}{details}",
-                if details.len() == explanation.len() {
-                    "\n"
-                } else {
-                    ""
-                }
-            );
+        if !without_prefix(&explanation, &report.headline).is_empty() {
+            paragraphs.push(explanation);
         }
-        let traffic = run
-            .result
-            .as_ref()
-            .ok()
-            .filter(|_| !self.is_quiet)
-            .and_then(text::traffic);
-        self.notes
-            .iter()
-            .chain(&traffic)
-            .for_each(|paragraph| outln!("\n{paragraph}"));
+        paragraphs.extend(self.notes.iter().cloned());
+        paragraphs.extend(
+            run.result
+                .as_ref()
+                .ok()
+                .filter(|_| !self.is_quiet)
+                .and_then(text::traffic),
+        );
+        paragraphs.extend(report.cause().map(text::as_paragraph));
+        for paragraph in paragraphs {
+            outln!("{paragraph}");
+            outln!();
+        }
         self.container_advice(report)
             .iter()
-            .for_each(|advice| out!("\n{advice}\n"));
-        text::print_page(report);
+            .for_each(|advice| out!("{advice}\n\n"));
+        ending::print_failure(report);
     }
 
     fn container_advice(&self, report: &RunReport) -> Option<String> {

@@ -4,6 +4,7 @@
 //! `text` for a pipe, and `formats` for programs.
 
 mod brief;
+pub(super) mod ending;
 mod formats;
 mod table;
 pub(super) mod text;

@@ -7,6 +7,8 @@ use bench_runner::{out, outln};
 use bench_test::suite::roster::{Entry, Obstacle, Roster};
 use bench_test::suite::{RunReport, TestReport, Verdict};
 
+use super::ending::Headline;
+
 const HEADER: [&str; 3] = ["challenge", "program", "verdict"];
 
 pub(super) fn print(roster: &Roster, report: &TestReport) {
@@ -59,13 +61,6 @@ fn verdict_of_run(run: &RunReport) -> &'static str {
             "passed, with a warning"
         }
         (Verdict::Passed, _) if run.reservation().is_some() => "passed, with a warning",
-        (Verdict::Passed, _) => "passed",
-        (Verdict::ChallengeFailed, Some(ChallengeOutcome::Efficiency { .. })) => {
-            "failed: misses a limit"
-        }
-        (Verdict::ChallengeFailed | Verdict::Invalid | Verdict::Crashed, _) => "failed",
-        (Verdict::Unknown, _) => "undecided",
-        (Verdict::NotStarted | Verdict::RunnerFailed | Verdict::Stale, _) => "no result",
-        (Verdict::Interrupted, _) => "interrupted",
+        _ => Headline::of_run(run).result,
     }
 }

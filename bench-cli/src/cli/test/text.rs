@@ -7,6 +7,7 @@ use std::time::Duration;
 use bench_harness::checker::Validity;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
+use bench_report::formats::terminal::block::step_line;
 use bench_report::plot;
 use bench_runner::challenge::ChallengeOutcome;
 use bench_runner::config::TestConfig;
@@ -22,6 +23,7 @@ use bench_test::suite::roster::Roster;
 use bench_test::suite::{Observer, RunReport, TestCase, TestReport, TestSuite, Verdict};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
+use super::ending::{self, Headline};
 use super::{container_advice, with_address_notice};
 use crate::cli::check::{self, CheckArgs};
 use crate::cli::output::invocation;
@@ -51,15 +53,13 @@ pub(super) fn run(suite: &TestSuite, roster: &Roster) -> TestReport {
             .iter()
             .filter(|run| run.verdict != Verdict::Passed);
         let names: Vec<&str> = others.filter_map(|run| run.case.challenge_name()).collect();
-        let outcome = if failure.verdict == Verdict::Unknown {
-            "is undecided"
-        } else {
-            "failed"
-        };
-        outln!(
-            "\nTest {outcome}: see challenge {} above.",
-            names.join(", ")
-        );
+        outln!();
+        Headline {
+            title: "Test".to_owned(),
+            reason: format!(" in challenge {} above", names.join(", ")),
+            ..Headline::of_run(failure)
+        }
+        .print();
     }
     report
 }
@@ -131,10 +131,12 @@ impl Observer for Printer {
         if ends_challenge {
             print_challenge_notes(report);
         } else if adds_to_results(report) {
-            outln!("\n{}", report.sentence());
+            outln!();
+            Headline::of_run(report).print();
         }
         if report.verdict.blames_node() {
-            outln!("\n{}", report.repeat_advice(&invocation::program()));
+            outln!();
+            ending::print_repetition(report);
         }
         // These are Maelstrom's last lines, which scripts look for.
         match report.verdict {
@@ -154,7 +156,8 @@ impl Observer for Printer {
             && report.signal.is_none()
             && !matches!(report.verdict, Verdict::RunnerFailed | Verdict::Stale)
         {
-            outln!("\n{}", report.sentence());
+            outln!();
+            Headline::of_run(report).print();
         }
     }
 }
@@ -272,7 +275,7 @@ pub(super) fn traffic(result: &TestResult) -> Option<String> {
         .filter(|words| !words.is_empty())
 }
 
-pub(in crate::cli) fn print_page(report: &RunReport) {
+fn print_page(report: &RunReport) {
     // `outln!` would wrap the path at a space.
     page_line(report).iter().for_each(|line| out!("\n{line}\n"));
 }
@@ -286,7 +289,7 @@ pub(super) fn page_line(report: &RunReport) -> Option<String> {
     Some(match report.page.as_ref()? {
         Ok(path) => {
             let relative: Option<&Path> = here.and_then(|here| path.strip_prefix(here).ok());
-            format!("Message by message: {}", relative.unwrap_or(path).display())
+            step_line("Report", &relative.unwrap_or(path).to_string_lossy())
         }
         Err(error) => format!("WARN {error}"),
     })

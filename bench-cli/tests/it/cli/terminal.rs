@@ -171,7 +171,7 @@ pub(crate) fn on_terminal(place: &Place, columns: u32, args: &[&str]) -> String 
 pub(crate) fn terminal_command(place: &Place, columns: u32, args: &[&str]) -> Command {
     let script =
         "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))";
-    let sized = format!("stty cols {columns} rows 10; exec \"$0\" \"$@\"");
+    let sized = format!("stty cols {columns} rows 24; exec \"$0\" \"$@\"");
     let mut command = Command::new("python3");
     command
         .args(["-c", script, "sh", "-c", &sized])

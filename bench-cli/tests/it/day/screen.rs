@@ -36,7 +36,7 @@ impl Screen {
 
     /// Returns the version that the line of change names, and what it says.
     pub fn change(&self) -> Option<(&str, String)> {
-        let (_, rest) = self.text.split_once("\nsince ")?;
+        let (_, rest) = self.text.split_once("The change since ")?;
         let (version, rest) = rest.split_once(": ")?;
         let mut lines = rest.lines();
         let line: Vec<&str> = lines

@@ -61,6 +61,10 @@ fn in_small(command: &str, limits: &[(&str, &str)]) -> String {
     let small = format!(
         "bench-cli sweep --node-count 3 --rate 50 --time-limit 2s --no-plots {own_runner}{flags}"
     );
+    // Only a challenge has the partitions under which the node fails.
+    if command.contains("# exit status") {
+        return small;
+    }
     limits.iter().fold(small, |small, (challenge, limits)| {
         small.replace(challenge, limits)
     })

@@ -264,6 +264,7 @@ impl answer::Narrator for Strict {}
 
 /// Repeats the recommended configurations in the subfolder `confirm`.
 fn confirm(options: &Options) {
+    let session = bench_sweep::campaign::sweep::store::Session::begin(&options.directory).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
     let runs = SweepRuns::read(&recorded);
     let conclusions = conclude(&runs, View::new(&LIMITS));
@@ -279,4 +280,5 @@ fn confirm(options: &Options) {
     };
     sweep::run(&spec, &options, &mut ()).unwrap();
     confirm::keep_failures(&recorded, &options.directory).unwrap();
+    session.save().unwrap();
 }

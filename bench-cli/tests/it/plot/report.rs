@@ -188,7 +188,10 @@ fn slow_the_report_works_in_a_browser_without_console_errors() {
     assert_eq!(seen["sorted"][2][0], "hub");
     assert_eq!(seen["wider"], false, "the page scrolls sideways");
     // With lost messages, there is no breakdown of the latency.
-    assert_eq!(seen["drawn"], serde_json::json!(vec![true; 9]));
+    let mut drawn = vec![true; 11];
+    // The second picture is the main plot's layout for a narrow screen.
+    drawn[1] = false;
+    assert_eq!(seen["drawn"], serde_json::json!(drawn));
 }
 
 #[test]

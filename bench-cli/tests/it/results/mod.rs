@@ -2,6 +2,8 @@
 
 mod agreement;
 mod record;
+mod screen;
+mod second_constant;
 mod stored;
 mod truth;
 

@@ -254,5 +254,5 @@ fn a_refused_cas_passes_a_replay() {
         ],
         folder.path(),
     );
-    assert!(status == 0 && text.contains("Test passed"), "{text}");
+    assert!(status == 0 && text.contains("Test: passed"), "{text}");
 }

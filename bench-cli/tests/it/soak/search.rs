@@ -36,7 +36,7 @@ pub(super) fn repeat(text: &str, folder: &Path) -> (String, i32) {
         .trim_end()
         .lines()
         .last()
-        .and_then(|line| line.strip_prefix("To repeat this run: "));
+        .and_then(|line| line.strip_prefix("  Replay:  "));
     let words = shlex::split(command.expect(text)).unwrap();
     run(
         &words[1..].iter().map(String::as_str).collect::<Vec<_>>(),

@@ -209,7 +209,8 @@ fn every_kind_of_interruption_leaves_nothing_behind() {
             .map(|line| line.join().unwrap())
             .collect()
     });
-    let mut table = "# Interrupted sweeps\n\nA sweep of two runs on the embedded runner, \
+    let mut table = "# Interrupted sweeps\n\nNo interruption loses a finished run. Processes survive only if the guards are killed too, and the next start then ends them.\n\n\
+        A sweep of two runs on the embedded runner, \
                      25 nodes with a child each, interrupted in its second run; \
                      then the same command again.\n\n\
                      | interrupted by | exit status | processes before | processes after | finished rows \

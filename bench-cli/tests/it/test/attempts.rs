@@ -82,7 +82,7 @@ fn slow_shortcuts_that_crash_a_node_stay_off() {
     ] {
         let (status, said) = run(&place, ECHO, habits);
         assert!(
-            status != 0 && said.contains(expected) && said.contains("To repeat"),
+            status != 0 && said.contains(expected) && said.contains("Replay:"),
             "{said}"
         );
     }
@@ -93,7 +93,7 @@ fn a_crash_that_depends_on_the_seed_is_reported_although_it_needs_the_shortcuts(
     let Some(place) = place() else { return };
     let (status, said) = run(&place, &format!("{ECHO} --test-count 30"), "races");
     assert!(
-        status != 0 && said.contains("lost the race") && said.contains("To repeat"),
+        status != 0 && said.contains("lost the race") && said.contains("Replay:"),
         "{said}"
     );
     assert!(!said.contains(WITHOUT_SHORTCUTS), "{said}");

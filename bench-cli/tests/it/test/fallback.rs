@@ -88,9 +88,9 @@ fn slow_a_test_that_falls_back_says_so_first_and_promises_no_repetition() {
     assert_eq!(said.matches("Running in").count(), 1, "{said}");
     let again = said
         .lines()
-        .find_map(|line| line.strip_prefix("To run this test again: "));
+        .find_map(|line| line.strip_prefix("  Rerun:   "));
     assert!(
-        again.unwrap().ends_with("--real-time") && !said.contains("To repeat"),
+        again.unwrap().ends_with("--real-time") && !said.contains("Replay:"),
         "{said}"
     );
     assert!(
@@ -360,7 +360,7 @@ fn a_failed_test_promises_repetition_only_if_a_second_run_agrees() {
             return;
         };
         let said = stdout(&run(&place, TEST));
-        assert_eq!(said.contains("To repeat this run: "), repeats, "{said}");
+        assert_eq!(said.contains("  Replay:  "), repeats, "{said}");
         assert_eq!(
             said.contains("This run does not repeat"),
             !repeats,

@@ -201,7 +201,7 @@ fn slow_a_failed_test_prints_the_command_that_repeats_it() {
     let printed = stdout(&output);
     let again = printed
         .lines()
-        .find_map(|line| line.strip_prefix("To repeat this run: "))
+        .find_map(|line| line.strip_prefix("  Replay:  "))
         .expect("a command");
     let output = Command::new("sh")
         .args(["-c", again])
@@ -334,16 +334,16 @@ fn slow_every_run_of_a_challenge_must_meet_its_limits() {
     assert!(said.contains("\nChallenge 3d is not passed.\n"), "{said}");
     let verdicts: Vec<&str> = said
         .lines()
-        .filter(|line| line.starts_with("Challenge 3d failed"))
+        .filter(|line| line.starts_with("Challenge 3d: missed"))
         .collect();
     assert_eq!(verdicts, [said.lines().last().unwrap()]);
     assert!(
-        verdicts[0].starts_with("Challenge 3d failed: ") && said.lines().count() < 100,
+        verdicts[0].starts_with("Challenge 3d: missed ") && said.lines().count() < 100,
         "{said}"
     );
     let again = said
         .lines()
-        .find_map(|line| line.strip_prefix("To repeat this run: "))
+        .find_map(|line| line.strip_prefix("  Replay:  "))
         .expect("a command");
     assert!(
         again.contains("--challenge 3d") && again.contains("--seed 4"),

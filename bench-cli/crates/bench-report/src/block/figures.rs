@@ -46,9 +46,15 @@ pub(super) fn table_of_runs(
         .extend(columns.iter().map(|(heading, _)| heading.clone()));
     sheet.header.push("limit".to_owned());
     for metric in metrics {
-        let measured = columns
-            .iter()
-            .map(|(_, runs)| Some(metric.show(metric.spread(runs.iter().copied())?.median)));
+        let measured = columns.iter().map(|(_, runs)| {
+            let median = metric.spread(runs.iter().copied())?.median;
+            let mark = if goal.bound(metric).is_some_and(|limit| median >= limit) {
+                "✗ "
+            } else {
+                ""
+            };
+            Some(format!("{mark}{}", metric.show(median)))
+        });
         let limit = goal
             .bound(metric)
             .map(|limit| format!("{limit} {}", metric.unit).trim_end().to_owned());

@@ -341,17 +341,28 @@ fn value_for_all_limits(
         return None;
     }
 
-    let passing = best.into_iter().filter(|candidate| {
+    let passing = best.into_iter().zip(answers).filter(|(candidate, _)| {
         answers
             .iter()
             .all(|answer| answer.passes_with(candidate.run()))
     });
-    Some(
-        match passing.min_by(|a, b| a.messages().total_cmp(&b.messages())) {
-            Some(candidate) => format!("{} passes {both}.", values(candidate.run())),
-            None => format!("Neither value has passed {both}."),
-        },
-    )
+    let choice = match passing.min_by(|(a, _), (b, _)| a.messages().total_cmp(&b.messages())) {
+        Some((candidate, answer)) => {
+            let patch = answer
+                .patches
+                .first()
+                .map(|name| format!(" ({name})"))
+                .unwrap_or_default();
+            format!("{}{patch} passes {both}.", values(candidate.run()))
+        }
+        None => format!("Neither value has passed {both}."),
+    };
+    if answers.iter().any(|answer| answer.patches.is_empty()) {
+        return Some(choice);
+    }
+    Some(format!(
+        "The two patches are alternatives, so apply only one. {choice}"
+    ))
 }
 
 /// Says of each challenge that no scenario has its settings, if so.

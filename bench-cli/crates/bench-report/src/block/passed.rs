@@ -3,7 +3,7 @@
 use bench_harness::plural::count;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::conclusions::{
-    ChallengeResult, Decision, OPERATIONS_ON_A_MAC, Recommendation,
+    ChallengeResult, Decision, Grade, OPERATIONS_ON_A_MAC, Recommendation,
 };
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
@@ -29,7 +29,7 @@ pub(super) fn describe<'a>(
     if best.is_as_written {
         sentences.push("Your code needs no change.".to_owned());
     }
-    sentences.extend(own_value_within_limits(best, answer));
+    sentences.extend(need_for_patch(best, answer));
     if let Some(decision) = answer.decision {
         sentences.extend(room_to_save(best, decision, answer));
         sentences.extend(reservations(best, decision, answer));
@@ -113,23 +113,27 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
     sentences
 }
 
-/// Keeps the user from thinking that the limits require the patch.
-fn own_value_within_limits(
-    best: &Recommendation<'_>,
-    answer: &ChallengeResult<'_, '_>,
-) -> Option<String> {
+/// Says whether the limits require the patch.
+fn need_for_patch(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Option<String> {
     let own = best.instead_of.as_ref()?;
+    let value = values(own.run());
     let goal = answer.limits.goal();
-    let is_within_limits = !own.runs.is_empty() && own.runs.iter().all(|run| goal.is_met_by(run));
-    if own.failure.is_some() || !is_within_limits || own.messages() <= best.best.messages() {
-        return None;
+    let is_within_limits = own.failure.is_none()
+        && !own.runs.is_empty()
+        && own.runs.iter().all(|run| goal.is_met_by(run));
+    match answer.current_grade() {
+        Grade::Passed => Some(format!(
+            "Your {value} passes too, so the patch is optional."
+        )),
+        Grade::Missed => Some(format!(
+            "Your {value} misses the limits, so you need the patch."
+        )),
+        Grade::Undecided if is_within_limits => Some(format!(
+            "Your {value} met the limits in {}, but is not proven to pass.",
+            count(own.runs.len(), "run")
+        )),
+        Grade::Undecided | Grade::Failed => None,
     }
-
-    Some(format!(
-        "Your {} also met the limits in {}, but with more messages.",
-        values(own.run()),
-        count(own.runs.len(), "run")
-    ))
 }
 
 /// Says what may save more messages, unless a search has settled that.

@@ -82,6 +82,24 @@ impl ChallengeOutcome {
         self.limited_metrics().iter().all(Metric::is_within_limit)
     }
 
+    /// Words the figures that the challenge asks about, if it has any.
+    #[doc(hidden)]
+    pub fn figures(&self) -> Option<String> {
+        match self {
+            ChallengeOutcome::Efficiency { .. } => Some(self.shown_metrics()),
+            ChallengeOutcome::LogCost {
+                msgs_per_op,
+                lin_kv_per_op,
+                median_ms,
+                p95_ms,
+            } => Some(format!(
+                "{msgs_per_op:.2} msgs/op, {lin_kv_per_op:.2} of them requests to lin-kv; \
+                 median latency {median_ms:.1} ms, 95th percentile {p95_ms:.1} ms"
+            )),
+            _ => None,
+        }
+    }
+
     /// Lists the metrics that exceed their limits, or all if none does.
     fn shown_metrics(&self) -> String {
         let metrics = self.limited_metrics();
@@ -298,15 +316,10 @@ impl fmt::Display for ChallengeVerdict {
                     self.outcome.shown_metrics()
                 )
             }
-            ChallengeOutcome::LogCost {
-                msgs_per_op,
-                lin_kv_per_op,
-                median_ms,
-                p95_ms,
-            } => write!(
+            ChallengeOutcome::LogCost { .. } => write!(
                 f,
-                "Challenge {name} is passed: {msgs_per_op:.2} msgs/op, {lin_kv_per_op:.2} of them requests to \
-                 lin-kv; median latency {median_ms:.1} ms, 95th percentile {p95_ms:.1} ms"
+                "Challenge {name} is passed: {}",
+                self.outcome.figures().unwrap_or_default()
             ),
         }
     }

@@ -58,6 +58,7 @@ impl Source {
                 && number >= 2.0
                 && number.fract() == 0.0
                 && !constant.is_candidate()
+                && !is_error_code(name, number as u64)
                 && is_definition(&self.code(constant, Some("{}")), name)
                 && self.namesakes(name).len() == 1
             {
@@ -97,6 +98,22 @@ fn is_definition(line: &str, name: &str) -> bool {
         || before.ends_with(['=', ':'])
             && !before.contains(['<', '>', '!'])
             && !before.contains("==")
+}
+
+/// Returns whether this is one of the error codes of Maelstrom's protocol, which most nodes define.
+fn is_error_code(name: &str, value: u64) -> bool {
+    let word = match value {
+        10 => "support",
+        11 => "unavailable",
+        12 => "malformed",
+        13 => "crash",
+        14 => "abort",
+        20 | 21 => "exist",
+        22 => "precondition",
+        30 => "conflict",
+        _ => return false,
+    };
+    name.to_lowercase().contains(word)
 }
 
 fn mentions_time(line: &str) -> bool {

@@ -428,7 +428,8 @@ impl RunReport {
     }
 
     /// Says, as the end of the verdict on a missed limit, that the run did not have the challenge's flags.
-    fn deviation(&self) -> String {
+    #[doc(hidden)]
+    pub fn deviation(&self) -> String {
         let TestCase {
             challenge, config, ..
         } = &self.case;
@@ -521,19 +522,27 @@ impl RunReport {
     /// repetition only if a second run has confirmed it.
     pub fn repeat_advice(&self, program: &str) -> String {
         let command = self.command(program);
-        let caveat = match self.repetition.unwrap_or(Repetition::Unchecked) {
-            Repetition::Exact => return format!("To repeat this run: {command}"),
-            Repetition::Differs => {
+        match self.repetition_caveat() {
+            Some(caveat) => format!("{caveat}\nTo run this test again: {command}"),
+            None if self.repetition == Some(Repetition::Exact) => {
+                format!("To repeat this run: {command}")
+            }
+            None => format!("To run this test again: {command}"),
+        }
+    }
+
+    /// Says why the same command may give another run, if that is known.
+    #[doc(hidden)]
+    pub fn repetition_caveat(&self) -> Option<&'static str> {
+        match self.repetition? {
+            Repetition::Differs => Some(
                 "WARN This run does not repeat: a second run with the same seed had another history. Likely \
-                 causes are rdrand, files or caches on disk, and address randomisation."
-            }
+                 causes are rdrand, files or caches on disk, and address randomisation.",
+            ),
             Repetition::RealTime => {
-                "A run in real time does not repeat exactly, even with the same seed."
+                Some("A run in real time does not repeat exactly, even with the same seed.")
             }
-            Repetition::Unchecked | Repetition::Interrupted(_) => {
-                return format!("To run this test again: {command}");
-            }
-        };
-        format!("{caveat}\nTo run this test again: {command}")
+            Repetition::Exact | Repetition::Unchecked | Repetition::Interrupted(_) => None,
+        }
     }
 }

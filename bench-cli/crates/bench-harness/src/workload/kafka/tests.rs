@@ -1,6 +1,9 @@
 use std::fmt::Write as _;
 
+use serde_json::{Value as Json, json};
+
 use super::check;
+use super::{Caller, Function, Invocation, Kafka, Malformed, Settings, Workload as _, keys};
 use crate::checker::{Validity, WorkloadResult};
 use crate::edn::Value;
 use crate::history;
@@ -182,6 +185,7 @@ fn positions_after(request: &'static str, reply: &Json) -> Result<Json, Malforme
     kafka.answered(
         Caller {
             process: 0,
+            history: &mut crate::history::History::default(),
             operation,
             request,
         },

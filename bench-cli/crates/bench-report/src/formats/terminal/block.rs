@@ -63,11 +63,7 @@ fn add_parts(text: &mut String, parts: &[Part], follows_step: &mut bool, style: 
             }
             Part::Figures(sheet) => aligned(sheet),
             // A command stays on one line, so that it can be pasted.
-            Part::Step(step) => vec![format!(
-                "{:LABEL_WIDTH$} {}",
-                format!("{}:", step.label()),
-                (style.command)(step)
-            )],
+            Part::Step(step) => vec![labelled(step.label(), &(style.command)(step))],
         };
         text.extend(
             lines
@@ -75,6 +71,15 @@ fn add_parts(text: &mut String, parts: &[Part], follows_step: &mut bool, style: 
                 .map(|line| format!("{INDENT}{}\n", plain(line))),
         );
     }
+}
+
+/// Formats a step as it stands below a headline, for a command that prints no whole block.
+pub fn step_line(label: &str, text: &str) -> String {
+    format!("{INDENT}{}", labelled(label, text))
+}
+
+fn labelled(label: &str, text: &str) -> String {
+    format!("{:LABEL_WIDTH$} {text}", format!("{label}:"))
 }
 
 /// Aligns the first column to the left, and the others to the right.

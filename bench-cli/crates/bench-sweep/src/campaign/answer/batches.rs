@@ -172,6 +172,10 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
         options.preflight &=
             batch.purpose == Purpose::Check && !batch.folder.starts_with(super::manifest::FOLDER);
     }
+    // A batch size may matter only at longer timeouts, so one run of each value cannot show that it is ignored.
+    if batch.is_for_answer && spec.has_source() && spec.grid.users().next().is_some() {
+        options.preflight = false;
+    }
     if batch.design.batcher {
         options.kept_node = options.kept_node.behind_batcher();
     }

@@ -179,6 +179,13 @@ impl Reader<'_> {
         else {
             return;
         };
+        let mut topologies = self
+            .runs
+            .grid()
+            .iter()
+            .map(|row| row.settings().topology)
+            .chain([listed.topology]);
+        let lists_tree = topologies.any(|topology| topology == Topology::Tree4);
         let replaced = self
             .replaced_in(subfolder, &last)
             .into_iter()
@@ -189,8 +196,7 @@ impl Reader<'_> {
             .chain(replaced)
             .collect::<Vec<_>>()
         {
-            let is_on_tree =
-                record.settings().topology == Topology::Tree4 && listed.topology != Topology::Tree4;
+            let is_on_tree = record.settings().topology == Topology::Tree4 && !lists_tree;
             let design = if is_on_tree {
                 self.runs.design.on_tree()
             } else {

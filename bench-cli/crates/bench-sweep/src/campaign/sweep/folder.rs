@@ -552,11 +552,27 @@ pub(crate) fn write_spec(
 
 /// Reads a TOML file. Returns `None` if the file does not exist.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+    read_parsed(path, |text| toml::from_str(text))
+}
+
+/// Like [`read_toml`], for a file that is read again and again.
+pub(crate) fn read_toml_cached<T: DeserializeOwned + Clone + 'static>(
+    path: &Path,
+) -> anyhow::Result<Option<T>> {
+    read_parsed(path, |text| {
+        crate::recent::parsed(text, |text| toml::from_str(text))
+    })
+}
+
+fn read_parsed<T>(
+    path: &Path,
+    parse: fn(&str) -> Result<T, toml::de::Error>,
+) -> anyhow::Result<Option<T>> {
     let text = match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         text => text.map_err(anyhow::Error::from),
     };
-    let read = text.and_then(|text| Ok(toml::from_str(&text)?));
+    let read = text.and_then(|text| Ok(parse(&text)?));
     read.map(Some)
         .with_context(|| format!("{} cannot be read", path.display()))
 }

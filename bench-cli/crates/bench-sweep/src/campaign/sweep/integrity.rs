@@ -101,7 +101,7 @@ pub(super) fn has_foreign_parts(sweep: &Path) -> bool {
     own.is_some_and(|own| {
         parts(sweep)
             .iter()
-            .filter_map(|part| digest_in_spec(part))
+            .filter_map(|part| Origin::claimed(part).ok()??.node_digest())
             .any(|digest| digest != own)
     })
 }

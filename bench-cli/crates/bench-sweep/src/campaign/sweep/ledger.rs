@@ -61,7 +61,7 @@ struct Entry {
     row: BTreeMap<String, String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct InSpecFile<T> {
     pub attempts: Option<T>,
 }

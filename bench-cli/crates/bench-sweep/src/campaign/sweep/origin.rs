@@ -230,12 +230,12 @@ impl Origin {
 
 /// Reads the [`Origin::node_digest`] in the `sweep.toml` of `folder`. Earlier releases stored none.
 pub(super) fn digest_in_spec(folder: &Path) -> Option<String> {
-    #[derive(Deserialize)]
+    #[derive(Clone, Deserialize)]
     struct Keys {
         node_digest: Option<String>,
     }
 
-    read_toml::<Keys>(&folder.join(SPEC_FILE))
+    super::folder::read_toml_cached::<Keys>(&folder.join(SPEC_FILE))
         .ok()??
         .node_digest
 }

@@ -125,12 +125,12 @@ mod tests {
         assert_eq!(size_note(&records, &options), None);
         fs::File::create(folder.path().join("log.txt"))
             .unwrap()
-            .set_len(25_000_000)
+            .set_len(250_000_000)
             .unwrap();
         assert!(
             size_note(&records, &options)
                 .unwrap()
-                .contains(" takes 25 MB; to save space, add --keep failed")
+                .contains(" takes 250 MB; with --keep failed, further sweeps")
         );
     }
 

@@ -534,6 +534,7 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
     for (loses_at_24, winner) in [(false, "24"), (true, "5")] {
         let mut sweep = Sweep::with_timer(120, 1).answer_only();
         sweep.question.batched = None;
+        sweep.question.spec.env.push("K={fanout}".parse().unwrap());
         sweep.question.spec.grid.give("fanout", "2,24,5").unwrap();
         sweep
             .question

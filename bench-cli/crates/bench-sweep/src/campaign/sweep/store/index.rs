@@ -10,8 +10,8 @@ use super::SweepFolder;
 use super::document::{Table, Value, quote_seed, unquote_seed};
 use crate::analysis::runs::Design;
 use crate::campaign::answer::manifest;
-use crate::campaign::sweep::folder::{EXTENSION_FILE, files_in};
-use crate::campaign::sweep::ledger::Ledger;
+use crate::campaign::sweep::folder::{EXTENSION_FILE, files_in, read_toml_cached};
+use crate::campaign::sweep::ledger::InSpecFile;
 use crate::spec::file::SPEC_FILE;
 
 /// The files that describe a part.
@@ -38,7 +38,13 @@ pub(crate) struct Index {
 impl Index {
     /// Returns `None` if the sweep has none. Whoever reads the rest of `sweep.toml` reports any damage.
     pub(super) fn read(root: &Path) -> Option<Index> {
-        let index = Ledger::read(root).ok()??.record?;
+        #[derive(Clone, Deserialize)]
+        struct Attempts {
+            record: Option<Index>,
+        }
+
+        let file: InSpecFile<Attempts> = read_toml_cached(&root.join(SPEC_FILE)).ok()??;
+        let index = file.attempts?.record?;
         // A record may come from anywhere, and its files get written.
         let is_inside = index.paths().all(|file| {
             file.components()
@@ -118,9 +124,7 @@ fn file_name(file: &Path) -> String {
 
 /// Reads the `sweep.toml` in `root`, without its table of attempts.
 pub(super) fn spec_table(root: &Path) -> anyhow::Result<Table> {
-    let mut table: Table = SweepFolder::on_disk(root)
-        .toml(SPEC_FILE)?
-        .unwrap_or_default();
+    let mut table: Table = read_toml_cached(&root.join(SPEC_FILE))?.unwrap_or_default();
     table.remove("attempts");
     Ok(table)
 }

@@ -37,6 +37,7 @@ use super::versions::{Lock, Relocation};
 use crate::analysis::runs::{Check, patch_file};
 use crate::campaign::answer::manifest::{self, Manifest};
 use crate::campaign::confirm::CONFIRM_FOLDER;
+use crate::recent;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced};
 use crate::spec::description::{Build, Description};
@@ -105,6 +106,7 @@ impl SweepFolder {
     pub fn lock(directory: &Path) -> anyhow::Result<Lock> {
         let lock = Lock::take(directory)?;
         Relocation::complete(directory)?;
+        session::set_aside_orphans(directory)?;
         session::set_aside_other_sweep(&SweepFolder::open(directory))?;
         Ok(lock)
     }
@@ -305,9 +307,13 @@ impl SweepFolder {
     }
 
     fn description(&self, name: &str) -> anyhow::Result<Option<Description>> {
-        let table: Option<document::Table> = self.toml(name)?;
+        let table = self
+            .record()
+            .and_then(|record| record.index.table(&self.part.join(name), &record.spec));
         let text = table.as_ref().map(toml::to_string).transpose()?;
-        Ok(text.as_deref().map(Description::from_toml).transpose()?)
+        Ok(text
+            .map(|text| recent::parsed(&text, Description::from_toml))
+            .transpose()?)
     }
 
     pub(crate) fn manifest(&self) -> anyhow::Result<Option<Manifest>> {

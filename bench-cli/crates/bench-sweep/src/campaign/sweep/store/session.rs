@@ -8,7 +8,9 @@ use anyhow::Context as _;
 use super::document::Table;
 use super::index::DESCRIPTIONS;
 use super::record::{self, Record, fingerprint};
-use super::{Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, hide_from_git};
+use super::{
+    Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, hide_from_git, is_hidden_from_git,
+};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::Design;
 use crate::campaign::answer::manifest;
@@ -134,6 +136,23 @@ pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> 
     Ok(())
 }
 
+/// Empties a folder in which git has left only the working material that it ignores.
+pub(super) fn set_aside_orphans(root: &Path) -> anyhow::Result<()> {
+    let has_sweep = [SPEC_FILE, CSV_FILE, folder::ORIGIN_FILE]
+        .iter()
+        .any(|name| root.join(name).exists());
+    if has_sweep || !is_hidden_from_git(root) {
+        return Ok(());
+    }
+
+    let leftovers = Leftovers::new(root);
+    leftovers.take_answer()?;
+    for part in SweepFolder::on_disk(root).parts().iter().rev() {
+        leftovers.take_part(&part.path())?;
+    }
+    leftovers.take(&root.join(folder::RUNS_FOLDER))
+}
+
 /// Writes the tables beside `sweep.csv` again, if only the record was copied.
 fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
     let root = &folder.root;
@@ -155,6 +174,9 @@ fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
     let root = &folder.root;
     let working = SweepFolder::on_disk(root);
     let leftovers = Leftovers::new(root);
+    if !folder.part(manifest::FOLDER).exists() {
+        leftovers.take_answer()?;
+    }
     // The innermost come first, so that their parents can become empty.
     for part in working.parts().iter().rev() {
         let recorded = folder.part(&part.part);
@@ -229,6 +251,14 @@ impl Leftovers<'_> {
             root,
             folder: folder::free_folder_beside(&root.join(LEFTOVERS_FOLDER).join("sweep")),
         }
+    }
+
+    /// Moves the whole folder `answer`, if a sweep has made it.
+    fn take_answer(&self) -> anyhow::Result<()> {
+        if manifest::is_claimed(self.root) {
+            self.take(&self.root.join(manifest::FOLDER))?;
+        }
+        Ok(())
     }
 
     /// Moves what a sweep has written directly into `part`.

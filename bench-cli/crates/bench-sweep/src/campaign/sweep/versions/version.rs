@@ -156,16 +156,18 @@ mod tests {
     }
 
     #[test]
-    fn a_version_is_named_by_the_first_commit_that_has_its_code() {
+    fn a_later_commit_of_the_same_code_does_not_change_the_file() {
         let folder = tempfile::tempdir().unwrap();
-        for (now, expected) in [
-            (at("Start", true), at("Start", true)),
-            (at("Batch", false), at("Batch", false)),
-            (at("Batch", true), at("Batch", false)),
-            (at("Revert the tree", false), at("Batch", false)),
+        for now in [
+            at("Start", true),
+            at("Batch", false),
+            at("Revert the tree", false),
         ] {
             now.store_as_latest(folder.path()).unwrap();
-            assert_eq!(Version::read(folder.path()).unwrap().git, expected.git);
+            assert_eq!(
+                Version::read(folder.path()).unwrap().git,
+                at("Start", true).git
+            );
         }
     }
 }
