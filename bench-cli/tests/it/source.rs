@@ -258,6 +258,7 @@ fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_end
         "passed",
     );
     fs::remove_dir_all(place.path("slower/answer")).unwrap();
+    fs::remove_file(place.path("slower/all-runs.csv")).unwrap();
     says(
         &place,
         "compare base slower --fail-on-regression",

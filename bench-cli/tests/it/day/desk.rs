@@ -284,7 +284,11 @@ impl Desk {
     }
 
     fn assert_made_by(&self, folder: &Path, code: Code) {
-        for row in self.rows_in(folder).into_keys() {
+        let mut rows = self.rows_in(folder);
+        // What was set aside is kept, but no longer shown.
+        let leftovers = self.rows_in(&folder.join(".leftovers"));
+        rows.retain(|row, count| leftovers.get(row) != Some(count));
+        for row in rows.into_keys() {
             assert!(
                 self.makers.contains(&(row.clone(), code.design)),
                 "{} is shown for {code:?}, but other code made {row}",

@@ -127,7 +127,7 @@ fn slow_an_odd_but_correct_node_gets_none() {
             "--time-limit 3 --recovery 3 --max-msgs-per-op 0.01 --max-latency 1ms",
         );
         assert!(
-            habits.is_empty() && said.contains("failed"),
+            habits.is_empty() && said.contains("missed"),
             "{node}: {habits:?}\n{said}"
         );
     }
