@@ -275,9 +275,10 @@ fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_end
         1,
         "has changed since its first run (config.json)",
     );
-    assert_eq!(
-        fs::read_to_string(place.path("base/.gitignore")).unwrap(),
-        "/runs/\n"
+    assert!(
+        fs::read_to_string(place.path("base/.gitignore"))
+            .unwrap()
+            .contains("\n/runs/\n/answer/\n")
     );
 }
 

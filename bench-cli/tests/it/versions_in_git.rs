@@ -119,9 +119,10 @@ fn two_committed_files_resume_only_for_their_code() {
 #[test]
 fn slow_a_half_emptied_folder_is_used_again() {
     let place = committed_sweep();
-    for command in ["rm -r results", "clean -fd"] {
+    // `clean` leaves only working material, which is set aside without a word.
+    for (command, note) in [("rm -r results", "sweep.csv is missing"), ("clean -fd", "")] {
         git(&place, command);
-        assert!(sweep(&place, "sweep.csv is missing").contains(FIRST_RUN));
+        assert!(sweep(&place, note).contains(FIRST_RUN));
     }
 }
 

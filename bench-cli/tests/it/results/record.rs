@@ -80,4 +80,8 @@ fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
     );
     let copy = assert_copy_agrees(place, "out");
     assert_copy_resumes(place, "out", &copy);
+
+    fs::write(place.path(&copy).join("all-runs.csv"), "").unwrap();
+    let output = place.bench(&["compare", "out", &copy]).output().unwrap();
+    assert!(crate::common::stderr(&output).contains("all-runs.csv"));
 }

@@ -168,7 +168,7 @@ impl SweepFolder {
     }
 
     /// Says why the record cannot be used, if it is there.
-    pub(crate) fn damage(&self) -> Option<&str> {
+    pub fn damage(&self) -> Option<&str> {
         match &self.source {
             Source::DamagedRecord(problem) => Some(problem),
             Source::Record(_) | Source::WorkingMaterial => None,
