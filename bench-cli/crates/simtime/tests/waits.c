@@ -231,6 +231,14 @@ static void with_ping_pong(void) {
     tick();
 }
 
+// Ticks for each notification of input, but never reads, like a Go program whose reading loop hangs.
+static void with_unread_input(void) {
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
+    int epoll = epoll_create1(0);
+    epoll_ctl(epoll, EPOLL_CTL_ADD, 0, &event);
+    while (epoll_wait(epoll, &event, 1, -1) == 1) tick();
+}
+
 static void with_message_queue(void) { syscall(SYS_msgget, -1, 0); }
 
 // Connects to a listener of its own.
@@ -264,6 +272,7 @@ int main(int count, char **arguments) {
         {"clock", with_clock}, {"input", with_input}, {"sleep", with_sleep}, {"condition", with_condition}, {"busy-wait", with_busy_wait},
         {"message-queue", with_message_queue}, {"tcp", with_tcp}, {"io-uring", with_io_uring}, {"calibration", with_calibration},
         {"ping-pong", with_ping_pong}, {"flag", with_flag}, {"long-lines", with_long_lines}, {"children", with_children}, {"threads", with_threads},
+        {"unread-input", with_unread_input},
     };
     for (size_t i = 0; count > 1 && i < sizeof ways / sizeof *ways; i++)
         if (!strcmp(arguments[1], ways[i].name)) ways[i].run();

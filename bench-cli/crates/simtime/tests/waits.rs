@@ -298,3 +298,12 @@ fn the_end_of_a_program_is_known() {
     program.run(6 * MS).expect("a program that ends");
     assert_eq!(program.status().and_then(|status| status.code()), Some(4));
 }
+
+#[test]
+fn input_that_does_not_fit_into_the_pipe_wakes_nobody() {
+    let mut program = start("unread-input", 1);
+    program.write(&[b'\n'; 100_000]);
+
+    let output = run(&mut program, 1_000 * MS).expect("a simulated run");
+    assert_eq!(lines(&output).len(), 1);
+}

@@ -42,7 +42,7 @@ const TOO_SLOW: Truth = Truth {
     current: "missed",
     ..CORRECT
 };
-const NEVER_RESENDS: Truth = Truth {
+pub(super) const NEVER_RESENDS: Truth = Truth {
     kind: "never-resends",
     result: "failed",
     reason: "loses-values",
@@ -51,7 +51,7 @@ const NEVER_RESENDS: Truth = Truth {
     ..CORRECT
 };
 
-const TRUTHS: [Truth; 11] = [
+const TRUTHS: [Truth; 12] = [
     CORRECT,
     Truth {
         kind: "answers-slowly",
@@ -90,6 +90,11 @@ const TRUTHS: [Truth; 11] = [
     Truth {
         kind: "crashes",
         reason: "crashes",
+        ..NEVER_RESENDS
+    },
+    Truth {
+        kind: "stops-reading",
+        reason: "hangs",
         ..NEVER_RESENDS
     },
 ];
@@ -273,6 +278,11 @@ fn slow_a_node_that_crashes() {
 }
 
 #[test]
+fn slow_a_node_that_stops_reading() {
+    check(TRUTHS[11]);
+}
+
+#[test]
 fn slow_a_single_run_is_gated_with_its_partitions() {
     if !has(Tool::Go) {
         return;
@@ -283,25 +293,36 @@ fn slow_a_single_run_is_gated_with_its_partitions() {
     }
 }
 
+/// Sweeps the node with 20 seeds, and describes each sweep whose result, status or patch is not the true one.
+fn wrong_sweeps(truth: Truth) -> Vec<String> {
+    let place = truth.place();
+    let expected = (truth.result, truth.status, truth.result == "passed");
+
+    let mut wrong = Vec::new();
+    for seed in 1..=20 {
+        let sweep =
+            format!("sweep {FLAGS} --seed {seed} --answer-only --no-plots --force -q --out out");
+        let status = status(&place, &sweep);
+        let result = answer(&place, "out")["result"].take();
+        let has_patch = place.path("out/best.patch").exists();
+
+        let actual = (result.as_str().unwrap(), status, has_patch);
+        if actual != expected {
+            wrong.push(format!("seed {seed}: {actual:?}"));
+        }
+    }
+    wrong
+}
+
 #[test]
 #[ignore = "takes minutes; make statistical runs it"]
 fn statistical_wrong_results_over_20_seeds() {
-    let mut wrong = Vec::new();
-    for truth in TRUTHS {
-        let place = truth.place();
-        for seed in 1..=20 {
-            status(
-                &place,
-                &format!("sweep {FLAGS} --seed {seed} --answer-only --force -q --out out"),
-            );
-            let result = answer(&place, "out")["result"].take();
-            if result != truth.result {
-                wrong.push(format!(
-                    "{} at {} ms, seed {seed}: {result}",
-                    truth.kind, truth.timeout_ms
-                ));
-            }
-        }
+    let wrong = TRUTHS.map(wrong_sweeps);
+    for (truth, wrong) in TRUTHS.iter().zip(&wrong) {
+        println!(
+            "{} at {} ms is {}; wrong sweeps: {wrong:?}",
+            truth.kind, truth.timeout_ms, truth.result
+        );
     }
-    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(wrong.iter().all(Vec::is_empty), "{wrong:#?}");
 }

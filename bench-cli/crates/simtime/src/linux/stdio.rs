@@ -7,10 +7,11 @@ use std::process::Command;
 
 use nix::unistd::Pid;
 use rustix::buffer::spare_capacity;
+use rustix::event::PollFlags;
 use rustix::fs::{Stat, fstat, stat};
 use rustix::io::{Errno, ioctl_fionbio, ioctl_fionread, read, write};
 
-use super::procfs;
+use super::{descriptor, procfs};
 use crate::{Error, Output, Stream};
 
 /// The most bytes that a program may write at one simulated time.
@@ -23,6 +24,8 @@ pub struct Stdio {
     stdin: PipeWriter,
     /// Input that did not fit into the pipe.
     backlog: VecDeque<u8>,
+    /// Whether the last write found the stdin pipe full.
+    is_stdin_full: bool,
     /// Indexed by [`Stream`].
     readers: [PipeReader; 2],
     /// Whether the stdin pipe may hold bytes.
@@ -55,6 +58,7 @@ impl Stdio {
         Ok(Stdio {
             stdin,
             backlog: VecDeque::new(),
+            is_stdin_full: false,
             readers: [stdout, stderr],
             is_stdin_used: false,
             captured: Default::default(),
@@ -77,6 +81,11 @@ impl Stdio {
 
     /// Writes as much of the backlog as the pipe accepts. Returns whether the backlog shrank.
     pub fn flush(&mut self) -> bool {
+        // Even a write that fails wakes a reader in an edge-triggered `epoll_wait`, which would then seem to busy-wait.
+        if self.is_stdin_full && !self.can_write_stdin() {
+            return false;
+        }
+
         let before = self.backlog.len();
         while !self.backlog.is_empty() {
             match write(&self.stdin, self.backlog.make_contiguous()) {
@@ -87,8 +96,15 @@ impl Stdio {
                 Err(_) => self.backlog.clear(),
             }
         }
+        self.is_stdin_full = !self.backlog.is_empty();
         self.is_stdin_used |= self.backlog.len() < before;
         self.backlog.len() < before
+    }
+
+    /// Returns whether the pipe has room, or the program has closed it.
+    fn can_write_stdin(&self) -> bool {
+        let request = (self.stdin.as_fd(), PollFlags::OUT | PollFlags::ERR);
+        descriptor::ready([request].into_iter()) == [true]
     }
 
     /// Returns whether the program has read all its input.
