@@ -18,7 +18,6 @@ use bench_harness::plural::{are, count};
 use bench_runner::error::RunError;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::campaign::sweep::store::SweepFolder;
 
 use bench_runner::options::engine::ClockKind;
 
@@ -355,11 +354,6 @@ pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option
     let sweep = StoredSweep::read(path)?;
     for warning in sweep.warnings() {
         errln!("warning: {warning}");
-    }
-    if sweep.csv.ends_with(CSV_FILE)
-        && let Some(damage) = SweepFolder::open(&sweep.csv.with_file_name("")).damage()
-    {
-        errln!("warning: {damage}; the file is left out. Restore it, or repeat the sweep");
     }
     let axis = sweep.spec.as_ref().and_then(|spec| spec.axis.clone());
     Ok((sweep, axis))

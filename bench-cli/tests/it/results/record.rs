@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::truth::{answer, status};
+use super::truth::{CORRECT, FLAGS, NEVER_RESENDS, answer, status};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixtures};
 
@@ -48,6 +48,38 @@ pub(super) fn assert_copy_resumes(place: &Place, whole: &str, copy: &str) {
     let [expected, actual] =
         [whole, copy].map(|folder| fs::read_to_string(place.path(folder).join("best.patch")).ok());
     assert_eq!(actual, expected);
+}
+
+#[test]
+fn slow_the_runs_of_another_branch_change_nothing_beside_two_committed_files() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let sweep = format!("sweep {FLAGS} --seed 1 --answer-only --no-plots --out out");
+    let place = &CORRECT.place();
+    let other_branch = &NEVER_RESENDS.place();
+    assert_eq!(status(place, &sweep), 0);
+    assert_eq!(status(other_branch, &sweep), 1);
+
+    for folder in ["alone", "mixed"] {
+        fs::create_dir(place.path(folder)).unwrap();
+        for name in ["sweep.toml", "sweep.csv"] {
+            fs::copy(place.path("out").join(name), place.path(folder).join(name)).unwrap();
+        }
+    }
+    fs::rename(other_branch.path("out/answer"), place.path("mixed/answer")).unwrap();
+
+    for gate in [
+        "plot THIS --fail-if unmet",
+        "plot THIS --fail-if unmet-without-patch",
+        "compare THIS out --fail-on-regression",
+        "compare out THIS --fail-on-regression",
+    ] {
+        let [alone, mixed] =
+            ["alone", "mixed"].map(|folder| status(place, &gate.replace("THIS", folder)));
+        assert_eq!(mixed, alone, "{gate}");
+    }
+    assert_eq!(answer(place, "mixed"), answer(place, "alone"));
 }
 
 #[test]

@@ -177,7 +177,7 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
 
 /// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
 pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {
-    if part.has_record() {
+    if !part.reads_working_material() {
         return part.has_rows();
     }
     let fresh = part.rows().unwrap_or_default();

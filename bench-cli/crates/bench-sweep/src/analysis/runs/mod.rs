@@ -10,6 +10,7 @@ mod partitions;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use bench_harness::settings::Topology;
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
@@ -510,6 +511,14 @@ impl SweepRuns {
     /// Returns whether `run` has the values that the node's source has.
     pub fn is_as_written(&self, run: &RunSpec) -> bool {
         !self.written.is_empty() && run.has_values(&self.written)
+    }
+
+    /// Returns whether the user has asked for the topology `tree4`. Otherwise, runs on that topology are a forecast.
+    pub(crate) fn lists_tree(&self) -> bool {
+        let outline = self.spec.as_ref().and_then(|spec| spec.outline().ok());
+        let rows = self.grid.iter().map(|row| &row.run);
+        rows.chain(outline.iter().flatten())
+            .any(|run| run.settings.topology == Topology::Tree4)
     }
 
     /// Returns the runs of the source as it is written, without those that a search chose to add.

@@ -179,13 +179,7 @@ impl Reader<'_> {
         else {
             return;
         };
-        let mut topologies = self
-            .runs
-            .grid()
-            .iter()
-            .map(|row| row.settings().topology)
-            .chain([listed.topology]);
-        let lists_tree = topologies.any(|topology| topology == Topology::Tree4);
+        let lists_tree = self.runs.lists_tree();
         let replaced = self
             .replaced_in(subfolder, &last)
             .into_iter()
@@ -301,9 +295,7 @@ impl Reader<'_> {
                     self.runs.add_unless_known(attempt);
                 }
                 known = known.max(ledger.replaced);
-                ledger.files.retain(|file| {
-                    !self.folder.has_record() && !self.folder.path().join(file).exists()
-                });
+                ledger.files.retain(|file| !self.folder.has_file(file));
                 if let Some(damage) = self.folder.damage()
                     && !ledger.files.is_empty()
                 {

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
-use super::store::{SESSION_FILE, add_recorded_figures};
+use super::store::{SESSION_FILE, SweepFolder, add_recorded_figures};
 use super::versions::{IsReport, VERSION_FILE};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
@@ -167,7 +167,7 @@ impl StoredSweep {
         })
     }
 
-    /// Returns warnings about a truncated last line, duplicate rows and unreadable latencies or routes.
+    /// Returns warnings about a truncated last line, duplicate rows, unreadable latencies or routes, and a damaged record.
     pub fn warnings(&self) -> Vec<String> {
         let csv = self.csv.display();
         let torn = self.torn_line.map(|line| {
@@ -203,7 +203,19 @@ impl StoredSweep {
         torn.into_iter()
             .chain(repeated)
             .chain(unread.into_iter().flatten())
+            .chain(self.warning_about_record())
             .collect()
+    }
+
+    fn warning_about_record(&self) -> Option<String> {
+        if !self.csv.ends_with(CSV_FILE) {
+            return None;
+        }
+        let folder = SweepFolder::open(&self.csv.with_file_name(""));
+        let damage = folder.damage()?;
+        Some(format!(
+            "{damage}; the file is left out. Restore it, or repeat the sweep"
+        ))
     }
 }
 

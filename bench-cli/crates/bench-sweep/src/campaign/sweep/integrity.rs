@@ -55,7 +55,7 @@ impl Flaw {
             return None;
         }
         let replaced = replaced_file(sweep, sweep).map(|name| sweep.join(name));
-        if folder.has_record() {
+        if !folder.reads_working_material() {
             return replaced.map(Flaw::Replaced);
         }
         replaced

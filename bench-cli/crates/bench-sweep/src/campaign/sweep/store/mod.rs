@@ -62,6 +62,8 @@ pub struct SweepFolder {
 #[derive(Clone, Debug)]
 enum Source {
     Record(Rc<Record>),
+    /// There is no record, and the parts on the disk are from other code. They read as those of this empty record.
+    ForeignParts(Rc<Record>),
     WorkingMaterial,
     /// As [`Source::WorkingMaterial`], because the record has this damage.
     DamagedRecord(String),
@@ -78,7 +80,7 @@ impl SweepFolder {
         let source = match Index::read(root) {
             Some(index) if !session::is_open(root, &index) => match Record::read(root, index) {
                 Ok(Some(record)) => Source::Record(Rc::new(record)),
-                Ok(None) if has_foreign_parts(root) => Source::Record(Rc::default()),
+                Ok(None) if has_foreign_parts(root) => Source::ForeignParts(Rc::default()),
                 Ok(None) => Source::WorkingMaterial,
                 Err(error) => Source::DamagedRecord(format!("{error:#}")),
             },
@@ -151,14 +153,28 @@ impl SweepFolder {
 
     fn record(&self) -> Option<&Record> {
         match &self.source {
-            Source::Record(record) => Some(record),
+            Source::Record(record) | Source::ForeignParts(record) => Some(record),
             Source::WorkingMaterial | Source::DamagedRecord(_) => None,
         }
     }
 
     /// Returns whether the parts are read from the record.
     pub fn has_record(&self) -> bool {
-        self.record().is_some()
+        matches!(self.source, Source::Record(_))
+    }
+
+    /// Returns whether the parts on the disk are read.
+    pub(crate) fn reads_working_material(&self) -> bool {
+        self.record().is_none()
+    }
+
+    /// Returns whether the runs of `file`, which `sweep.toml` lists, can be read.
+    pub(crate) fn has_file(&self, file: &Path) -> bool {
+        match self.source {
+            Source::Record(_) => true,
+            Source::ForeignParts(_) => false,
+            Source::WorkingMaterial | Source::DamagedRecord(_) => self.path().join(file).exists(),
+        }
     }
 
     /// Returns whether the three files of the record belong together, so that nothing else in the folder matters.
@@ -171,7 +187,7 @@ impl SweepFolder {
     pub fn damage(&self) -> Option<&str> {
         match &self.source {
             Source::DamagedRecord(problem) => Some(problem),
-            Source::Record(_) | Source::WorkingMaterial => None,
+            Source::Record(_) | Source::ForeignParts(_) | Source::WorkingMaterial => None,
         }
     }
 

@@ -186,15 +186,7 @@ fn entries_of(
         .replaced()?
         .into_iter()
         .map(|attempt| (attempt.record, Some(attempt.reason)));
-    let listed = sweep
-        .spec
-        .as_ref()
-        .map(|spec| spec.outline())
-        .transpose()?
-        .unwrap_or_default();
-    let lists_tree = listed
-        .iter()
-        .any(|run| run.settings.topology == Topology::Tree4);
+    let lists_tree = sweep.lists_tree();
 
     let mut entries = Vec::new();
     for (record, retried) in rows.into_iter().map(|row| (row, None)).chain(replaced) {

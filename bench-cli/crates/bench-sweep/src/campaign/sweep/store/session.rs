@@ -40,7 +40,7 @@ impl Session {
         measure: impl FnOnce() -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let root = &options.directory;
-        let had_record = SweepFolder::open(root).has_record();
+        let had_record = !SweepFolder::open(root).reads_working_material();
         // With `--force` too, so that the sweep stays whole if the new one cannot start.
         let session = Session::begin(root)?;
 
