@@ -5,8 +5,8 @@ use std::sync::OnceLock;
 use std::sync::mpsc::{self, Sender};
 
 use bench_report::block::provisional::describe;
+use bench_runner::runner::early_count;
 use bench_runner::runner::estimate::Estimate;
-use bench_runner::runner::flood_alert;
 use bench_runner::{errln, listing};
 use bench_sweep::analysis::Goal;
 use bench_sweep::spec::Limits;
@@ -36,20 +36,22 @@ pub(crate) fn repeat() {
     }
 }
 
-/// Announces a flood in a run that is still going on, until it is dropped.
-pub(crate) struct FloodWatch {
+/// Announces a miss as soon as the messages of an unfinished run show it. It stops watching when it is dropped.
+pub(crate) struct MessageWatch {
     _end: Sender<()>,
 }
 
-impl FloodWatch {
+impl MessageWatch {
     /// `runs` is the folder in which the run will get its directory.
-    pub fn start(runs: PathBuf, limits: Vec<Limits>) -> FloodWatch {
+    pub fn start(runs: PathBuf, limits: Vec<Limits>) -> MessageWatch {
         let (sender, end) = mpsc::channel();
         std::thread::spawn(move || {
-            if let Some(tally) = flood_alert::wait(|| listing::paths(&runs), &end) {
-                announce(Estimate::Flood(tally), &limits);
-            }
+            early_count::watch(
+                || listing::paths(&runs),
+                &end,
+                |count| announce(Estimate::Early(count), &limits),
+            );
         });
-        FloodWatch { _end: sender }
+        MessageWatch { _end: sender }
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct Results {
 }
 
 impl Results {
-    pub fn new(wave: &Wave, is_as_written: impl Fn(&RunSpec) -> bool) -> Results {
+    pub fn new(wave: &Wave, is_unmodified: impl Fn(&RunSpec) -> bool) -> Results {
         let mut groups: Vec<Group> = Vec::new();
         for (batch, run) in wave.runs() {
             match groups.iter_mut().find(|group| {
@@ -34,8 +34,7 @@ impl Results {
                 None => groups.push(Group {
                     design: batch.design,
                     purpose: batch.purpose,
-                    is_as_written: batch.design == Design::OWN
-                        && (run.batch_timeout.is_none() || is_as_written(run)),
+                    is_as_written: batch.design == Design::OWN && is_unmodified(run),
                     planned: vec![run.clone()],
                     records: Vec::new(),
                 }),

@@ -17,7 +17,7 @@ use super::SweepArgs;
 use super::local::LocalSweep;
 use crate::cli::output::files::Outputs;
 use crate::cli::output::progress::{Screen, rounded};
-use crate::cli::output::provisional::FloodWatch;
+use crate::cli::output::provisional::MessageWatch;
 use crate::cli::output::results::Results;
 use crate::cli::output::{answer, answer_files, artifacts, provisional, status_area};
 
@@ -36,7 +36,7 @@ pub(super) struct Narration<'a> {
     has_told_failure: bool,
     has_told_of_timer: bool,
     has_introduced_batcher: bool,
-    flood_watch: Option<FloodWatch>,
+    message_watch: Option<MessageWatch>,
 }
 
 /// A value that the user has been told.
@@ -90,7 +90,7 @@ impl<'a> Narration<'a> {
             has_told_failure: false,
             has_told_of_timer: false,
             has_introduced_batcher: false,
-            flood_watch: None,
+            message_watch: None,
         }
     }
 
@@ -209,11 +209,10 @@ impl<'a> Narration<'a> {
     }
 
     /// Returns `None` unless the next wave is the short run of the unmodified node.
-    fn watch_first_run(&self, plan: &Agenda) -> Option<FloodWatch> {
+    fn watch_first_run(&self, plan: &Agenda) -> Option<MessageWatch> {
         let batch = plan.wave.as_ref()?.batches.first()?;
         let [run] = &batch.runs[..] else { return None };
-        let is_unmodified =
-            !run.has_batcher() && (run.batch_timeout.is_none() || self.question.is_as_written(run));
+        let is_unmodified = self.question.is_unmodified(run);
         if batch.purpose != Purpose::Probe || !is_unmodified || self.args.runs.verbosity.quiet {
             return None;
         }
@@ -222,7 +221,7 @@ impl<'a> Narration<'a> {
         if self.is_simulated_part {
             directory.push(Design::SIMULATED_FOLDER);
         }
-        Some(FloodWatch::start(
+        Some(MessageWatch::start(
             directory.join(&batch.folder).join(folder::RUNS_FOLDER),
             self.question.limits.clone(),
         ))
@@ -425,7 +424,7 @@ impl Narrator for Narration<'_> {
         }
 
         self.introduce_batcher(plan, attempts);
-        self.flood_watch = self.watch_first_run(plan);
+        self.message_watch = self.watch_first_run(plan);
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.question.spec.first_run()?.settings);
             self.screen
@@ -437,7 +436,7 @@ impl Narrator for Narration<'_> {
             && self.screen.hides_runs()
             && self.question.is_one_line()
         {
-            self.results = Results::new(wave, |run| self.question.is_as_written(run));
+            self.results = Results::new(wave, |run| self.question.is_unmodified(run));
         }
         Ok(())
     }

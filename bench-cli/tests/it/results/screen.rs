@@ -3,7 +3,7 @@
 use std::io::{Read as _, Write as _};
 use std::process::Stdio;
 
-use super::truth::{CORRECT, FLAGS};
+use super::truth::CORRECT;
 use crate::cli::terminal::terminal_command;
 use crate::common::called;
 use crate::common::tool::{Tool, has};
@@ -14,10 +14,7 @@ const COLUMNS: u16 = 80;
 fn sweep(flags: &str, cue: Option<&str>) -> (Option<i32>, String) {
     let place = CORRECT.place();
     let line = format!(
-        "sweep {} --seed 1 --no-plots --out out {flags}",
-        FLAGS
-            .replace("--source .", "--source main.go")
-            .replace("--challenge 3e", "")
+        "sweep --source main.go --vary flushEvery --engine simulated --node-count 3 --rate 30 --recovery 4 --seed 1 --no-plots --out out {flags}"
     );
     let mut child = terminal_command(
         &place,
@@ -92,7 +89,10 @@ fn without_figures(text: &str) -> String {
 #[test]
 fn slow_progress_disappears_and_each_block_stays_once() {
     if has(Tool::Go) && has(Tool::Python) {
-        let (status, screen) = sweep("--batch-timeout 200,300,1000 --challenge 3d,3e", None);
+        let (status, screen) = sweep(
+            "--time-limit 6 --batch-timeout 200,300,1000 --challenge 3d,3e",
+            None,
+        );
         assert_eq!(status, Some(0), "{screen}");
         insta::assert_snapshot!("finished", without_figures(&screen));
     }
@@ -101,7 +101,10 @@ fn slow_progress_disappears_and_each_block_stays_once() {
 #[test]
 fn slow_an_early_result_is_visible_and_stays_once_after_ctrl_c() {
     if has(Tool::Go) && has(Tool::Python) {
-        let (status, screen) = sweep("--challenge 3e --runs 50", Some("are for the plots"));
+        let (status, screen) = sweep(
+            "--time-limit 6 --challenge 3e --runs 50",
+            Some("are for the plots"),
+        );
         assert_eq!(status, Some(130), "{screen}");
         assert_eq!(screen.matches("git apply").count(), 1, "{screen}");
 
@@ -118,5 +121,15 @@ fn slow_an_early_result_is_visible_and_stays_once_after_ctrl_c() {
             "interrupted",
             without_figures(&format!("{start}\n…\n{end}"))
         );
+    }
+}
+
+#[test]
+fn slow_a_provisional_verdict_stays_once_after_ctrl_c() {
+    if has(Tool::Go) && has(Tool::Python) {
+        // The first full run is so long that Ctrl-C arrives before its end.
+        let (status, screen) = sweep("--time-limit 600 --challenge 3e", Some("Provisional"));
+        assert_eq!(status, Some(130), "{screen}");
+        assert_eq!(screen.matches("Provisional: ").count(), 1, "{screen}");
     }
 }

@@ -1,22 +1,16 @@
 //! The provisional verdict after a sweep's first short run.
 
 use bench_harness::plural::enumeration;
+use bench_runner::runner::early_count::EarlyCount;
 use bench_runner::runner::estimate::Estimate;
-use bench_runner::runner::flood_alert;
 use bench_sweep::analysis::plan::provisional::Provisional;
 use bench_sweep::analysis::{Goal, MetricDef};
 
-/// Returns one paragraph for each goal, or only one if the run was stopped.
+/// Returns one paragraph for each goal, or only one for a flood.
 pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
     match estimate {
+        Estimate::Early(count) => early_misses(count, goals),
         Estimate::Flood(_) if goals.is_empty() => Vec::new(),
-        Estimate::Flood(tally) if !tally.has_ended_early() => {
-            let is_miss = goals.iter().any(|goal| {
-                goal.bound(MetricDef::MSGS_PER_OP)
-                    .is_some_and(|limit| 2.0 * limit < flood_alert::MESSAGES_PER_OPERATION)
-            });
-            Vec::from_iter(is_miss.then(|| format!("Provisional: your current code floods the network. It sent {} messages in the first {:.1} s of a short run.", tally.messages, tally.elapsed_ms as f64 / 1e3)))
-        }
         Estimate::Flood(tally) => vec![format!(
             "Provisional: your current code floods the network. A short run was stopped after {} messages.",
             tally.messages
@@ -29,7 +23,9 @@ pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
         } => {
             let mut figures = vec![(MetricDef::MSGS_PER_OP, msgs_per_op)];
             figures.extend(median_ms.map(|ms| (MetricDef::MEDIAN, ms)));
-            figures.extend(max_ms.map(|ms| (MetricDef::MAX, ms)));
+            // Only the median is extrapolated to a full run, so it can overtake the maximum.
+            let floor_ms = median_ms.unwrap_or_default();
+            figures.extend(max_ms.map(|ms| (MetricDef::MAX, ms.max(floor_ms))));
             goals
                 .iter()
                 .map(|goal| paragraph(&figures, is_valid, goal))
@@ -38,11 +34,45 @@ pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
     }
 }
 
-fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, goal: &Goal) -> String {
-    let limits = match goal.challenge {
+/// Returns nothing unless `count` shows a flood, or misses all `goals`. The complete run has more to say otherwise.
+fn early_misses(count: EarlyCount, goals: &[Goal]) -> Vec<String> {
+    let msgs_per_op = count.msgs_per_op();
+    let seconds = count.elapsed_ms as f64 / 1e3;
+    let missed = goals
+        .iter()
+        .filter(|goal| Provisional::is_miss(MetricDef::MSGS_PER_OP, msgs_per_op, goal))
+        .count();
+
+    if missed > 0 && count.is_flood() {
+        return vec![format!(
+            "Provisional: your current code floods the network. It sent {} messages in the first {seconds:.1} s of a short run.",
+            count.messages
+        )];
+    }
+    if missed < goals.len() {
+        return Vec::new();
+    }
+    goals
+        .iter()
+        .map(|goal| {
+            format!(
+                "Provisional: your current code misses {}. It already needed {} in the first {seconds:.1} s of a short run.",
+                limits_of(goal),
+                phrase(MetricDef::MSGS_PER_OP, msgs_per_op, goal)
+            )
+        })
+        .collect()
+}
+
+fn limits_of(goal: &Goal) -> String {
+    match goal.challenge {
         Some(_) => format!("the limits of {}", goal.label()),
         None => "your limits".to_owned(),
-    };
+    }
+}
+
+fn paragraph(figures: &[(&'static MetricDef, f64)], is_valid: bool, goal: &Goal) -> String {
+    let limits = limits_of(goal);
 
     let mut shown = vec![MetricDef::MSGS_PER_OP, MetricDef::MEDIAN];
     let verdict = match Provisional::new(figures, goal) {
@@ -114,6 +144,47 @@ mod tests {
         assert_eq!(
             described(63.2, true),
             "Provisional: your current code misses the limits of 3e. A short run suggests about 63 msgs/op (limit 20)."
+        );
+    }
+
+    #[test]
+    fn an_unfinished_run_gets_a_verdict_only_for_a_clear_miss() {
+        let [d, e] = Limits::CHALLENGES.map(|limits| limits.goal());
+        let after_3_s = |messages, goals: &[Goal]| {
+            let count = EarlyCount {
+                messages,
+                elapsed_ms: 3_000,
+                rate: 100.0,
+            };
+            describe(Estimate::Early(count), goals).concat()
+        };
+        let both = [d, e];
+
+        assert_eq!(after_3_s(7_000, &both[1..]), "");
+        assert_eq!(
+            after_3_s(9_000, &both[1..]),
+            "Provisional: your current code misses the limits of 3e. It already needed about 30 msgs/op (limit 20) in the first 3.0 s of a short run."
+        );
+        assert_eq!(after_3_s(9_000, &both), "");
+        assert_eq!(
+            after_3_s(40_000, &both),
+            "Provisional: your current code floods the network. It sent 40000 messages in the first 3.0 s of a short run."
+        );
+        assert_eq!(after_3_s(40_000, &[]), "");
+    }
+
+    #[test]
+    fn the_max_latency_is_never_below_the_median() {
+        let estimate = Estimate::Figures {
+            msgs_per_op: 5.0,
+            median_ms: Some(5_310.0),
+            max_ms: Some(4_780.0),
+            is_valid: true,
+        };
+        let verdict = describe(estimate, &[Limits::CHALLENGES[1].goal()]).concat();
+        assert!(
+            verdict.contains("max latency of about 5310 ms"),
+            "{verdict}"
         );
     }
 

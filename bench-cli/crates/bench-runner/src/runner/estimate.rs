@@ -6,11 +6,14 @@ use bench_harness::address::Address;
 use bench_harness::settings::Settings;
 
 use super::budget::Tally;
+use super::early_count::EarlyCount;
 use crate::store::journal::Journal;
 
 /// What a short run says about a full one.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Estimate {
+    /// The run is still going on.
+    Early(EarlyCount),
     /// The run was stopped, because the nodes sent too many messages.
     Flood(Tally),
     Figures {

@@ -24,12 +24,12 @@ mod clock;
 mod control;
 mod driver;
 #[doc(hidden)]
+pub mod early_count;
+#[doc(hidden)]
 pub mod estimate;
 mod examined;
 mod files;
 pub mod flood;
-#[doc(hidden)]
-pub mod flood_alert;
 mod forwarding;
 mod growth;
 #[doc(hidden)]

@@ -15,7 +15,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::routes;
 use bench_runner::runner::budget::Tally;
 use bench_runner::runner::estimate::{self, Estimate};
-use bench_runner::runner::{ExecutedRun, RunControl, budget, execute, flood_alert};
+use bench_runner::runner::{ExecutedRun, RunControl, budget, early_count, execute};
 
 use super::{Conditions, OnEstimate};
 use crate::{Source, tree};
@@ -168,19 +168,19 @@ impl Source {
         self.stopped_trial.get()
     }
 
-    /// Like [`Source::measure`]. The trial of the unmodified node has `on_flood`, and is remembered if it is stopped.
+    /// Like [`Source::measure`]. The trial of the unmodified node has `on_early_count`, and is remembered if it is stopped.
     pub(super) fn measure_and_watch(
         &self,
         node: NodeCommand,
         settings: &Settings,
         conditions: &Conditions<'_>,
         clock: ClockKind,
-        on_flood: Option<OnEstimate<'_>>,
+        on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Figures> {
         let start = Instant::now();
-        let (run, tally) = self.execute_trial(node, settings, clock, SEED, on_flood)?;
+        let (run, tally) = self.execute_trial(node, settings, clock, SEED, on_early_count)?;
         if tally.has_ended_early() {
-            if on_flood.is_some()
+            if on_early_count.is_some()
                 && clock == ClockKind::Simulated
                 && let (Err(error), Some((history, journal))) = (&run.result, &run.partial)
             {
@@ -220,7 +220,7 @@ impl Source {
         settings: &Settings,
         clock: ClockKind,
         seed: u64,
-        on_flood: Option<OnEstimate<'_>>,
+        on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<(ExecutedRun, Tally)> {
         let mut folder = tempfile::Builder::new()
             .prefix("trial-")
@@ -245,11 +245,13 @@ impl Source {
         let run = std::thread::scope(|scope| {
             let (_while_running, end) = mpsc::channel();
             let directory = &config.directory;
-            if let Some(on_flood) = on_flood {
+            if let Some(on_early_count) = on_early_count {
                 scope.spawn(move || {
-                    if let Some(tally) = flood_alert::wait(|| vec![directory.clone()], &end) {
-                        on_flood(Estimate::Flood(tally));
-                    }
+                    early_count::watch(
+                        || vec![directory.clone()],
+                        &end,
+                        |count| on_early_count(Estimate::Early(count)),
+                    );
                 });
             }
             execute(&config, &control, &mut |_| ())
@@ -269,7 +271,7 @@ fn log_with_floor(latency_ms: u64) -> f64 {
 /// Returns the messages at which a trial ends. A node that sends more would take minutes for its trials.
 fn max_messages(settings: &Settings) -> u64 {
     let operations = settings.rate * settings.time_limit.as_secs_f64();
-    budget::MIN_MESSAGES.max((flood_alert::MESSAGES_PER_OPERATION * operations) as u64)
+    budget::MIN_MESSAGES.max((early_count::FLOOD_MSGS_PER_OP * operations) as u64)
 }
 
 /// Adds the variables of [`QUICK_START`] that the user has not set.

@@ -71,7 +71,7 @@ impl Baseline<'_> {
     pub fn flood_ms(&self) -> Option<u64> {
         match self.figures.estimate {
             Estimate::Flood(tally) => Some(tally.elapsed_ms),
-            Estimate::Figures { .. } => None,
+            Estimate::Early(_) | Estimate::Figures { .. } => None,
         }
     }
 
@@ -91,7 +91,7 @@ impl Source {
         trial: Trial<'a>,
         conditions: &Conditions<'_>,
         clock: ClockKind,
-        on_flood: Option<OnEstimate<'_>>,
+        on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Baseline<'a>> {
         let progress = self.progress("building");
         let node = self.node(trial, &self.edits(conditions.values)?, conditions)?;
@@ -101,22 +101,22 @@ impl Source {
             probe::warm_up([&node], &node_names(conditions.settings.node_count));
         }
         let short = short_settings(conditions.settings);
-        let error = match self.measure_and_watch(node.clone(), &short, conditions, clock, on_flood)
-        {
-            Ok(figures) => {
-                return Ok(Baseline {
-                    trial,
-                    figures,
-                    clock,
-                });
-            }
-            Err(error) => error,
-        };
+        let error =
+            match self.measure_and_watch(node.clone(), &short, conditions, clock, on_early_count) {
+                Ok(figures) => {
+                    return Ok(Baseline {
+                        trial,
+                        figures,
+                        clock,
+                    });
+                }
+                Err(error) => error,
+            };
         drop(progress);
 
         match error.downcast_ref() {
             Some(RunError::NotSimulated(_)) => {
-                self.baseline(trial, conditions, ClockKind::Real, on_flood)
+                self.baseline(trial, conditions, ClockKind::Real, on_early_count)
             }
             // Running the node from a copy of its folder cannot have caused these errors.
             Some(RunError::Limit { .. } | RunError::Interrupted(_)) | None => Err(error),

@@ -38,8 +38,8 @@ use super::attempt::Testbed;
 use super::budget::{self, Ending, Tally};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
+use super::early_count;
 use super::flood::FloodGuard;
-use super::flood_alert;
 use super::forwarding::ForwardingGuard;
 use super::growth::GrowthGuard;
 use super::hold;
@@ -258,7 +258,7 @@ struct Driver<'a> {
     flood: FloodGuard,
     forwarding: ForwardingGuard<'a>,
     growth: GrowthGuard,
-    has_raised_flood_alert: bool,
+    early_count: early_count::Reporter,
     /// The number of messages between nodes at which a sweep wants the run to end.
     max_messages: Option<u64>,
     tally: Tally,
@@ -318,7 +318,7 @@ impl<'a> Driver<'a> {
             flood: FloodGuard::new(count),
             forwarding: ForwardingGuard::new(spec),
             growth: GrowthGuard::default(),
-            has_raised_flood_alert: false,
+            early_count: early_count::Reporter::default(),
             max_messages: None,
             tally: Tally::default(),
             copied_requests: 0,
@@ -377,7 +377,7 @@ impl<'a> Driver<'a> {
                     is_recovering,
                     self.max_messages,
                 )?;
-                self.alert_if_flooding()?;
+                self.report_early_count()?;
             }
             self.run.handle_timeout(now);
             let begins = set_up.is_none() && *self.run.phase() == RunPhase::Main;
@@ -427,15 +427,12 @@ impl<'a> Driver<'a> {
         Ok(set_up.unwrap_or_default())
     }
 
-    fn alert_if_flooding(&mut self) -> io::Result<()> {
-        if self.max_messages.is_some()
-            && !self.has_raised_flood_alert
-            && flood_alert::is_plain(self.tally, self.spec.settings.rate)
-        {
-            self.has_raised_flood_alert = true;
-            flood_alert::raise(&self.spec.directory, self.tally)?;
+    fn report_early_count(&mut self) -> io::Result<()> {
+        if self.max_messages.is_none() {
+            return Ok(());
         }
-        Ok(())
+        self.early_count
+            .update(self.tally, self.spec.settings.rate, &self.spec.directory)
     }
 
     fn ensure_no_storm(&mut self) -> Result<(), RunError> {

@@ -254,6 +254,11 @@ impl Question {
         run.has_values(&self.written)
     }
 
+    /// Returns whether `run` measures the node as the user has it: without a batcher, and with its own timeout if it has one.
+    pub fn is_unmodified(&self, run: &RunSpec) -> bool {
+        !run.has_batcher() && (run.batch_timeout.is_none() || self.is_as_written(run))
+    }
+
     /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
     pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
         if self.freedom.of_timeouts {

@@ -21,12 +21,20 @@ pub enum Provisional {
 }
 
 impl Provisional {
+    /// Returns whether the estimated `value` exceeds the limit of `goal` by more than the error of the estimate.
+    pub fn is_miss(metric: &'static MetricDef, value: f64, goal: &Goal) -> bool {
+        goal.bound(metric)
+            .is_some_and(|limit| value >= CLEAR_MISS * limit)
+    }
+
     pub fn new(figures: &[(&'static MetricDef, f64)], goal: &Goal) -> Provisional {
         let mut missed = Vec::new();
         let mut is_clear = true;
         for &(metric, limit) in &goal.bounds {
             match figures.iter().find(|(measured, _)| *measured == metric) {
-                Some((_, value)) if *value >= CLEAR_MISS * limit => missed.push(metric),
+                Some((_, value)) if Provisional::is_miss(metric, *value, goal) => {
+                    missed.push(metric)
+                }
                 Some((_, value)) if CLEAR_MISS * value < limit => {}
                 _ => is_clear = false,
             }
@@ -48,9 +56,7 @@ pub fn first_estimate(question: &Question, sweep: &SweepRuns) -> Option<Estimate
         return None;
     };
     let record = attempt.record;
-    let is_unmodified = attempt.design == Design::OWN
-        && !record.run.has_batcher()
-        && (record.run.batch_timeout.is_none() || question.is_as_written(&record.run));
+    let is_unmodified = attempt.design == Design::OWN && question.is_unmodified(&record.run);
     if attempt.length.is_none() || !is_unmodified || record.is_late() {
         return None;
     }
