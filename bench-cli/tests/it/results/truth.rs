@@ -51,7 +51,7 @@ pub(super) const NEVER_RESENDS: Truth = Truth {
     ..CORRECT
 };
 
-const TRUTHS: [Truth; 12] = [
+const TRUTHS: [Truth; 14] = [
     CORRECT,
     Truth {
         kind: "answers-slowly",
@@ -96,6 +96,15 @@ const TRUTHS: [Truth; 12] = [
         kind: "stops-reading",
         reason: "hangs",
         ..NEVER_RESENDS
+    },
+    Truth {
+        kind: "refuses-late-reads",
+        reason: "incorrect",
+        ..NEVER_RESENDS
+    },
+    Truth {
+        kind: "refuses-early-reads",
+        ..CORRECT
     },
 ];
 
@@ -280,6 +289,16 @@ fn slow_a_node_that_crashes() {
 #[test]
 fn slow_a_node_that_stops_reading() {
     check(TRUTHS[11]);
+}
+
+#[test]
+fn slow_a_node_that_refuses_its_final_read() {
+    check(TRUTHS[12]);
+}
+
+#[test]
+fn slow_a_node_that_refuses_only_its_first_reads() {
+    check(TRUTHS[13]);
 }
 
 #[test]

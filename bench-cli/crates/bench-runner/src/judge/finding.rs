@@ -70,7 +70,7 @@ pub enum Cause {
     Undecided,
     /// A final read lacks a value, which Maelstrom's checker lets pass.
     MissingValues,
-    /// No final read of a counter succeeded.
+    /// No final read of a counter succeeded, or a broadcast node refused its final reads.
     NoFinalRead,
     /// The run misses a limit of challenge 3d or 3e.
     Limits,
