@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bench_harness::plural::count;
 use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
-use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Remedy, Shortfall};
+use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Grade, Remedy, Shortfall};
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::{MetricDef, SweepRuns};
@@ -197,15 +197,29 @@ fn on_hops(remedy: &Remedy<'_>) -> Option<String> {
     ))
 }
 
+const FLOOD_ADVICE: &str =
+    "Send each value to fewer peers, and stop sending it to a peer that has acknowledged it.";
+
 /// Says what a run proves that was stopped because of its messages.
 pub(super) fn describe_storm(
     storm: &RunRecord,
     answer: &ChallengeResult<'_, '_>,
 ) -> (String, Vec<Part>) {
-    let reason = format!(
-        ", because {} floods the network with messages",
-        the_node(answer)
-    );
+    // A storm can also consist of a few messages that multiply in size.
+    let is_growing = storm
+        .storm()
+        .is_some_and(|tally| tally.ending == Ending::Storm);
+    let reason = if is_growing && answer.outcome.grade() == Grade::Undecided {
+        format!(
+            ", because the traffic of {} keeps growing",
+            the_node(answer)
+        )
+    } else {
+        format!(
+            ", because {} floods the network with messages",
+            the_node(answer)
+        )
+    };
     let Some(tally) = storm.storm() else {
         return (reason, Vec::new());
     };
@@ -235,9 +249,13 @@ pub(super) fn describe_storm(
     let advice = match (storm.causes().bug(), tally.ending) {
         (Some(bug), _) => bug.text.clone(),
         (None, Ending::Storm) => {
-let preamble = RunError::Limit { what: String::new() }.to_string();
-sentence(storm.measured.reason.trim_start_matches(&preamble)) }
-        (None, _) => "Send each value to fewer peers, and stop sending it to a peer that has acknowledged it.".to_owned(),
+            let preamble = RunError::Limit {
+                what: String::new(),
+            }
+            .to_string();
+            sentence(storm.measured.reason.trim_start_matches(&preamble))
+        }
+        (None, _) => FLOOD_ADVICE.to_owned(),
     };
 
     let mut parts = vec![Part::Text(finding), Part::Cause(advice)];

@@ -38,11 +38,22 @@ pub(super) fn near_misses(decision: &Decision<'_>) -> Option<String> {
 
 /// Says which values `confirm` has found beyond a limit on another engine.
 pub(super) fn refutations(answer: &ChallengeResult<'_, '_>) -> impl Iterator<Item = String> {
-    answer.decision.into_iter().flat_map(Decision::candidates).filter_map(|candidate| {
-let runs = &candidate.refutation;
-let metric = *answer.limits.goal().missed_by(runs).first()?;
-Some(format!("{} is withdrawn, because its {} reached {} when confirm repeated it with --engine {}.", values(candidate.run()), metric.noun, metric.show(metric.spread(runs.iter().copied())?.max), runs[0].run.engine))
-})
+    let candidates = answer.decision.into_iter().flat_map(Decision::candidates);
+    candidates.filter_map(|candidate| refutation(candidate, answer))
+}
+
+fn refutation(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Option<String> {
+    let runs = &candidate.refutation;
+    let metric = *answer.limits.goal().missed_by(runs).first()?;
+    let worst = metric.spread(runs.iter().copied())?.max;
+
+    Some(format!(
+        "{} is withdrawn, because its {} reached {} when confirm repeated it with --engine {}.",
+        values(candidate.run()),
+        metric.noun,
+        metric.show(worst),
+        runs[0].run.engine
+    ))
 }
 
 fn beyond_limit(rejection: &Rejection<'_>) -> Option<String> {
