@@ -328,7 +328,10 @@ impl Constant {
                 let unit = match value {
                     Value::Duration(_) => unit.clone().ok_or_else(|| {
                         let name = self.name.as_deref().unwrap_or("NAME");
-anyhow::anyhow!("its unit is unknown; add :ms or :s to its --vary. If it is a count, such as a fan-out, replace --vary with --param {name}=2,5,24")
+                        anyhow::anyhow!(
+                            "its unit is unknown; add :ms or :s to its --vary. If it is a count, such as a \
+                             fan-out, replace --vary with --param {name}=2,5,24"
+                        )
                     })?,
                     _ => Unit::fixed(1.0),
                 };

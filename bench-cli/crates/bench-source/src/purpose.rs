@@ -32,7 +32,13 @@ impl<'a> Purpose<'a> {
                 .map(|program| (program, words_of(program, folder)))
                 .collect(),
         );
-        self.narrow(&mut shortlist);
+
+        if self.select_workload(&mut shortlist) {
+            self.select_part(&mut shortlist);
+        } else if self.workload.is_some() {
+            shortlist.prefer(|path| !names_any_workload(path));
+        }
+
         shortlist
             .0
             .into_iter()
@@ -40,35 +46,39 @@ impl<'a> Purpose<'a> {
             .collect()
     }
 
-    fn narrow(self, shortlist: &mut Shortlist<'_>) {
+    /// Keeps the programs that are named after the challenge or its workload. Returns whether there are any.
+    fn select_workload(self, shortlist: &mut Shortlist<'_>) -> bool {
         let (number, letter) = self.number_and_letter();
-        let is_efficient = matches!(self.challenge, Some("3d" | "3e"));
         let noun = spaced(self.noun());
         let mut nouns = vec![noun.trim()];
-        if is_efficient {
+        if self.is_efficient_broadcast() {
             // Challenge 5c is "efficient" too.
             shortlist.prefer(|path| !path.contains(" kafka "));
             nouns.extend(["effic", " 3 d ", " 3 e "]);
         }
 
-        let mut is_named =
+        let names_challenge =
             !letter.is_empty() && shortlist.prefer_any(&[&format!(" {number} {letter} ")]);
-        is_named |= shortlist.prefer_any(&nouns);
-        // A number counts only if no word does, since in `unique-ids/v2` it may count anything.
-        is_named = is_named
-            || number == "3" && shortlist.prefer_parts_of_broadcast()
-            || shortlist.prefer_any(&[&spaced(number)]);
-        if !is_named {
-            shortlist.prefer(|path| self.workload.is_none() || !names_any_workload(path));
-            return;
+        let names_workload = shortlist.prefer_any(&nouns);
+        if names_challenge || names_workload {
+            return true;
         }
 
+        // A number counts only if no word does, since in `unique-ids/v2` it may count anything.
+        number == "3" && shortlist.prefer_parts_of_broadcast()
+            || shortlist.prefer_any(&[&spaced(number)])
+    }
+
+    /// Chooses among the programs of one workload, by the letter or the title of the challenge.
+    fn select_part(self, shortlist: &mut Shortlist<'_>) {
+        let (_, letter) = self.number_and_letter();
         shortlist.prefer_any(&[&spaced(letter)]);
-        if is_efficient {
+        if self.is_efficient_broadcast() {
             shortlist.prefer_efficient_broadcast(letter);
         } else {
             shortlist.prefer_any(self.title_words());
         }
+
         if letter == "a" {
             // If only the later parts have numbered copies, the program without a number solves the first part.
             shortlist.prefer(|path| {
@@ -77,6 +87,10 @@ impl<'a> Purpose<'a> {
                     .any(|later| path.contains(later))
             });
         }
+    }
+
+    fn is_efficient_broadcast(self) -> bool {
+        matches!(self.challenge, Some("3d" | "3e"))
     }
 
     fn number_and_letter(self) -> (&'a str, &'a str) {
