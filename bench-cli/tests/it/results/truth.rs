@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::record::{assert_copy_agrees, assert_copy_resumes};
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stderr, stdout};
+use crate::source_helpers::says;
 
 pub(super) const FLAGS: &str = "--source . --vary flushEvery --challenge 3e --engine simulated --node-count 3 --rate 30 --time-limit 6 --recovery 4";
 
@@ -299,6 +300,23 @@ fn slow_a_node_that_refuses_its_final_read() {
 #[test]
 fn slow_a_node_that_refuses_only_its_first_reads() {
     check(TRUTHS[13]);
+}
+
+#[test]
+fn slow_messages_that_multiply_in_size_are_not_called_a_flood() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let node = Truth {
+        kind: "keeps-copies",
+        ..CORRECT
+    };
+    let sweep = format!("sweep {FLAGS} --seed 1 --answer-only --no-plots");
+    let printed = says(&node.place(), &sweep, 1, "Store each value once");
+    assert!(
+        printed.contains("because the traffic of your node keeps growing"),
+        "{printed}"
+    );
 }
 
 #[test]

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use bench_harness::plural::count;
 use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
-use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Grade, Remedy, Shortfall};
+use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
+use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Remedy, Shortfall};
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::{MetricDef, SweepRuns};
@@ -205,20 +206,11 @@ pub(super) fn describe_storm(
     storm: &RunRecord,
     answer: &ChallengeResult<'_, '_>,
 ) -> (String, Vec<Part>) {
-    // A storm can also consist of a few messages that multiply in size.
-    let is_growing = storm
-        .storm()
-        .is_some_and(|tally| tally.ending == Ending::Storm);
-    let reason = if is_growing && answer.outcome.grade() == Grade::Undecided {
-        format!(
-            ", because the traffic of {} keeps growing",
-            the_node(answer)
-        )
+    let node = the_node(answer);
+    let reason = if has_few_messages(storm, answer) {
+        format!(", because the traffic of {node} keeps growing")
     } else {
-        format!(
-            ", because {} floods the network with messages",
-            the_node(answer)
-        )
+        format!(", because {node} floods the network with messages")
     };
     let Some(tally) = storm.storm() else {
         return (reason, Vec::new());
@@ -262,6 +254,13 @@ pub(super) fn describe_storm(
     parts.extend(table(forecast::best(answer), answer));
     parts.extend(forecast::describe(answer));
     (reason, parts)
+}
+
+/// Returns whether a storm was stopped with too few messages for a flood, as when they multiply in size instead.
+fn has_few_messages(storm: &RunRecord, answer: &ChallengeResult<'_, '_>) -> bool {
+    let ending = storm.storm().map(|tally| tally.ending);
+    let msgs_per_op = rate(answer.conclusions.runs(), storm);
+    ending == Some(Ending::Storm) && msgs_per_op.is_some_and(|rate| rate < FLOOD_MSGS_PER_OP)
 }
 
 /// Returns the messages of a stopped run for each operation that was due until then.
