@@ -172,12 +172,13 @@ fn refused_final_reads(history: &History) -> Option<Finding> {
         return None;
     }
 
-    let final_reads = || events.iter().filter(|event| event.is_final);
-    let mut nodes: BTreeSet<_> = final_reads()
+    let final_reads: Vec<&Op> = events.iter().filter(|event| event.is_final).collect();
+    let mut nodes: BTreeSet<_> = final_reads
+        .iter()
         .filter(|read| is_refused(read))
         .map(|read| history.node_of(read.process))
         .collect();
-    for read in final_reads().filter(|read| read.kind == OpType::Ok) {
+    for read in final_reads.iter().filter(|read| read.kind == OpType::Ok) {
         nodes.remove(&history.node_of(read.process));
     }
     if nodes.is_empty() {

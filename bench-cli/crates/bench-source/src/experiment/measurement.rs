@@ -168,7 +168,8 @@ impl Source {
         self.stopped_trial.get()
     }
 
-    /// Like [`Source::measure`]. The trial of the unmodified node has `on_early_count`, and is remembered if it is stopped.
+    /// Like [`Source::measure`], but passes the count of messages to `on_early_count` during the run. Only the trial of the
+    /// unmodified node has that callback. If that trial is stopped, it is kept as [`Source::stopped_trial`].
     pub(super) fn measure_and_watch(
         &self,
         node: NodeCommand,

@@ -163,7 +163,7 @@ impl SweepFolder {
         matches!(self.source, Source::Record(_))
     }
 
-    /// Returns whether the parts on the disk are read.
+    /// Returns whether runs outside the grid are read from the subfolders on the disk.
     pub(crate) fn reads_working_material(&self) -> bool {
         self.record().is_none()
     }
@@ -184,7 +184,7 @@ impl SweepFolder {
     }
 
     /// Says why the record cannot be used, if it is there.
-    pub fn damage(&self) -> Option<&str> {
+    pub(crate) fn damage(&self) -> Option<&str> {
         match &self.source {
             Source::DamagedRecord(problem) => Some(problem),
             Source::Record(_) | Source::ForeignParts(_) | Source::WorkingMaterial => None,
