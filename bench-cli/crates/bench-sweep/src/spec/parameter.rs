@@ -214,7 +214,7 @@ impl Parameter {
         first.cloned().unwrap_or(Parameter::BatchTimeout)
     }
 
-    /// Looks up the parameter that `--x` names as the horizontal axis.
+    /// Looks up the parameter that `--x` names as the horizontal axis. It may be spelled like its flag, with hyphens.
     ///
     /// # Errors
     /// If the runs have no such parameter, or if it is neither numeric nor varies among words.
@@ -229,7 +229,7 @@ impl Parameter {
             parameter.is_numeric(&runs) || parameter.has_words(&runs) && varying.contains(parameter)
         });
         all.iter()
-            .find(|parameter| parameter.name() == name)
+            .find(|parameter| [name, &name.replace('-', "_")].contains(&parameter.name()))
             .cloned()
             .with_context(|| {
                 let names = varying
