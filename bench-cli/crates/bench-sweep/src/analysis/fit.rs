@@ -14,6 +14,7 @@ use crate::stats::lack_of_fit::{LackOfFit, NEGLIGIBLE};
 use crate::stats::least_squares::{FitError, Line};
 use crate::stats::median::Spread;
 use crate::stats::misses::{self, Misses};
+use crate::stats::outliers;
 use crate::stats::theil_sen::TheilSen;
 
 /// The line of each quantile of a series, or why it has none.
@@ -93,6 +94,8 @@ pub struct Fit {
     left_out: usize,
     /// Judged by all ok runs, since latency may be flat within `range` alone.
     flatness: Flatness,
+    outliers: Vec<(f64, f64)>,
+    slope_without_outliers: Option<f64>,
 }
 
 impl FitRange {
@@ -159,9 +162,14 @@ impl Fit {
         let xs = Spread::of(points.iter().map(|point| point.0)).ok_or(FitError::OneX)?;
         let is_linear = misses::is_linear(&groups, &line);
 
+        let robust = TheilSen::fit(&points).ok_or(FitError::OneX)?;
+        let outliers = outliers::find(all_points, robust);
+
         Ok(Fit {
             line,
-            robust: TheilSen::fit(&points).ok_or(FitError::OneX)?,
+            robust,
+            slope_without_outliers: robust_slope_without(&points, &outliers),
+            outliers,
             lack_of_fit: LackOfFit::test(&points, &line),
             linear: if is_linear == Some(true) {
                 Some((xs.min..=xs.max, line))
@@ -197,6 +205,20 @@ impl Fit {
     /// Returns the number of ok runs outside [`Fit::range`].
     pub fn left_out(&self) -> usize {
         self.left_out
+    }
+
+    /// Returns `(x, latency in milliseconds)` of the runs that are far slower than the others, the slowest first.
+    /// Those within [`Fit::range`] are part of the fit all the same.
+    #[doc(hidden)]
+    pub fn outliers(&self) -> &[(f64, f64)] {
+        &self.outliers
+    }
+
+    /// Returns the Theil–Sen slope of the other runs, if the fit includes outliers. Among four or five runs, an
+    /// outlier can move even [`Fit::robust`].
+    #[doc(hidden)]
+    pub fn slope_without_outliers(&self) -> Option<f64> {
+        self.slope_without_outliers
     }
 
     /// Returns the parts of [`Fit::range`] in which the line holds, in ascending order.
@@ -253,6 +275,16 @@ impl Fit {
         let robust = self.robust.intercept + self.robust.slope * x;
         ((robust - self.line.at(x)) / self.line.at(x)).abs()
     }
+}
+
+/// Fits the `points` that are not `outliers`. Returns `None` if that leaves out nothing.
+fn robust_slope_without(points: &[(f64, f64)], outliers: &[(f64, f64)]) -> Option<f64> {
+    let mut others = points.to_vec();
+    others.retain(|point| !outliers.contains(point));
+    if others.len() == points.len() {
+        return None;
+    }
+    TheilSen::fit(&others).map(|line| line.slope)
 }
 
 /// Returns the points whose x is in `range`.

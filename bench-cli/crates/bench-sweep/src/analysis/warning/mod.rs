@@ -4,6 +4,7 @@
 mod batcher;
 mod ignored_timeout;
 mod loss;
+mod outlier;
 #[cfg(test)]
 mod tests;
 mod timing;
@@ -41,7 +42,7 @@ impl fmt::Display for Warning {
 }
 
 impl Warning {
-    /// Returns all warnings, in this order: lost values, timing problems, bad fits, missing fits. The last are
+    /// Returns all warnings, in this order: lost values, timing problems, outliers, bad fits, missing fits. The last are
     /// only for a sweep that `wants_lines`.
     pub(super) fn all(
         series: &[Series<'_>],
@@ -60,6 +61,10 @@ impl Warning {
         ));
         warnings.extend(Warning::unread_timeouts(series));
         warnings.extend(series.iter().filter_map(Warning::retries_behind_batcher));
+        for (series, lines) in curves {
+            warnings.extend(Warning::outliers_in(series, lines));
+        }
+
         let mut missing = Vec::new();
         for &(series, lines) in curves.iter().filter(|(series, _)| !is_flat(series)) {
             warnings.extend(Warning::misfit(series, lines));
@@ -87,7 +92,7 @@ impl Warning {
         warnings
     }
 
-    /// Warns about the first line of a series that bends, or else that outliers move. The quantiles of a series
+    /// Warns about the first line of a series that bends, or else that unnamed outliers move. The quantiles of a series
     /// usually do so together.
     fn misfit(series: &Series<'_>, fits: &Fits) -> Option<Warning> {
         let lines = || {
@@ -111,7 +116,9 @@ impl Warning {
             };
             (quantile, text)
         } else {
-            let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| fit.robust_disagrees())?;
+            let (quantile, Fit { robust, .. }) = lines().find(|(_, fit)| {
+                fit.robust_disagrees() && fit.slope_without_outliers().is_none()
+            })?;
             let text = format!(
                 "the robust line (Theil–Sen: slope {:.3}, intercept {:.0} ms) is outside the intervals of least squares; \
                  look for outliers",
