@@ -8,9 +8,9 @@ use std::process::ExitCode;
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_report::formats::{markdown, terminal};
-use bench_report::plot::page::Page;
+use bench_report::plot::Figures;
+use bench_report::plot::page::{Page, Width};
 use bench_report::plot::rename::Rename;
-use bench_report::plot::{Figures, page};
 use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
@@ -45,6 +45,7 @@ use super::{compare, latest, output};
   bench-cli plot results/mine --versions --format markdown -o versions.png
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
+  bench-cli plot results/hub --title 'Batching' --width 1200px --no-limits
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
   bench-cli plot results/hub --plot trade-off --log-x -o wide-range.png
   bench-cli plot results/hub --limit 3d
@@ -97,15 +98,21 @@ pub struct PlotArgs {
 
 /// The flags for publication figures.
 #[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Figures for a paper")]
+#[command(next_help_heading = "Figures for a paper or a blog post")]
 struct PaperArgs {
-    /// Width of a column, such as 84mm, 17.8cm or 3.3in; writes SVG, PNG (600 dpi) and PDF into the folder
+    /// Width of a figure, such as 1200px, 84mm, 17.8cm or 3.3in; writes SVG, PNG (600 dpi on paper) and PDF into the folder
     /// figures next to the CSV, or the file of -o
-    #[arg(long, value_name = "WIDTH", value_parser = page::width)]
-    width: Option<f64>,
+    #[arg(long, value_name = "WIDTH")]
+    width: Option<Width>,
     /// Size of most text in points; the smallest text has at least 6 points [default: 8]
     #[arg(long, value_name = "POINTS", requires = "width")]
     font_size: Option<f64>,
+    /// Replace the title. Writes into the folder figures, or the file of -o
+    #[arg(long, value_name = "TEXT", conflicts_with = "no_title", value_parser = parse_title)]
+    title: Option<&'static str>,
+    /// Draw neither limits nor the stars that depend on them. Writes into the folder figures, or the file of -o
+    #[arg(long)]
+    no_limits: bool,
     /// Leave out the title, how to read the plot, and the settings of the runs
     #[arg(long)]
     no_title: bool,
@@ -125,10 +132,21 @@ struct PaperArgs {
     all_quantiles: bool,
 }
 
+fn parse_title(text: &str) -> Result<&'static str, &'static str> {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    if words.is_empty() {
+        return Err("the title is empty; for a figure without one, use --no-title");
+    }
+    // A `Page` is `Copy`, so it cannot own its title, which is needed until the command ends anyway.
+    Ok(words.join(" ").leak())
+}
+
 impl PaperArgs {
     /// Returns whether publication figures were requested.
     fn given(&self) -> bool {
         self.width.is_some()
+            || self.title.is_some()
+            || self.no_limits
             || self.no_title
             || self.no_others
             || self.log_x
@@ -136,15 +154,23 @@ impl PaperArgs {
             || !self.rename.is_empty()
     }
 
-    /// Returns the page layout: the paper's column with `--width`, and the screen otherwise.
+    /// Returns the page layout: a paper's column if `--width` is a length, and the screen otherwise.
     fn page(&self) -> Result<Page, UsageError> {
         let page = match self.width {
             None => Page::screen(!self.no_title),
-            Some(width) => {
+            Some(Width::Pixels(_)) if self.font_size.is_some() => {
+                return Err(UsageError::new(
+                    "--font-size needs a width on paper, such as --width 84mm; leave it out for a width in pixels",
+                ));
+            }
+            Some(Width::Pixels(pixels)) => Page::screen(!self.no_title).with_pixel_width(pixels),
+            Some(Width::Millimetres(width)) => {
                 Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?
             }
         };
         let page = page
+            .with_title(self.title)
+            .with_limits(!self.no_limits)
             .with_log_x(self.log_x)
             .with_all_quantiles(self.all_quantiles);
         Ok(if self.no_others {

@@ -85,18 +85,22 @@ impl Canvas {
         };
         draw(&mut canvas);
         overlaps::assert_legible(&canvas.marks, visible);
+
+        let [outer_width, outer_height] = page.size(shown, height);
         let svg = format!(
             "<svg width=\"{}\" height=\"{}\" viewBox=\"{} 0 {shown} {height}\" xmlns=\"http://www.w3.org/2000/svg\" \
              font-family=\"{FAMILIES}\">\n<rect width=\"{width}\" height=\"{height}\" fill=\"white\"/>\n{}{}</svg>\n",
-            page.length(shown),
-            page.length(height),
+            outer_width,
+            outer_height,
             page.crop(),
             canvas.elements,
             canvas.notes
         );
-        // Series names may contain control characters, which XML forbids.
+        // Titles and names may contain characters that XML forbids.
         svg.replace(
-            |c: char| c.is_control() && c != '\n' && c != '\t',
+            |c: char| {
+                c.is_control() && c != '\n' && c != '\t' || matches!(c, '\u{fffe}' | '\u{ffff}')
+            },
             "\u{fffd}",
         )
     }

@@ -311,6 +311,12 @@ impl<'c, 'a> Figures<'c, 'a> {
     }
 
     fn content(&self) -> Content<'_> {
+        if !self.page.has_limits {
+            return Content {
+                page: self.page,
+                ..Content::of(&self.series)
+            };
+        }
         Content {
             series: &self.series,
             limits: self.limits,

@@ -119,15 +119,14 @@ const SCREEN_SCALE: f32 = 2.0;
 /// PNG pixels per SVG pixel in a plot for a paper: 600 dpi, where SVG has 96.
 const PRINT_SCALE: f32 = 600.0 / 96.0;
 
-/// Rasterises the plot, at print resolution if its size is in millimetres.
+/// Rasterises the plot, at print resolution if its size is in millimetres, and unscaled if it has the unit `px`.
 fn png(svg: &str) -> anyhow::Result<Vec<u8>> {
     let tree = parse(svg)?;
-    let scale = if svg
-        .split('>')
-        .next()
-        .is_some_and(|root| root.contains("mm\""))
-    {
+    let root = svg.split('>').next().unwrap_or_default();
+    let scale = if root.contains("mm\"") {
         PRINT_SCALE
+    } else if root.contains("px\"") {
+        1.0
     } else {
         SCREEN_SCALE
     };

@@ -26,6 +26,8 @@ const FOOTER_GAP: i32 = 24;
 const FOOTER_LINE: i32 = 20;
 /// Pixels for the title.
 const TITLE: i32 = 56;
+/// Pixels for each further line of a long title.
+const TITLE_LINE: i32 = 20;
 /// Pixels for each line of the subtitle.
 const SUBTITLE: i32 = 20;
 
@@ -75,18 +77,26 @@ impl Layout<'_> {
                 contents(canvas, top)
             });
         }
+
+        let title = self.page.title.unwrap_or(self.title);
+        let font = title_font(title, width);
+        let title = wrap_lines(&[title], font, width);
+        let title_height = TITLE + TITLE_LINE * title.len().saturating_sub(1) as i32;
+
         let subtitle = wrap_lines(self.subtitle, regular(15), width);
         let footer = wrap_lines(&[&self.footer], regular(12), width);
-        let top = TITLE + SUBTITLE * subtitle.len() as i32;
+        let top = title_height + SUBTITLE * subtitle.len() as i32;
         let below = top + height + FOOTER_GAP;
         Canvas::draw(
             self.page,
             (total_width, below + FOOTER_LINE * footer.len() as i32),
             |canvas| {
-                canvas.write((MARGIN, 34), self.title, title_font(self.title, width), INK);
+                for (line, words) in (0..).zip(&title) {
+                    canvas.write((MARGIN, 34 + line * TITLE_LINE), words, font, INK);
+                }
                 for (line, words) in (0..).zip(&subtitle) {
                     canvas.write(
-                        (MARGIN, TITLE + 4 + line * SUBTITLE),
+                        (MARGIN, title_height + 4 + line * SUBTITLE),
                         words,
                         regular(15),
                         MUTED,

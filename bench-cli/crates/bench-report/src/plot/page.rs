@@ -1,5 +1,8 @@
 //! The output size of a plot: a screen, or a column of a paper.
 
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+
 use super::style::LINE;
 
 /// The font size of most text, in pixels.
@@ -13,6 +16,10 @@ const MIN_FONT_SIZE: f64 = 6.0;
 /// The default size of most text in points.
 const DEFAULT_FONT_SIZE: f64 = 8.0;
 const POINTS_PER_MM: f64 = 72.0 / 25.4;
+/// The widths that a figure for a screen may be given.
+const PIXEL_WIDTHS: RangeInclusive<i32> = 320..=8000;
+/// A narrower figure is laid out as a column, because scaling it down would make its text illegible.
+const MIN_SCALED_PIXELS: i32 = 720;
 
 /// The output size of a plot. Layout is always in pixels; on paper, the font size determines a pixel's
 /// physical size.
@@ -27,6 +34,12 @@ pub struct Page {
     pub(super) has_log_x: bool,
     /// Whether the 95th and 99th percentiles are drawn beside the median and the maximum.
     pub(super) has_all_quantiles: bool,
+    /// Whether to draw limits, and the stars of the configurations that meet them.
+    pub(super) has_limits: bool,
+    /// The user's title, which replaces that of the plot.
+    pub(super) title: Option<&'static str>,
+    /// The exact width of a figure for a screen.
+    pixel_width: Option<i32>,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -48,6 +61,9 @@ impl Page {
             has_others: true,
             has_log_x: false,
             has_all_quantiles: false,
+            has_limits: true,
+            title: None,
+            pixel_width: None,
         }
     }
 
@@ -70,6 +86,27 @@ impl Page {
     pub const fn with_all_quantiles(self, has_all_quantiles: bool) -> Page {
         Page {
             has_all_quantiles,
+            ..self
+        }
+    }
+
+    /// Chooses whether limits and stars are drawn.
+    #[doc(hidden)]
+    pub const fn with_limits(self, has_limits: bool) -> Page {
+        Page { has_limits, ..self }
+    }
+
+    /// Replaces the title of every plot, unless `title` is `None`.
+    #[doc(hidden)]
+    pub const fn with_title(self, title: Option<&'static str>) -> Page {
+        Page { title, ..self }
+    }
+
+    /// Makes the SVG and the PNG of a figure for a screen exactly this wide.
+    #[doc(hidden)]
+    pub const fn with_pixel_width(self, pixels: i32) -> Page {
+        Page {
+            pixel_width: Some(pixels),
             ..self
         }
     }
@@ -110,9 +147,13 @@ impl Page {
         Ok(page)
     }
 
-    /// Returns the plot's width in pixels before cropping, or `None` on a screen.
+    /// Returns the plot's width in pixels before cropping, or `None` if the plot may choose it.
     pub fn width(self) -> Option<i32> {
-        let paper = self.paper?;
+        let Some(paper) = self.paper else {
+            return self
+                .pixel_width
+                .filter(|&pixels| pixels < MIN_SCALED_PIXELS);
+        };
         Some((paper.width_mm * POINTS_PER_MM / paper.points_per_pixel).round() as i32 + 2 * CROP)
     }
 
@@ -121,8 +162,17 @@ impl Page {
         if self.paper.is_some() { CROP } else { 0 }
     }
 
+    /// Formats the attributes `width` and `height` of an SVG whose layout has this size.
+    pub(super) fn size(self, width: i32, height: i32) -> [String; 2] {
+        let Some(pixels) = self.pixel_width else {
+            return [self.length(width), self.length(height)];
+        };
+        let scaled_height = f64::from(height) * f64::from(pixels) / f64::from(width);
+        [format!("{pixels}px"), format!("{}px", scaled_height.ceil())]
+    }
+
     /// Formats pixels as an SVG length: unitless on a screen, in millimetres on paper.
-    pub(super) fn length(self, pixels: i32) -> String {
+    fn length(self, pixels: i32) -> String {
         match self.paper {
             None => pixels.to_string(),
             Some(paper) => {
@@ -131,6 +181,35 @@ impl Page {
                     f64::from(pixels) * paper.points_per_pixel / POINTS_PER_MM
                 )
             }
+        }
+    }
+}
+
+/// The value of `plot --width`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Width {
+    Pixels(i32),
+    Millimetres(f64),
+}
+
+impl FromStr for Width {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Width, String> {
+        let Some(number) = text.strip_suffix("px") else {
+            return width(text)
+                .map(Width::Millimetres)
+                .map_err(|error| format!("{error} for paper, or 1200px for a screen"));
+        };
+
+        match number.trim().parse() {
+            Ok(pixels) if PIXEL_WIDTHS.contains(&pixels) => Ok(Width::Pixels(pixels)),
+            _ => Err(format!(
+                "write a whole number of pixels from {}px to {}px",
+                PIXEL_WIDTHS.start(),
+                PIXEL_WIDTHS.end()
+            )),
         }
     }
 }
