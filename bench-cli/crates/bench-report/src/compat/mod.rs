@@ -1,6 +1,7 @@
 //! The paths of earlier releases. Nothing in this workspace imports them, except tests of the released functions.
 
 mod functions;
+pub mod overlay;
 
 /// Recommendations as text.
 pub mod advice {

@@ -15,7 +15,8 @@ use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width
 use super::page::Page;
 use super::shapes;
 use super::style::{GRID, INK, Look, MUTED};
-use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::spec::Parameter;
 use bench_sweep::stats::median::Spread;
 
 /// The title of an axis of stable latencies.
@@ -215,16 +216,31 @@ impl Axis {
         }
     }
 
+    pub(super) fn untitled(self) -> Axis {
+        Axis {
+            title: String::new(),
+            ..self
+        }
+    }
+
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
     pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
-        (0..=count).map(move |step| {
-            let position = from + (to - from) * f64::from(step) / f64::from(count);
-            match self.scale {
-                Scale::Linear | Scale::Categorical => position,
-                Scale::Logarithmic => 10_f64.powf(position),
-            }
-        })
+        (0..=count)
+            .map(move |step| self.value_at(from + (to - from) * f64::from(step) / f64::from(count)))
+    }
+
+    /// Returns the value that lies a `share` of the axis' length after `value`.
+    pub(super) fn shifted(&self, value: f64, share: f64) -> f64 {
+        let length = self.position(self.end) - self.position(self.start);
+        self.value_at(self.position(value) + share * length)
+    }
+
+    fn value_at(&self, position: f64) -> f64 {
+        match self.scale {
+            Scale::Linear | Scale::Categorical => position,
+            Scale::Logarithmic => 10_f64.powf(position),
+        }
     }
 
     fn contains(&self, value: f64) -> bool {
@@ -475,6 +491,23 @@ pub(super) fn truncate(label: &str, width: f64) -> String {
         shown = kept.iter().collect::<String>() + "…";
     }
     shown
+}
+
+/// Names a parameter in a figure, where a bare "latency" would be taken for the measured one.
+pub(super) fn parameter_name(parameter: &Parameter) -> String {
+    match parameter.name() {
+        "latency" => "network latency".to_owned(),
+        _ => parameter.words(),
+    }
+}
+
+/// Returns the title of the horizontal axis of `series`, with its unit.
+pub(super) fn parameter_title(series: &Series<'_>) -> String {
+    let name = parameter_name(&series.axis);
+    match series.axis_unit() {
+        "" => name,
+        unit => format!("{name} ({unit})"),
+    }
 }
 
 /// Returns the title of an axis of messages or of bytes.

@@ -145,7 +145,8 @@ fn panels<'a>(series: &'a [Series<'a>]) -> Vec<Panel<'a>> {
             let x = if one.is_unbatched() {
                 Axis::words([NO_BATCHING.to_owned()])
             } else {
-                Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string())).titled(one.axis_title())
+                Axis::words(bars.iter().map(|(bar, _)| bar.x.to_string()))
+                    .titled(axes::parameter_title(one))
             };
             Panel {
                 title: &one.name,

@@ -17,8 +17,7 @@ use super::page::Page;
 use super::rename::{self, Rename};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, Recommended, STACKED_TRADE_OFF, TRADE_OFF, heat_map, latency, messages, overlay,
-    trade_off,
+    PLOTS, Recommended, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, latency, messages, trade_off,
 };
 use crate::Picture;
 
@@ -138,20 +137,19 @@ impl<'c, 'a> Figures<'c, 'a> {
         })
     }
 
-    /// Draws the overview of the sweeps from which these figures were prepared: every metric against their axis. If
+    /// Draws the overview of the sweeps from which these figures were prepared: their series on the same axes. If
     /// they share none, draws the frontier, which needs none.
-    pub fn draw_comparison(&self, combined: &Combined<'_>) -> anyhow::Result<String> {
-        let (_, on_axis) = Levels::split(&self.series);
-        match Series::share_axis(&on_axis) && !on_axis.iter().all(Series::is_unbatched) {
-            true => overlay::render(
-                Content {
-                    series: &self.extended,
-                    ..self.content()
-                },
-                combined.sweeps(),
-            ),
-            false => self.draw(FRONTIER),
+    pub fn draw_comparison(&self, _: &Combined<'_>) -> anyhow::Result<String> {
+        let (series, curves, levels) = self.split_levels();
+        if !Series::share_axis(&series) || series.iter().all(Series::is_unbatched) {
+            return self.draw(FRONTIER);
         }
+
+        let content = Content {
+            series: &series,
+            ..self.content()
+        };
+        trade_off::several::render(content, &curves, &levels, trade_off::WIDE)
     }
 
     /// Draws the plot with this name as SVG.
@@ -291,7 +289,7 @@ impl<'c, 'a> Figures<'c, 'a> {
             }
             let caption = format!(
                 "Latency against {}: {} alone",
-                series[0].axis.words(),
+                axes::parameter_name(&series[0].axis),
                 series[0].name
             );
             pictures.push(Picture {

@@ -339,7 +339,7 @@ impl<'a> HeatMap<'a> {
         canvas.text(
             (middle, bottom + 30.0),
             anchor,
-            &self.series[0].axis_title(),
+            &super::axes::parameter_title(&self.series[0]),
             regular(15),
             MUTED,
         );

@@ -3,7 +3,7 @@
 
 use super::canvas::{Canvas, Font, RADIUS, bold, regular, shortened, text_width};
 use super::layout;
-use super::legend::sample;
+use super::legend::SAMPLE;
 use super::page::Page;
 use super::shapes;
 use super::style::{INK, Look, MUTED};
@@ -52,9 +52,28 @@ pub(super) enum KeySymbol {
     Curve(Look),
     Hollow,
     Star,
-    Ring,
+    Level(Look),
     Failed,
     Late,
+}
+
+impl KeySymbol {
+    /// Draws the symbol in the `width` pixels after `x`, vertically centred on `y`.
+    pub(super) fn draw(self, canvas: &mut Canvas, (x, y): (i32, i32), width: i32) {
+        let [start, centre, end] =
+            [x, x + width / 2, x + width].map(|x| (f64::from(x), f64::from(y)));
+        match self {
+            KeySymbol::Curve(look) => {
+                canvas.path(&[start, end], look, 2.0);
+                canvas.marker(centre, look, RADIUS);
+            }
+            KeySymbol::Level(look) => canvas.path(&[start, end], look, 1.3),
+            KeySymbol::Hollow => canvas.hollow_marker(centre, Look::solid(MUTED), RADIUS),
+            KeySymbol::Star => canvas.star(centre),
+            KeySymbol::Failed => canvas.add([shapes::failure(centre)]),
+            KeySymbol::Late => canvas.add([shapes::frame(centre)]),
+        }
+    }
 }
 
 impl KeyRow {
@@ -170,15 +189,8 @@ impl KeyRow {
     }
 
     fn draw(&self, canvas: &mut Canvas, (x, y): (i32, i32)) {
-        let centre = (f64::from(x + 22), f64::from(y));
-        match self.symbol {
-            Some(KeySymbol::Curve(look)) => sample(canvas, (x, y), look),
-            Some(KeySymbol::Hollow) => canvas.hollow_marker(centre, Look::solid(MUTED), RADIUS),
-            Some(KeySymbol::Star) => canvas.star(centre),
-            Some(KeySymbol::Ring) => canvas.ring(centre),
-            Some(KeySymbol::Failed) => canvas.add([shapes::failure(centre)]),
-            Some(KeySymbol::Late) => canvas.add([shapes::frame(centre)]),
-            None => {}
+        if let Some(symbol) = self.symbol {
+            symbol.draw(canvas, (x, y), SAMPLE);
         }
         self.others
             .iter()

@@ -6,7 +6,7 @@ use bench_sweep::analysis::{Metric, Series};
 
 use super::axes::{self, Axes};
 use super::chart::Chart;
-use super::fitted::{LatencyPanel, Scales};
+use super::fitted::{self, LatencyPanel};
 use super::key::{self, KeyRow};
 use super::layout::{self, Layout, MARGIN};
 use super::levels::Levels;
@@ -38,15 +38,15 @@ pub(crate) fn render(
         );
     }
 
-    let panels = LatencyPanel::all(content, curves);
+    ensure!(!series.is_empty(), nothing_to_draw(series));
+    let (panels, scales) = fitted::prepare(content, curves, levels);
     ensure!(
         panels.iter().any(LatencyPanel::has_runs),
         nothing_to_draw(series)
     );
-    let scales = Scales::new(&panels, content, levels);
     let layout = Layout {
         page,
-        title: &format!("Latency against {}", series[0].axis.words()),
+        title: &format!("Latency against {}", axes::parameter_name(&series[0].axis)),
         subtitle: &scales.subtitle(&panels),
         footer: layout::settings(series),
     };

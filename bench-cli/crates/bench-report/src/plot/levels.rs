@@ -57,6 +57,14 @@ impl<'a> Levels<'a> {
         lines
     }
 
+    /// Returns the names of the levels that have no line, since none of their runs is ok.
+    pub(super) fn undrawn(&self) -> impl Iterator<Item = &str> {
+        self.0
+            .iter()
+            .filter(|level| !level.records.iter().any(|record| record.is_ok()))
+            .map(|level| level.name.as_str())
+    }
+
     /// Returns the legend's entries for lines in [`INK`].
     pub(super) fn entries(&self) -> impl Iterator<Item = Entry> {
         let drawn = self
@@ -86,7 +94,7 @@ fn kind(level: &Series<'_>) -> &'static str {
     }
 }
 
-fn look(colour: Colour) -> Look {
+pub(super) fn look(colour: Colour) -> Look {
     Look {
         dash: Some(DASH),
         ..Look::solid(colour)

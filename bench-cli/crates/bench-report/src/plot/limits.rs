@@ -3,6 +3,7 @@
 use super::canvas::{Canvas, Position};
 use super::chart::Chart;
 use super::labels::Labels;
+use super::recommended::Recommended;
 use super::style::{self, Colour, Look};
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::spec::Limits;
@@ -11,6 +12,29 @@ const FONT_SIZE: i32 = 15;
 const DOTS: (i32, i32) = (2, 3);
 /// A label's distances from its line, in pixels. Beyond the first, a leader line shows where it belongs.
 const REACHES: [f64; 4] = [7.0, 26.0, 62.0, f64::INFINITY];
+
+/// Chooses the limits for a chart that has room for one set. Among those with a star, if any has one, these are the
+/// last whose `metrics` are all below `ceiling`, or else the first, which are the strictest.
+pub(super) fn choose(
+    limits: &[Limits],
+    stars: &[Recommended],
+    metrics: &[&MetricDef],
+    ceiling: f64,
+) -> Option<Limits> {
+    let mut candidates = limits.to_vec();
+    candidates.retain(|limits| !Recommended::within(stars, limits).is_empty());
+    if candidates.is_empty() {
+        candidates = limits.to_vec();
+    }
+
+    let fitting = candidates.iter().rfind(|limits| {
+        let mut bounds = metrics
+            .iter()
+            .filter_map(|metric| limits.goal().bound(metric));
+        bounds.all(|bound| bound <= ceiling)
+    });
+    fitting.or(candidates.first()).copied()
+}
 
 /// One limit on one metric, or the level of one design.
 pub(super) struct LimitLine {

@@ -113,7 +113,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
             summarised,
         ]
     };
-    let title = format!("{what} against {}", series[0].axis.words());
+    let title = format!("{what} against {}", axes::parameter_name(&series[0].axis));
     let layout = Layout {
         page,
         title: &title,
@@ -125,7 +125,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     let (x, y) = axes_around(
         &all().collect::<Vec<_>>(),
         &limits,
-        series[0].axis_title(),
+        axes::parameter_title(&series[0]),
         page,
     );
     let y = y.titled(axes::cost_title(metric));

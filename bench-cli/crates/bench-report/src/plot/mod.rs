@@ -1,7 +1,7 @@
 //! Plots of a sweep, drawn by plotters from the recorded runs.
 //!
-//! [`trade_off`], [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep,
-//! [`overlay`] compares several, [`versions`] shows what each edit gave, and [`store`] plots a single run. They are built from these parts:
+//! [`trade_off`], [`latency`], [`breakdown`], [`messages`], [`frontier`], [`distribution`], [`effects`] and [`heat_map`] plot one sweep
+//! or several, [`versions`] shows what each edit gave, and [`store`] plots a single run. They are built from these parts:
 //!
 //! | module | part |
 //! |---|---|
@@ -22,6 +22,7 @@
 //! | [`limits`] | limits as labelled lines |
 //! | [`levels`] | designs without a timeout as labelled lines |
 //! | [`rename`] | the user's names for series |
+//! | [`short_names`] | names for the series of several sweeps |
 //! | [`style`] | colours, markers and fonts |
 //! | [`canvas`] | the SVG document, in pixels |
 //! | [`backend`] | the plotters backend that writes SVG elements |
@@ -29,7 +30,7 @@
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
 //! To add a plot, call `Layout::draw_runs`, create a [`chart::Chart`] for each panel, and list the plot in
-//! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`overlay`] is a short example.
+//! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`latency`] is a short example.
 //!
 //! The font is bundled, so the same runs give the same bytes on every machine.
 
@@ -55,16 +56,16 @@ mod limits;
 mod messages;
 mod multiples;
 mod overlaps;
-pub mod overlay;
 pub mod page;
 mod recommended;
 pub mod rename;
 mod runs;
 mod shapes;
+mod short_names;
 mod side_by_side;
 pub mod store;
 pub mod style;
-mod trade_off;
+pub(crate) mod trade_off;
 #[doc(hidden)]
 pub mod versions;
 
@@ -77,6 +78,7 @@ pub use self::heat_map::has_heat_map;
 use self::page::Page;
 pub use self::recommended::Recommended;
 use crate::Picture;
+pub use crate::compat::overlay;
 use crate::sentences::fitted_lines::has_skipped_lines;
 use bench_sweep::analysis::{Conclusions, FitRange, Series};
 use bench_sweep::spec::Limits;

@@ -3,7 +3,7 @@
 use bench_sweep::analysis::Series;
 
 /// The maximum number of series in one panel.
-const MAX_SERIES: usize = 6;
+pub(super) const MAX_SERIES: usize = 6;
 
 /// Splits the series into panels, keeping their order. Groups series whose names share a prefix (their first
 /// parameters). If that gives too many or too large panels, fills each panel in turn instead.

@@ -9,6 +9,7 @@ use super::shapes::{self, Point};
 use super::style::INK;
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::{Conclusions, Series};
+use bench_sweep::spec::Limits;
 
 pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
@@ -23,6 +24,8 @@ pub struct Recommended {
     /// The x value and the challenges that it is recommended for, such as `300 ms for 3d`.
     pub(super) label: String,
     pub(super) is_unclear: bool,
+    /// Each set of limits that the star stands for, with the label that names no other.
+    goals: Vec<(Limits, String)>,
 }
 
 impl Recommended {
@@ -49,38 +52,62 @@ impl Recommended {
                     continue;
                 };
                 let Some(x) = own.x(run) else { continue };
-                let same = all
+
+                let limits = decision.limits().to_owned();
+                let name = limits.goal().label();
+                let doubt = if is_unclear { ": undecided" } else { "" };
+                // Custom limits have no name.
+                let preposition = if name.is_empty() { "" } else { " for " };
+                let label = format!("{}{doubt}{preposition}{name}", own.label(run));
+                let star = Recommended {
+                    series: own.name.clone(),
+                    x,
+                    goals: vec![(limits, label.clone())],
+                    label,
+                    is_unclear,
+                };
+
+                match all
                     .iter_mut()
-                    .find(|other| other.series == own.name && other.x == x);
-                match (same, decision.limits().goal().label()) {
-                    (Some(same), name) if name.is_empty() || is_unclear && !same.is_unclear => {}
-                    (Some(same), name) if same.is_unclear == is_unclear => {
-                        same.label += &format!(", {name}")
-                    }
-                    (same, name) => {
-                        // Custom limits have no name.
-                        let name = if name.is_empty() {
-                            String::new()
-                        } else {
-                            format!(" for {name}")
-                        };
-                        let doubt = if is_unclear { ": undecided" } else { "" };
-                        let label = format!("{}{doubt}{name}", own.label(run));
-                        let new = Recommended {
-                            series: own.name.clone(),
-                            x,
-                            label,
-                            is_unclear,
-                        };
-                        match same {
-                            Some(unclear) => *unclear = new,
-                            None => all.push(new),
-                        }
-                    }
+                    .find(|other| other.series == own.name && other.x == x)
+                {
+                    Some(same) => same.merge(star, &name),
+                    None => all.push(star),
                 }
             }
         }
         all
+    }
+
+    /// Adds a star at the same place, for the limits called `name`. A pass replaces an undecided star.
+    fn merge(&mut self, other: Recommended, name: &str) {
+        if self.is_unclear == other.is_unclear {
+            self.goals.extend(other.goals);
+            if !name.is_empty() {
+                self.label += &format!(", {name}");
+            }
+        } else if self.is_unclear {
+            *self = other;
+        }
+    }
+
+    /// Returns the stars that belong to `limits`, labelled for those alone.
+    pub(super) fn within(stars: &[Recommended], limits: &Limits) -> Vec<Recommended> {
+        let mut kept = Vec::new();
+        for star in stars {
+            // The names cannot be compared, since they mention the settings of the star's series.
+            let goal = star
+                .goals
+                .iter()
+                .find(|(goal, _)| goal.bounds() == limits.bounds());
+            if let Some((_, label)) = goal {
+                kept.push(Recommended {
+                    label: label.clone(),
+                    ..star.clone()
+                });
+            }
+        }
+        kept
     }
 
     /// Returns the legend entry, if any of `series` has a recommended configuration.
@@ -217,10 +244,11 @@ pub(super) fn locate<'r>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::{BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, PLOTS};
+    use crate::plot::{
+        BREAKDOWN, BYTES, Content, EFFECTS, HEAT_MAP, LATENCY_FIT, PLOTS, TRADE_OFF,
+    };
     use bench_sweep::examples::{with_max, with_nodes};
     use bench_sweep::record::{Distribution, RunRecord};
-    use bench_sweep::spec::Limits;
 
     /// Two runs per timeout; longer timeouts cost fewer messages.
     fn swept(timeouts: &[u64]) -> Vec<RunRecord> {
@@ -255,13 +283,12 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         for (name, svg) in draw(&Limits::CHALLENGES) {
-            for text in [
-                ">300 ms for 3d</text>",
-                ">1000 ms for 3e</text>",
-                ">recommended: ",
-            ] {
+            for text in [">300 ms for 3d</text>", ">recommended: "] {
                 assert!(svg.contains(text), "{name}: {text}");
             }
+            // The plots with fitted lines show only the limits of 3d here.
+            let has_both = ![LATENCY_FIT, TRADE_OFF].contains(name);
+            assert_eq!(svg.contains(">1000 ms for 3e</text>"), has_both, "{name}");
         }
         assert!(
             draw(&[])

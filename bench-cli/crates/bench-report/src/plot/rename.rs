@@ -7,6 +7,8 @@ use bench_sweep::analysis::Series;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::{distinct, first_names};
 
+use super::short_names;
+
 /// Replaces the name of a series, or one of its comma-separated parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rename {
@@ -91,30 +93,62 @@ pub fn across_sweeps(
     Ok(names)
 }
 
-/// Like [`across_sweeps`], but a sweep of one user's node lends the node its name, as in the table of designs.
+/// Like [`across_sweeps`], but as short as the names can be. A sweep of one user's node lends the node its name, as in
+/// the table of designs. A sweep that the user has not named is mentioned only if two series need that.
 pub(crate) fn as_designs(
     renames: &[Rename],
     sweeps: &[(String, Vec<Series<'_>>)],
 ) -> Result<Vec<String>, UsageError> {
     let full_names = across_sweeps(renames, sweeps)?;
-    let mut names = full_names.clone();
-    let all = sweeps
+    let labels: Vec<&str> = sweeps.iter().map(|(label, _)| label.as_str()).collect();
+    let all_series: Vec<&Series<'_>> = sweeps.iter().flat_map(|(_, series)| series).collect();
+    let omits_settings = short_names::are_settings_redundant(&all_series);
+    let bare_names = all_series
         .iter()
-        .flat_map(|(sweep, all)| all.iter().map(move |series| (sweep, all, series)));
-    for (shown, (sweep, of_sweep, series)) in names.iter_mut().zip(all) {
-        let design = name(renames, sweep);
-        // A series that the user has renamed keeps that name.
-        if *shown == format!("{} ({design})", series.name)
-            && let Some(rest) = only_node(of_sweep).and_then(|node| series.name.strip_prefix(&node))
-        {
-            *shown = design + rest;
+        .map(|series| bare_name(renames, series, omits_settings));
+    let needs_sweeps = distinct(bare_names).len() < all_series.len();
+
+    let mut renamer = Renamer::new(renames);
+    let mut names = Vec::new();
+    for ((label, of_sweep), short_label) in sweeps.iter().zip(short_names::of_sweeps(&labels)) {
+        let renamed = renamer.replace(label);
+        let has_name = renamed.is_some() || short_names::timestamp(label).is_none();
+        let shows_sweep = needs_sweeps || has_name;
+        let node = if has_name { only_node(of_sweep) } else { None };
+        let sweep = renamed.unwrap_or(short_label);
+
+        for series in of_sweep {
+            let bare = bare_name(renames, series, omits_settings);
+            let is_renamed = renamer.series(&series.name) != series.name;
+            let short = match node.as_ref().and_then(|node| bare.strip_prefix(node)) {
+                Some(rest) if !is_renamed => format!("{sweep}{rest}"),
+                _ if shows_sweep && bare.split(", ").next() != Some(&sweep) => {
+                    format!("{bare} ({sweep})")
+                }
+                _ => bare,
+            };
+            names.push(
+                renamer
+                    .replace(&format!("{} ({label})", series.name))
+                    .unwrap_or(short),
+            );
         }
     }
+
     Ok(if distinct(&names).len() == names.len() {
         names
     } else {
         full_names
     })
+}
+
+/// Names a series without its sweep.
+fn bare_name(renames: &[Rename], series: &Series<'_>, omits_settings: bool) -> String {
+    let name = Renamer::new(renames).series(&series.name);
+    match name.strip_suffix(&format!(", {}", series.settings)) {
+        Some(subject) if omits_settings => subject.to_owned(),
+        _ => name,
+    }
 }
 
 /// Returns the name of the user's node, if all `series` are of that node.

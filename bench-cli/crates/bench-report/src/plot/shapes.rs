@@ -132,6 +132,13 @@ pub(super) fn failure(at: Point) -> Element {
     (EmptyElement::at(at) + rim + cross).into_dyn()
 }
 
+/// Builds the arrowhead above a marker whose run lies beyond the end of the axis.
+pub(super) fn arrowhead(at: Point, colour: Colour) -> Element {
+    let corners =
+        [(-4.5, -5.5), (0.0, -10.0), (4.5, -5.5)].map(|(x, y)| (to_units(x), to_units(y)));
+    (EmptyElement::at(at) + PathElement::new(corners, stroke(colour, 1.6))).into_dyn()
+}
+
 /// Builds the frame around a run that was late.
 pub(super) fn frame(at: Point) -> Element {
     let half = to_units(RADIUS + 2.8);

@@ -3,8 +3,8 @@
 use anyhow::ensure;
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::record::{Quantile, RunRecord};
-use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::distinct;
+use bench_sweep::spec::{Limits, Parameter};
 
 use super::Content;
 use super::axes::{self, Axes, Axis};
@@ -13,7 +13,7 @@ use super::chart::Chart;
 use super::heat_map::row_labels;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
-use super::limits::LimitLine;
+use super::limits::{self, LimitLine};
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::style::{self, INK, Look};
@@ -52,7 +52,7 @@ impl<'a> Columns<'a> {
         let (title, words) =
             match &Parameter::varying(runs.clone().map(|(_, _, record)| &record.run))[..] {
                 [only] => (
-                    only.words(),
+                    axes::parameter_name(only),
                     series
                         .iter()
                         .map(|one| only.shown(&one.records[0].run))
@@ -142,21 +142,13 @@ pub(super) fn draw(
     what: &str,
     metrics: &[&'static MetricDef],
 ) -> anyhow::Result<String> {
-    let Content {
-        series,
-        limits,
-        recommended,
-        page,
-    } = content;
+    let Content { series, page, .. } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
     let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
     let highest = values.fold(f64::NAN, f64::max);
     ensure!(!highest.is_nan(), nothing_to_draw(series));
-    let limits = metrics
-        .iter()
-        .flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour));
-    let limits: Vec<LimitLine> = limits.filter(|line| line.value <= 1.25 * highest).collect();
+    let (limits, recommended) = limits_and_stars(content, metrics, 1.25 * highest);
     let (y_title, entries) = match metrics {
         [ratio] if ratio.unit.is_empty() => (super::axes::cost_title(ratio).to_owned(), Vec::new()),
         _ => (
@@ -187,7 +179,7 @@ pub(super) fn draw(
     let legend = Legend::row(
         entries
             .into_iter()
-            .chain(Recommended::entry(recommended, series)),
+            .chain(Recommended::entry(&recommended, series)),
         total_width,
     );
     let above = if charts.len() > 1 { CHART_TITLE } else { 0 };
@@ -252,13 +244,42 @@ pub(super) fn draw(
                         }
                         last = runs::medians(&points).pop();
                     }
-                    stars.extend(Recommended::at(recommended, one, one.x(first)).zip(last));
+                    stars.extend(Recommended::at(&recommended, one, one.x(first)).zip(last));
                 }
                 recommended::draw_stars(&mut chart, &stars, &names);
                 LimitLine::label_all(&limits, &mut chart);
             }
         },
     ))
+}
+
+/// Returns the limits up to `ceiling`, and the stars. If only some limits fit, both are those of one challenge, so
+/// that no star seems to miss its limit.
+fn limits_and_stars(
+    content: Content<'_>,
+    metrics: &[&'static MetricDef],
+    ceiling: f64,
+) -> (Vec<LimitLine>, Vec<Recommended>) {
+    let mut lines = limit_lines(content.limits, metrics);
+    let mut stars = content.recommended.to_vec();
+
+    let fitting = lines.iter().filter(|line| line.value <= ceiling).count();
+    if (1..lines.len()).contains(&fitting)
+        && let Some(chosen) = limits::choose(content.limits, &stars, metrics, ceiling)
+    {
+        lines = limit_lines(&[chosen], metrics);
+        stars = Recommended::within(&stars, &chosen);
+    }
+
+    lines.retain(|line| line.value <= ceiling);
+    (lines, stars)
+}
+
+fn limit_lines(limits: &[Limits], metrics: &[&'static MetricDef]) -> Vec<LimitLine> {
+    metrics
+        .iter()
+        .flat_map(|&metric| LimitLine::all(limits, metric, look(metric).colour))
+        .collect()
 }
 
 #[cfg(test)]

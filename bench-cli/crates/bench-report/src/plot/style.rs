@@ -176,7 +176,7 @@ fn of_other(index: usize, colours: &[Colour], first_pattern: usize) -> Look {
 }
 
 /// How many series without a strategy have colours of their own.
-pub(super) const MAX_COLOURS: usize = 8;
+const MAX_COLOURS: usize = 8;
 
 /// The light end of the sequential colour scale.
 pub const LIGHT: Colour = Colour(0x8f, 0xb8, 0xde);

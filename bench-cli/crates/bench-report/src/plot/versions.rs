@@ -88,14 +88,16 @@ fn draw_shape(
     let width = layout::width(page, shape.width());
     let row_height = ROW_HEIGHT + shape.extra_row_height();
     let bar_offset = BAR_OFFSET + shape.extra_row_height();
-    let panels = Panel::all(answers, width);
+    let panels = Panel::all(answers, width, page);
     let reference = answers.iter().rev().find_map(first_run);
     let layout = Layout {
         page,
         title: TITLE,
-        subtitle: &[
-            "Median and range of each version's runs at its best timeout. Dotted lines are limits.",
-        ],
+        subtitle: &[if page.has_limits {
+            "Median and range of each version's runs at its best timeout. Dotted lines are limits."
+        } else {
+            "Median and range of each version's runs at its best timeout."
+        }],
         footer: layout::settings_of_runs(Vec::from_iter(reference)),
     };
     let height = HEADER_HEIGHT + row_height * answers.len() as i32;
@@ -254,14 +256,16 @@ struct Panel {
     end: f64,
     /// The value after which the scale has a break.
     broken_at: Option<f64>,
+    has_limits: bool,
 }
 
 impl Panel {
-    fn all(answers: &[VersionAnswer<'_>], total_width: i32) -> Vec<Panel> {
+    fn all(answers: &[VersionAnswer<'_>], total_width: i32, page: Page) -> Vec<Panel> {
         let count = METRICS.len() as i32;
         let width = (total_width - GAP * (count - 1)) / count;
-        let panel =
-            |(index, metric)| Panel::new(metric, MARGIN + index * (width + GAP), width, answers);
+        let panel = |(index, metric)| {
+            Panel::new(metric, MARGIN + index * (width + GAP), width, answers, page)
+        };
         (0..).zip(METRICS).map(panel).collect()
     }
 
@@ -270,6 +274,7 @@ impl Panel {
         left: i32,
         width: i32,
         answers: &[VersionAnswer<'_>],
+        page: Page,
     ) -> Panel {
         let spreads = || {
             answers
@@ -284,7 +289,11 @@ impl Panel {
                 .iter()
                 .filter_map(|answer| answer.limits.goal().bound(metric))
         };
-        let limit = limits().reduce(f64::max);
+        let limit = if page.has_limits {
+            limits().reduce(f64::max)
+        } else {
+            None
+        };
         let are_far = limit.is_some() && limits().all(|limit| limit > FAR_LIMIT_FACTOR * highest);
         let end = limit.map_or(highest, |limit| {
             highest.min(MAX_LIMIT_FACTOR * limit).max(limit)
@@ -299,6 +308,7 @@ impl Panel {
             number_width,
             end,
             broken_at: are_far.then_some(highest),
+            has_limits: page.has_limits,
         }
     }
 
@@ -330,12 +340,21 @@ impl Panel {
         );
     }
 
+    /// Returns the limit to draw for this metric.
+    fn bound(&self, limits: &Limits) -> Option<f64> {
+        if self.has_limits {
+            limits.goal().bound(self.metric)
+        } else {
+            None
+        }
+    }
+
     fn describe_limit(&self, limits: &Limits) -> Option<String> {
         let goal = limits.goal();
         Some(format!(
             "{} < {}",
             goal.challenge.unwrap_or("limit"),
-            goal.bound(self.metric)?
+            self.bound(limits)?
         ))
     }
 
@@ -358,7 +377,7 @@ impl Panel {
         let Some(spread) = self.metric.spread(answer.runs().iter().copied()) else {
             return;
         };
-        let limit = answer.limits.goal().bound(self.metric);
+        let limit = self.bound(&answer.limits);
         let colour = match limit {
             _ if answer.failure.is_some() => PALE,
             Some(limit) if spread.median >= limit => VERMILION,
@@ -534,6 +553,7 @@ mod tests {
                 0,
                 200,
                 &VersionAnswer::all(&versions, OF_3E),
+                Page::SCREEN,
             );
             assert!(panel.x(2000.0) > panel.x(maxima[0] as f64) && panel.x(f64::MAX) <= 200.0);
             panel.x(maxima[0] as f64) - panel.x(0.0)

@@ -16,22 +16,24 @@ pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
         draw_band(chart, fit, look);
     }
 
-    let range = visible(
-        *fit.range().start()..*fit.range().end(),
-        &fit.line,
-        &chart.axes,
-    );
+    let points = corners(fit, &chart.axes);
+    chart.line(&points, look, 2.0);
+    chart.avoid_line(&points);
+}
+
+/// Returns the points to join for the part of the line that is within `axes`.
+pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
+    let range = visible(*fit.range().start()..*fit.range().end(), &fit.line, axes);
     if range.is_empty() {
-        return;
+        return Vec::new();
     }
-    let xs = if chart.axes.x.is_logarithmic() {
-        steps(range, &chart.axes.x)
+
+    let xs = if axes.x.is_logarithmic() {
+        steps(range, &axes.x)
     } else {
         vec![range.start, range.end]
     };
-    let points: Vec<Point> = xs.into_iter().map(|x| (x, fit.line.at(x))).collect();
-    chart.line(&points, look, 2.0);
-    chart.avoid_line(&points);
+    xs.into_iter().map(|x| (x, fit.line.at(x))).collect()
 }
 
 fn draw_band(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
@@ -63,7 +65,7 @@ fn steps(range: Range<f64>, axis: &Axis) -> Vec<f64> {
 
 /// Returns the part of the x `range` in which the line is within the y axis.
 fn visible(range: Range<f64>, line: &Line, axes: &Axes) -> Range<f64> {
-    if line.slope == 0.0 {
+    if line.slope == 0.0 && axes.contains(axes.x.start, line.intercept) {
         return range;
     }
     let crossings = [axes.y.start, axes.y.end].map(|y| (y - line.intercept) / line.slope);

@@ -9,6 +9,8 @@ use bench_sweep::record::{Quantile, RunRecord};
 
 use super::{Scales, line};
 use crate::plot::Content;
+use crate::plot::axes::Axes;
+use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
 use crate::plot::key::{INDENT, KeyRow, KeySymbol};
 use crate::plot::limits::LimitLine;
@@ -19,20 +21,43 @@ use crate::plot::shapes::{self, Point, RADIUS};
 use crate::plot::style::{self, INK, Look, MUTED};
 use crate::sentences::equation;
 
+/// How the runs of a series are drawn.
+#[derive(Clone, Copy)]
+pub(in crate::plot) struct Markers {
+    pub look: Look,
+    pub radius: f64,
+    /// Pixels by which the markers move to the right, so that they do not hide those of another series.
+    pub shift: f64,
+    pub max_points: usize,
+}
+
+impl Markers {
+    pub fn new(look: Look, max_points: usize) -> Markers {
+        Markers {
+            look,
+            radius: RADIUS,
+            shift: 0.0,
+            max_points,
+        }
+    }
+
+    fn place(self, (x, y): Point, axes: &Axes) -> Point {
+        (axes.x.shifted(x, self.shift / f64::from(axes.width)), y)
+    }
+}
+
 pub(in crate::plot) struct LatencyPanel<'a> {
     /// The series of `curve`, perhaps under another name.
     pub series: &'a Series<'a>,
-    curve: &'a Curve<'a>,
+    pub curve: &'a Curve<'a>,
     /// In ascending order.
-    quantiles: Vec<Quantile>,
-    recommended: Vec<Recommended>,
-    /// A typed table, whose figures are drawn as rings over the runs.
-    pub reference: Option<&'a Series<'a>>,
+    pub quantiles: Vec<Quantile>,
+    pub recommended: Vec<Recommended>,
 }
 
 impl<'a> LatencyPanel<'a> {
     /// Creates a panel for each series of `content`, whose lines are in `curves`.
-    pub fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
+    pub(super) fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
         let mut panels = Vec::new();
         for (series, curve) in content.series.iter().zip(curves) {
             let mut quantiles = if content.page.has_all_quantiles {
@@ -48,7 +73,6 @@ impl<'a> LatencyPanel<'a> {
                 curve,
                 quantiles,
                 recommended,
-                reference: None,
             });
         }
         panels
@@ -67,39 +91,28 @@ impl<'a> LatencyPanel<'a> {
         self.latencies().next().is_some()
     }
 
-    pub fn has_star(&self) -> bool {
-        !self.recommended.is_empty()
-    }
-
     /// Iterates over the x of every mark, including those of failed runs.
     pub fn xs(&self) -> impl Iterator<Item = f64> {
-        self.records()
-            .chain(self.reference_rows())
-            .filter_map(|record| self.series.x(record))
+        self.records().filter_map(|record| self.series.x(record))
     }
 
-    /// Iterates over every latency that is drawn.
+    /// Iterates over the latencies that the axis must cover. An outlier would flatten the others.
     pub fn latencies(&self) -> impl Iterator<Item = f64> {
-        self.quantiles
-            .iter()
-            .flat_map(|&quantile| self.values(latency(quantile)))
+        self.quantiles.iter().flat_map(|&quantile| {
+            let mut runs = self.runs(latency(quantile));
+            runs.retain(|run| !self.outliers(quantile).contains(&run.at));
+            runs.into_iter().map(|run| run.at.1)
+        })
     }
 
     /// Returns the values that [`LatencyPanel::draw_runs`] draws for `metric`.
     pub fn values(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<f64> {
-        let points = self.points(self.records().chain(self.reference_rows()), metric);
-        points.iter().map(|run| run.at.1).collect()
+        self.runs(metric).iter().map(|run| run.at.1).collect()
     }
 
     /// Returns a point for each correct run that has `metric`.
     pub fn runs(&self, metric: impl Fn(&RunRecord) -> Option<f64>) -> Vec<RunPoint<'a>> {
         self.points(self.records(), metric)
-    }
-
-    fn reference_rows(&self) -> impl Iterator<Item = &'a RunRecord> {
-        self.reference
-            .into_iter()
-            .flat_map(|table| table.records.iter().copied())
     }
 
     fn points(
@@ -147,29 +160,54 @@ impl<'a> LatencyPanel<'a> {
         }
 
         for &quantile in &self.quantiles {
-            let look = style::of(quantile);
-            self.draw_runs(chart, latency(quantile), look, scales.max_points);
-            let hollow = chart.thin(&self.hollow_points(quantile), scales.max_points);
-            chart.draw(hollow.into_iter().map(|at| shapes::hole(at, look, RADIUS)));
+            self.draw_latencies(
+                chart,
+                quantile,
+                Markers::new(style::of(quantile), scales.max_points),
+            );
         }
         self.draw_failures(chart);
         for &quantile in &self.quantiles {
             self.draw_stars(chart, &self.runs(latency(quantile)));
         }
+
+        for &quantile in &self.quantiles {
+            self.label_outliers(chart, quantile, style::of(quantile));
+        }
         LimitLine::label_all(&scales.lines, chart);
     }
 
-    /// Draws a point for each run, a frame around each late one, and a ring for each row of the reference.
+    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that the line leaves out.
+    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers) {
+        self.draw_runs(chart, latency(quantile), markers);
+
+        let holes: Vec<_> = chart
+            .thin(&self.hollow_points(quantile), markers.max_points)
+            .into_iter()
+            .map(|at| shapes::hole(markers.place(at, &chart.axes), markers.look, markers.radius))
+            .collect();
+        chart.draw(holes);
+    }
+
+    /// Draws a point for each run, and a frame around each late one.
     pub fn draw_runs(
         &self,
         chart: &mut Chart<'_>,
         metric: impl Fn(&RunRecord) -> Option<f64>,
-        look: Look,
-        max_points: usize,
+        markers: Markers,
     ) {
-        let runs = self.runs(&metric);
-        runs::draw(chart, (look, RADIUS, max_points), &runs, |record| {
-            runs::note(self.series, record)
+        let Markers {
+            look,
+            radius,
+            max_points,
+            ..
+        } = markers;
+        let mut runs = self.runs(metric);
+        for run in &mut runs {
+            run.at = markers.place(run.at, &chart.axes);
+        }
+        runs::draw(chart, (look, radius, max_points), &runs, |record| {
+            self.tooltip(record)
         });
 
         let late: Vec<Point> = runs
@@ -178,10 +216,16 @@ impl<'a> LatencyPanel<'a> {
             .map(|run| run.at)
             .collect();
         chart.draw(chart.thin(&late, max_points).into_iter().map(shapes::frame));
+        recommended::avoid_runs(chart, runs.iter());
+    }
 
-        let reference = self.points(self.reference_rows(), &metric);
-        chart.draw(runs::medians(&reference).into_iter().map(shapes::ring));
-        recommended::avoid_runs(chart, runs.iter().chain(&reference));
+    /// Describes a run. Runs of different sweeps can have the same settings, so a renamed series adds its name.
+    fn tooltip(&self, record: &RunRecord) -> Note {
+        let mut note = runs::note(self.series, record);
+        if self.series.name != self.curve.series().name {
+            note.text = format!("{}\n{}", self.series.name, note.text);
+        }
+        note
     }
 
     /// Draws a cross on the axis for each configuration with a failed run, since such a run has no figures.
@@ -217,8 +261,15 @@ impl<'a> LatencyPanel<'a> {
             .map(|star| (Some(star.x), star.label.clone(), INK))
             .collect();
         if let Some(record) = self.curve.as_written() {
-            let label = format!("your {}", self.series.axis.label(&record.run));
-            labels.push((self.series.x(record), label, MUTED));
+            let x = self.series.x(record);
+            match labels.iter_mut().find(|label| label.0 == x) {
+                Some((_, of_star, _)) => of_star.insert_str(0, "your "),
+                None => labels.push((
+                    x,
+                    format!("your {}", self.series.axis.label(&record.run)),
+                    MUTED,
+                )),
+            }
         }
 
         let medians = runs::medians(runs);
@@ -232,7 +283,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
+    pub fn failed_rows(&self) -> impl Iterator<Item = &'a Row<'a>> {
         self.curve
             .rows()
             .iter()
@@ -270,7 +321,7 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Returns the look, the equation and the remark of each line, highest first as in the chart.
-    fn equations(&self) -> Vec<(Look, String, String)> {
+    pub fn equations(&self) -> Vec<(Look, String, String)> {
         let mut entries: Vec<(Look, String, String)> = Vec::new();
         for &quantile in self.quantiles.iter().rev() {
             let label = quantile.label().to_owned();
@@ -294,14 +345,21 @@ impl<'a> LatencyPanel<'a> {
         entries
     }
 
-    fn symbols(&self) -> Vec<(KeySymbol, String)> {
+    pub fn symbols(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
-        if let Some(table) = self.reference {
-            entries.push((KeySymbol::Ring, table.name.clone()));
-        }
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
             entries.push((KeySymbol::Star, star.name));
         }
+        entries.extend(self.symbols_of_runs());
+        if self.failed_rows().next().is_some() {
+            entries.push((KeySymbol::Failed, self.meaning_of_cross().to_owned()));
+        }
+        entries
+    }
+
+    /// Explains the hollow and the framed markers, if there are any.
+    pub fn symbols_of_runs(&self) -> Vec<(KeySymbol, String)> {
+        let mut entries = Vec::new();
         if self
             .quantiles
             .iter()
@@ -315,38 +373,43 @@ impl<'a> LatencyPanel<'a> {
         {
             entries.push((KeySymbol::Late, "late run".to_owned()));
         }
-        if self.failed_rows().next().is_some() {
-            let meaning = if self.records().all(RunRecord::is_result) {
-                "a run failed"
-            } else {
-                "a run failed or gave no result"
-            };
-            entries.push((KeySymbol::Failed, meaning.to_owned()));
-        }
         entries
     }
 
-    fn remarks(&self, scales: &Scales) -> Vec<String> {
-        let mut remarks = Vec::new();
-        if self.curve.lines().any(|(_, fit)| fit.left_out() > 0) {
-            remarks.extend(equation::range_of_lines(self.curve));
+    pub fn meaning_of_cross(&self) -> &'static str {
+        if self.records().all(RunRecord::is_result) {
+            "a run failed"
+        } else {
+            "a run failed or gave no result"
         }
+    }
+
+    /// Says on which range the lines were fitted, if that leaves out runs.
+    pub fn fitted_range(&self) -> Option<String> {
+        if self.curve.lines().any(|(_, fit)| fit.left_out() > 0) {
+            equation::range_of_lines(self.curve)
+        } else {
+            None
+        }
+    }
+
+    pub fn remarks(&self, scales: &Scales) -> Vec<String> {
+        let mut remarks = Vec::from_iter(self.fitted_range());
+        remarks.extend(self.outlier_remarks());
         // The lines usually share their caveat, so only that of the lowest is shown.
         remarks.extend(self.quantiles.iter().find_map(|&quantile| {
-            let caveat = Caveat::of(self.series, quantile, self.curve.fit(quantile).ok()?)?;
+            let fit = self.curve.fit(quantile).ok()?;
+            if fit.slope_without_outliers().is_some() {
+                // The remark on the outlier has already given the cause.
+                return None;
+            }
+            let caveat = Caveat::of(self.series, quantile, fit)?;
             Some(
                 equation::departure(quantile, &caveat)
                     .unwrap_or_else(|| format!("{}: {caveat}", quantile.label())),
             )
         }));
-        if !scales.above.is_empty() {
-            let labels: Vec<&str> = scales
-                .above
-                .iter()
-                .map(|limit| limit.label.as_str())
-                .collect();
-            remarks.push(format!("above the chart: {}", labels.join("; ")));
-        }
+        remarks.extend(scales.remark());
         remarks
     }
 }

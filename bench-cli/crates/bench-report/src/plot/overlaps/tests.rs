@@ -150,7 +150,7 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
 }
 
 #[test]
-fn the_figure_of_designs_has_the_names_of_the_table_and_room_around_the_limits() {
+fn the_figure_of_designs_has_the_names_of_the_table_and_the_limits_of_its_stars() {
     let design = |name: &str, timeouts_ms: &[u64], slope| Design {
         name: name.to_owned(),
         timeouts_ms: timeouts_ms.to_vec(),
@@ -165,16 +165,16 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_room_around_the_limits()
     ];
     let svg = draw(&designs, &Limits::CHALLENGES, Page::SCREEN);
     for text in [
-        ">naive1<",
+        ">naive1: no batching<",
         ">star3<",
-        ">Latency and cost against batch timeout<",
-        "latency (ms), log scale<",
+        ">Latency and messages against batch timeout<",
+        ">recommended: star3 at 800 ms for 3e<",
     ] {
         assert!(svg.contains(text), "{text}");
     }
     for label in [
-        ">3d: median &lt; 400 ms<",
-        ">3d: max &lt; 600 ms<",
+        ">3e: median &lt; 1000 ms<",
+        ">3e: max &lt; 2000 ms<",
         ">no batching: 432 ms<",
     ] {
         assert!(svg.contains(label), "{label}");
@@ -186,7 +186,7 @@ proptest! {
 
     #[test]
     fn no_label_covers_another_for_any_designs_limits_and_levels(
-        designs in vec(designs(), 2..=5),
+        designs in vec(designs(), 2..=8),
         limits in limits(),
         is_on_paper: bool,
     ) {

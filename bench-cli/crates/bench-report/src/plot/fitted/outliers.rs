@@ -1,0 +1,72 @@
+//! Outliers in a chart. The axis is scaled to the other runs, so an outlier above it is drawn at its upper edge.
+
+use bench_sweep::record::Quantile;
+
+use super::LatencyPanel;
+use crate::plot::chart::Chart;
+use crate::plot::recommended::LABEL_SIZE;
+use crate::plot::shapes::{self, Point};
+use crate::plot::style::{self, Colour, Look};
+
+/// More labels for one line would hide the runs.
+const MAX_LABELS: usize = 3;
+
+impl LatencyPanel<'_> {
+    pub(super) fn outliers(&self, quantile: Quantile) -> &[Point] {
+        self.curve.fit(quantile).map_or(&[], |fit| fit.outliers())
+    }
+
+    pub(super) fn has_outliers(&self) -> bool {
+        self.quantiles
+            .iter()
+            .any(|&quantile| !self.outliers(quantile).is_empty())
+    }
+
+    /// Writes the latency beside the slowest outliers, and puts an arrowhead on all that are above the axis.
+    pub fn label_outliers(&self, chart: &mut Chart<'_>, quantile: Quantile, look: Look) {
+        let colour = style::darker(look.colour);
+        for (index, &point) in self.outliers(quantile).iter().enumerate() {
+            if point.1 > chart.axes.y.end {
+                chart.draw([shapes::arrowhead(point, colour)]);
+            }
+            if index < MAX_LABELS {
+                write_label(chart, point, colour);
+            }
+        }
+    }
+
+    /// Says which lines include outliers, and which slope the other runs have.
+    pub fn outlier_remarks(&self) -> Vec<String> {
+        let mut remarks = Vec::new();
+        for (quantile, fit) in self.curve.lines() {
+            if let Some(slope) = fit.slope_without_outliers()
+                && self.quantiles.contains(&quantile)
+            {
+                let noun = if fit.outliers().len() == 1 {
+                    "outlier"
+                } else {
+                    "outliers"
+                };
+                remarks.push(format!(
+                    "the line of the {} includes the {noun}; the robust slope of the other runs is {slope:.2}",
+                    quantile.label()
+                ));
+            }
+        }
+        remarks
+    }
+}
+
+/// Labels an outlier. The line that it has pulled up often passes nearby, and may be covered to keep the label close.
+fn write_label(chart: &mut Chart<'_>, point: Point, colour: Colour) {
+    const NEARBY_PIXELS: f64 = 26.0;
+    let label = format!("outlier: {:.0} ms", point.1);
+    if chart.label(point, NEARBY_PIXELS, &label, LABEL_SIZE, colour) {
+        return;
+    }
+
+    let at = chart.position(point);
+    let Chart { canvas, labels, .. } = chart;
+    labels
+        .over_lines(|labels| labels.write(canvas, (at, f64::INFINITY), &label, LABEL_SIZE, colour));
+}

@@ -1,0 +1,90 @@
+//! What a longer timeout costs and saves: latency with its fitted lines, beside the messages per operation.
+
+mod caption;
+mod coincidence;
+mod group;
+mod scale;
+pub(super) mod several;
+mod single;
+#[cfg(test)]
+mod tests;
+
+use anyhow::ensure;
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::record::{Quantile, RunRecord};
+
+use super::levels::Levels;
+use super::{Content, axes, side_by_side};
+
+/// The width of the contents in pixels, at which a README shows the plot unscaled.
+pub(super) const WIDE: i32 = 784;
+/// The width for a phone.
+pub(super) const NARROW: i32 = 360;
+/// In a narrower column, the charts are stacked.
+const MIN_SIDE_BY_SIDE: i32 = 600;
+
+/// Returns whether a series has latencies and messages at several values of a numeric parameter.
+pub(super) fn applies(series: &[Series<'_>]) -> bool {
+    !side_by_side::applies(series) && series.iter().any(has_trade_off)
+}
+
+fn has_trade_off(series: &Series<'_>) -> bool {
+    let xs: Vec<f64> = series
+        .runs(RunRecord::msgs_per_op)
+        .map(|(at, _)| at.0)
+        .collect();
+    let has_latency = Quantile::ALL
+        .into_iter()
+        .any(|quantile| !series.points(quantile).is_empty());
+    has_latency && xs.iter().any(|x| *x != xs[0])
+}
+
+pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    render(
+        content,
+        content.conclusions().curves(),
+        &Levels::default(),
+        WIDE,
+    )
+}
+
+/// Draws any series on the same axes, even if they have only one value of the parameter.
+pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
+    let (levels, series) = Levels::split(content.series);
+    let content = Content {
+        series: &series,
+        ..content
+    };
+    several::render(content, content.conclusions().curves(), &levels, WIDE)
+}
+
+/// Draws the plot as SVG. `curves` have the lines of the series.
+///
+/// # Errors
+/// If the plot does not [apply](applies).
+pub(super) fn render(
+    content: Content<'_>,
+    curves: &[Curve<'_>],
+    levels: &Levels<'_>,
+    screen_width: i32,
+) -> anyhow::Result<String> {
+    let series = content.series;
+    ensure!(
+        applies(series),
+        "trade-off needs latencies and messages at two or more values of a numeric parameter; try --plot frontier"
+    );
+
+    if series.len() == 1 {
+        Ok(single::render(content, curves, levels, screen_width))
+    } else {
+        several::render(content, curves, levels, screen_width)
+    }
+}
+
+fn title(series: &[Series<'_>]) -> String {
+    format!(
+        "Latency and messages against {}",
+        axes::parameter_name(&series[0].axis)
+    )
+}

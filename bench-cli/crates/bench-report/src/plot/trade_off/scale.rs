@@ -1,0 +1,85 @@
+//! The vertical axis of a chart with one metric, and its horizontal lines.
+
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::{Quantile, RunRecord};
+
+use crate::plot::axes::Axis;
+use crate::plot::fitted::{LatencyPanel, Scales};
+use crate::plot::levels::Levels;
+use crate::plot::limits::LimitLine;
+use crate::plot::style::{INK, MUTED};
+
+/// A limit on messages that exceeds all runs by more than this factor is left out, since it would flatten them.
+const MAX_LIMIT_FACTOR: f64 = 3.0;
+/// Messages get a logarithmic axis if a linear one would be this many times as high as a whole series.
+const MAX_LINEAR_RATIO: f64 = 15.0;
+
+pub(super) struct MetricScale {
+    pub metric: &'static MetricDef,
+    /// `None` for messages, to which no line is fitted.
+    pub quantile: Option<Quantile>,
+    pub axis: Axis,
+    pub lines: Vec<LimitLine>,
+}
+
+impl MetricScale {
+    /// Creates the scale of a latency. All latencies share one axis, so that their slopes can be compared.
+    pub fn from_quantile(quantile: Quantile, scales: &Scales, levels: &Levels<'_>) -> MetricScale {
+        let metric = match quantile {
+            Quantile::P50 => MetricDef::MEDIAN,
+            Quantile::P95 => MetricDef::P95,
+            Quantile::P99 => MetricDef::P99,
+            Quantile::Max => MetricDef::MAX,
+        };
+
+        let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
+        lines.extend(levels.lines(metric, "", INK));
+        lines.retain(|line| !scales.is_above(line.value));
+
+        MetricScale {
+            metric,
+            quantile: Some(quantile),
+            axis: scales.y.clone(),
+            lines: lines.into_iter().map(LimitLine::quiet).collect(),
+        }
+    }
+
+    pub fn from_messages(
+        panels: &[LatencyPanel<'_>],
+        scales: &Scales,
+        levels: &Levels<'_>,
+    ) -> MetricScale {
+        let metric = MetricDef::MSGS_PER_OP;
+        let by_series: Vec<Vec<f64>> = panels
+            .iter()
+            .map(|panel| panel.values(RunRecord::msgs_per_op))
+            .collect();
+        let mut values = by_series.concat();
+
+        let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
+        lines.retain(|line| line.value <= MAX_LIMIT_FACTOR * highest(&values));
+        lines.extend(levels.lines(metric, "", INK));
+        values.extend(lines.iter().map(|line| line.value));
+
+        let top = highest(&values);
+        let flattens_a_series = by_series
+            .iter()
+            .any(|series| !series.is_empty() && top > MAX_LINEAR_RATIO * highest(series));
+        let axis = if flattens_a_series && !values.contains(&0.0) {
+            Axis::logarithmic(values)
+        } else {
+            Axis::linear(top)
+        };
+
+        MetricScale {
+            metric,
+            quantile: None,
+            axis,
+            lines: lines.into_iter().map(LimitLine::quiet).collect(),
+        }
+    }
+}
+
+fn highest(values: &[f64]) -> f64 {
+    values.iter().copied().fold(0.0, f64::max)
+}

@@ -1,0 +1,100 @@
+use bench_sweep::examples::{example, failed, with_max, with_nodes};
+use bench_sweep::record::Status;
+use bench_sweep::spec::Limits;
+
+use super::*;
+use crate::plot::Recommended;
+use crate::plot::page::Page;
+
+/// Returns `count` series, which differ in their number of nodes.
+fn grid(count: usize) -> Vec<RunRecord> {
+    (2..)
+        .take(count)
+        .flat_map(|nodes| [50, 200, 800].map(|timeout| with_nodes(nodes, timeout, 1)))
+        .collect()
+}
+
+fn drawn(records: &[RunRecord], limits: &[Limits], page: Page) -> String {
+    let series = Series::group(records);
+    let recommended = Recommended::all(&series, limits);
+    draw(Content {
+        series: &series,
+        limits,
+        recommended: &recommended,
+        page,
+    })
+    .unwrap()
+}
+
+#[test]
+fn one_timeout_is_no_trade_off() {
+    let records = [example(100, 1), example(100, 2), example(200, 1)];
+    assert!(applies(&Series::group(&records)));
+    assert!(draw(Content::of(&Series::group(&records[..2]))).is_err());
+}
+
+#[test]
+fn up_to_six_series_share_their_charts_and_every_series_has_its_equations() {
+    let pages = [
+        Page::SCREEN,
+        Page::SCREEN.with_all_quantiles(true).with_log_x(true),
+        Page::SCREEN.with_pixel_width(320),
+        Page::paper(84.0, None, false).unwrap(),
+        Page::paper(155.0, None, true).unwrap(),
+    ];
+    for page in pages {
+        for (count, rows) in [(2, 1), (6, 1), (7, 2), (12, 2)] {
+            let svg = drawn(&grid(count), &Limits::CHALLENGES, page);
+            assert_eq!(svg.matches(">max stable latency (ms)<").count(), rows);
+            assert_eq!(svg.matches(">median = (0.500 ± 0.000)").count(), count);
+            assert_eq!(svg.matches(">max = (").count(), count);
+        }
+    }
+}
+
+#[test]
+fn a_huge_sweep_says_how_many_series_are_left_out() {
+    assert!(drawn(&grid(37), &[], Page::SCREEN).contains("These are 36 of 37 series."));
+}
+
+#[test]
+fn a_failed_run_is_named_with_its_series() {
+    let mut records = grid(1);
+    records.push(failed(400, 1, Status::Crashed));
+    assert!(drawn(&records, &[], Page::SCREEN).contains(">hub, 25 nodes: a run failed at 400 ms<"));
+}
+
+#[test]
+fn stars_and_limits_belong_to_one_challenge() {
+    for (base_ms, shown, hidden) in [(100, "3d", "3e"), (700, "3e", "3d")] {
+        let records: Vec<RunRecord> = [100, 300, 800]
+            .into_iter()
+            .flat_map(|timeout| [1, 2].map(|run| with_max(timeout, run, timeout + base_ms)))
+            .collect();
+        let svg = drawn(&records, &Limits::CHALLENGES, Page::SCREEN);
+
+        assert!(
+            svg.contains(&format!(">{shown}: median")) && svg.contains(&format!("for {shown}<"))
+        );
+        assert!(!svg.contains(&format!(">{hidden}:")) && !svg.contains(&format!(" {hidden}<")));
+    }
+}
+
+#[test]
+fn an_outlier_is_labelled_and_does_not_stretch_the_axis() {
+    for other_series in [0, 1] {
+        let mut records = grid(other_series);
+        records.extend([50, 200, 300, 500].map(|timeout| with_max(timeout, 1, 3 * timeout + 500)));
+        records.push(with_max(100, 1, 18_460));
+        let svg = drawn(&records, &[], Page::SCREEN);
+
+        for text in [
+            ">outlier: 18460 ms<",
+            ">1500<",
+            ">max = (-",
+            "other runs is 3.00<",
+        ] {
+            assert!(svg.contains(text), "{text}");
+        }
+    }
+}
