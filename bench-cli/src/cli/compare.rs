@@ -301,8 +301,10 @@ pub(super) fn report(
         .map(|rows| Series::group_named(&names, rows))
         .collect();
     for (label, series) in labels.iter().zip(&groups) {
+        let fit_range = combined.map_or(FitRange::ALL, Combined::fit_range);
         Warning::timing(series)
             .iter()
+            .chain(&Warning::outliers(series, fit_range))
             .for_each(|warning| errln!("warning: {label}: {warning}"));
     }
     for (other, label) in stored.iter().zip(labels).skip(1) {
