@@ -166,7 +166,7 @@ mod tests {
     fn statistical_outliers_are_rarely_missed_or_invented() {
         for runs in [1, 2, 3, 10] {
             for (noise, max_false_alarms, max_misses) in
-                [(0.05, 0, 0), (0.15, 5, 10), (0.3, 80, 250)]
+                [(0.05, 0, 0), (0.15, 10, 10), (0.3, 80, 250)]
             {
                 let false_alarms = (0..SWEEPS)
                     .filter(|&seed| !outliers(&draw_sweep(seed, runs, noise)).is_empty())

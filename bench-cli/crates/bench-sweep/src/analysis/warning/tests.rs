@@ -30,6 +30,21 @@ fn a_straight_line_needs_no_warning() {
 }
 
 #[test]
+fn outliers_are_named_only_if_they_are_fitted() {
+    let mut records = swept(|timeout| timeout + 200);
+    records.extend([with_max(50, 4, 7000), with_max(100, 4, 9000)]);
+    let warnings = messages(&records).join("\n");
+    assert!(
+        warnings.contains("hub: the max latency has outliers: 9000 ms in run 4 at 100 ms, 7000 ms in run 4 at 50 ms."),
+        "{warnings}"
+    );
+    assert_eq!(warnings.matches("outlier").count(), 1, "{warnings}");
+
+    let range = "200..".parse().unwrap();
+    assert_eq!(Warning::outliers(&Series::group(&records), range), []);
+}
+
+#[test]
 fn a_bend_is_reported_where_the_line_is_furthest_off() {
     let warnings = messages(&swept(|timeout| {
         if timeout < 600 {
