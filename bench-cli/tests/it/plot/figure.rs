@@ -1,0 +1,138 @@
+//! `bench-cli plot`: the figure of several sweeps, outliers, and the flags for a blog post.
+
+use std::fs;
+
+use bench_sweep::examples::{of_strategy, with_nodes};
+use bench_sweep::record::RunRecord;
+use node::StrategyKind;
+
+use crate::common::{self, Place, stderr, stdout};
+
+fn store(place: &Place, folder: &str, records: &[RunRecord]) {
+    fs::create_dir_all(place.path(folder)).unwrap();
+    common::write_csv(&place.path(folder).join("sweep.csv"), records);
+}
+
+fn store_grid(place: &Place, folder: &str, strategy: StrategyKind) {
+    store(
+        place,
+        folder,
+        &[50, 200, 800].map(|timeout| of_strategy(strategy, timeout)),
+    );
+}
+
+fn plot_to(place: &Place, file: &str, args: &[&str]) -> Vec<u8> {
+    let output = place
+        .bench(&["plot", "-o", file])
+        .args(args)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+    fs::read(place.path(file)).unwrap()
+}
+
+fn svg(place: &Place, args: &[&str]) -> String {
+    String::from_utf8(plot_to(place, "figure.svg", args)).unwrap()
+}
+
+#[test]
+fn two_sweeps_get_the_trade_off_with_short_names() {
+    let place = Place::new();
+    let [hub, tree, later_hub] = [
+        "sweep-20270102-072539",
+        "sweep-20270102-073000",
+        "sweep-20270102-080000",
+    ];
+    store_grid(&place, hub, StrategyKind::Hub);
+    store_grid(&place, tree, StrategyKind::Tree);
+    store_grid(&place, later_hub, StrategyKind::Hub);
+
+    let designs = svg(&place, &[hub, tree]);
+    assert_eq!(designs, svg(&place, &[hub, tree, "--plot", "trade-off"]));
+    assert!(designs.contains(">hub<") && designs.contains(">tree<") && !designs.contains("sweep-"));
+
+    let repeated = svg(&place, &[hub, later_hub]);
+    assert!(repeated.contains(">hub (07:25:39)<") && repeated.contains(">hub (08:00:00)<"));
+}
+
+#[test]
+fn a_figure_for_a_post_has_its_title_its_width_and_no_limits() {
+    let place = Place::new();
+    store_grid(&place, "out", StrategyKind::Hub);
+
+    let titled = svg(&place, &["out", "--title", "<b>Fast</b> &\ncheap"]);
+    assert!(titled.contains(">&lt;b&gt;Fast&lt;/b&gt; &amp; cheap</text>"));
+    let long = svg(&place, &["out", "--title", &"gossip ".repeat(40)]);
+    assert_eq!(long.matches("gossip").count(), 40);
+
+    for name in ["trade-off", "latency-fit", "msgs-per-op", "frontier"] {
+        let args = ["out", "--plot", name, "--no-limits"];
+        assert!(svg(&place, &args[..3]).contains(">3d"), "{name}");
+        assert!(!svg(&place, &args).contains(">3d"), "{name}");
+    }
+
+    for pixels in [401_u32, 1200] {
+        let png = plot_to(
+            &place,
+            "figure.png",
+            &["out", "--width", &format!("{pixels}px")],
+        );
+        assert_eq!(png[16..20], pixels.to_be_bytes());
+    }
+}
+
+#[test]
+fn wrong_titles_and_widths_are_refused_with_a_fix() {
+    let place = Place::new();
+    store_grid(&place, "out", StrategyKind::Hub);
+
+    for (args, reason) in [
+        (&["--title", " "][..], "use --no-title"),
+        (&["--title", "A", "--no-title"], "cannot be used with"),
+        (&["--width", "1200"], "1200px for a screen"),
+        (&["--width", "12px"], "from 320px to 8000px"),
+        (&["--width", "900px", "--font-size", "9"], "--width 84mm"),
+    ] {
+        let refused = place.bench(&["plot", "out"]).args(args).output().unwrap();
+        assert_eq!(refused.status.code(), Some(2), "{args:?}");
+        assert!(stderr(&refused).contains(reason), "{}", stderr(&refused));
+    }
+}
+
+#[test]
+fn the_axis_may_be_spelled_like_its_flag_and_latency_is_the_networks() {
+    let place = Place::new();
+    store(
+        &place,
+        "out",
+        &[5, 9, 25].map(|nodes| with_nodes(nodes, 100, 1)),
+    );
+    assert!(svg(&place, &["out", "--x", "node-count"]).contains(">Latency against node count<"));
+
+    store(&place, "one", &[with_nodes(5, 100, 1)]);
+    assert!(svg(&place, &["one", "--x", "latency"]).contains(">Latency against network latency<"));
+}
+
+#[test]
+fn the_screen_names_an_outlier_among_single_runs() {
+    let place = Place::new();
+    let table = "timeout,max\n50,650\n100,18460\n200,1100\n300,1400\n500,2000\n";
+    fs::write(place.path("a.csv"), table).unwrap();
+    fs::write(place.path("b.csv"), table.replace("18460", "800")).unwrap();
+
+    for tables in [&["a.csv"][..], &["a.csv", "b.csv"]] {
+        let output = place
+            .bench(&["plot", "-o", "a.svg"])
+            .args(tables)
+            .output()
+            .unwrap();
+        let screen = stdout(&output) + &stderr(&output);
+        let screen = screen.split_whitespace().collect::<Vec<_>>().join(" ");
+        for text in [
+            "run 1 at 100 ms is an outlier, with a max latency of 18460 ms",
+            "the robust slope of the other runs is 3.00",
+        ] {
+            assert_eq!(screen.matches(text).count(), 1, "{screen}");
+        }
+    }
+}
