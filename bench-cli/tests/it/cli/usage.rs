@@ -209,10 +209,12 @@ fn help_headings_have_only_their_own_flags() {
     }
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
-        group("plot", "Figures for a paper"),
+        group("plot", "Figures for a paper or a blog post"),
         [
             "width",
             "font-size",
+            "title",
+            "no-limits",
             "no-title",
             "rename",
             "no-others",
