@@ -55,7 +55,7 @@ pub struct DescriptionArgs {
     #[arg(long = "param", value_name = "NAME=LIST", value_parser = parameter)]
     parameters: Vec<(String, ValueList)>,
     /// Number of runs of each configuration [default: 3]
-    #[arg(long = "runs", aliases = ["repetitions", "test-count"], value_name = "N")]
+    #[arg(long = "runs", aliases = ["repetitions", "repeat", "test-count"], value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) repetitions: Option<u32>,
     /// Number of configurations to measure, spread evenly over all combinations (Sobol sequence) [default:

@@ -2,10 +2,11 @@
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use bench_runner::errln;
 use bench_runner::options::durations;
 use bench_runner::options::durations::DefaultUnit;
 use bench_runner::options::usage::UsageError;
@@ -65,7 +66,13 @@ pub struct OutputDirArgs {
     #[arg(long, value_name = "NAME", conflicts_with = "out")]
     name: Option<String>,
     /// Save the results in this folder instead of one in results
-    #[arg(long, value_name = "DIR", hide_short_help = true)]
+    #[arg(
+        short,
+        long,
+        alias = "output",
+        value_name = "DIR",
+        hide_short_help = true
+    )]
     out: Option<PathBuf>,
     #[arg(skip)]
     unnamed: Arc<OnceLock<NewFolder>>,
@@ -80,6 +87,7 @@ impl OutputDirArgs {
     /// Returns the output folder: `--out`, else `results/NAME`, else a new `results/COMMAND-TIMESTAMP`.
     pub(crate) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
         if let Some(out) = &self.out {
+            warn_if_named_like_file(out);
             return Ok(out.clone());
         }
         let results = Path::new("results");
@@ -100,6 +108,23 @@ impl OutputDirArgs {
             )));
         }
         Ok(results.join(name))
+    }
+}
+
+/// Warns of `--out results.csv`. It is no error, since a folder may have any name.
+fn warn_if_named_like_file(out: &Path) {
+    static WARNED: Once = Once::new();
+    let extension = out.extension().unwrap_or_default();
+    let is_like_file = ["csv", "json", "html", "png", "svg", "pdf"]
+        .iter()
+        .any(|known| extension.eq_ignore_ascii_case(known));
+    if is_like_file && !out.exists() {
+        WARNED.call_once(|| {
+            errln!(
+                "warning: --out takes a folder, so the CSV and the plots will be in {}/",
+                out.display()
+            )
+        });
     }
 }
 

@@ -10,6 +10,9 @@ use bench_runner::options::usage::PROGRAM;
 use bench_sweep::campaign::sweep::folder::free_folder_beside;
 use bench_sweep::spec::command;
 
+/// The flags that name the output folder.
+pub(super) const FOLDER_FLAGS: [&str; 4] = ["--out", "--output", "-o", "--name"];
+
 /// Returns the shell-quoted path by which the user started this program, which need not be on `PATH`.
 ///
 /// This is for terminal output only. Stored files say `bench-cli`, since they may be read on other machines.
@@ -99,7 +102,7 @@ impl Commands {
             .collect::<Vec<_>>();
         let restart = without_options(
             without_flags(&words, &["--force", "--retry-failed"]),
-            &["--out", "--name"],
+            &FOLDER_FLAGS,
         );
         Commands {
             resume: resume(&words, directory),
@@ -147,7 +150,7 @@ pub(crate) fn resume_with(flag: &str, directory: &Path) -> String {
 
 fn with_output_dir(words: Vec<String>, directory: &Path) -> Vec<String> {
     let names_output_dir = |word: &String| {
-        ["--out", "--name"]
+        FOLDER_FLAGS
             .iter()
             .any(|flag| word == flag || word.starts_with(&format!("{flag}=")))
     };

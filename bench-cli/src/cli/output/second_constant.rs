@@ -88,14 +88,8 @@ fn rank(name: &str, lever: Lever) -> usize {
 /// Adds the parameter to the user's command. It needs a new folder, since a stored sweep cannot gain a parameter.
 fn command(name: &str, values: &BTreeSet<u64>) -> String {
     let mut words = without_options(
-        invocation::command_line(),
-        &[
-            "--out",
-            "--name",
-            "--batch-timeout",
-            "--batch-timeouts",
-            "--timeouts",
-        ],
+        without_options(invocation::command_line(), &invocation::FOLDER_FLAGS),
+        &["--batch-timeout", "--batch-timeouts", "--timeouts"],
     );
     words.retain(|word| word != "--answer-only");
     let values: Vec<String> = values.iter().map(u64::to_string).collect();

@@ -187,7 +187,10 @@ fn help_headings_have_only_their_own_flags() {
         let lines = group
             .lines()
             .take_while(|line| line.is_empty() || line.starts_with(' '));
-        let flags = lines.filter_map(|line| line.strip_prefix("      --"));
+        let flags = lines.filter_map(|line| {
+            line.strip_prefix("      --")
+                .or(line.strip_prefix("  -o, --"))
+        });
         flags
             .map(|flag| flag.split([' ', '=']).next().unwrap().to_owned())
             .collect::<Vec<_>>()

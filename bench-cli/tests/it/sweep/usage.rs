@@ -126,9 +126,9 @@ fn common_mistakes_get_a_hint() {
 }
 
 #[test]
-fn a_sweep_without_a_verdict_says_why() {
+fn a_verbose_sweep_without_a_verdict_says_why() {
     let place = Place::new();
-    let args = "sweep --engine simulated --seed 1 --time-limit 3s --batch-timeouts 50,100 --repetitions 1 --out x";
+    let args = "sweep --engine simulated --seed 1 --time-limit 3s --batch-timeouts 50,100 --repetitions 1 --out x -v";
     let args: Vec<&str> = args.split(' ').collect();
     let output = place.bench(&args).output().unwrap();
     assert!(
@@ -187,4 +187,15 @@ fn skip_preflight_starts_runs_that_would_fail() {
         "{}",
         stderr(&started)
     );
+}
+
+#[test]
+fn guessed_flags_work_and_a_folder_named_like_a_file_is_pointed_out() {
+    let place = Place::new();
+    let args =
+        "sweep --engine simulated --time-limit 1 --batch-timeout 50..500 --repeat 2 -o res.csv";
+    let output = crate::common::bench(place.0.path(), args);
+
+    assert_eq!(stderr(&output).matches("--out takes a folder").count(), 1);
+    assert_eq!(crate::common::records(&place.path("res.csv")).len(), 12);
 }

@@ -2,7 +2,8 @@
 //!
 //! A list consists of values and ranges, separated by commas. A range is written `FROM..=TO:STEP`, and
 //! includes `TO` if a step lands on it. For a range of whole numbers, the step is optional and defaults to 1.
-//! A step such as `x2` multiplies.
+//! A range of durations without a step has its ends, and a few round values between them. A step such as `x2`
+//! multiplies. `..` means the same as `..=`.
 
 use std::time::Duration;
 
@@ -119,12 +120,14 @@ fn typed(text: &str) -> anyhow::Result<Choice> {
 
 /// Expands a range of numbers or durations.
 fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
-    let wrong = || {
-        format!(
-            "the range {text:?} should be written with ..= between its ends, as in 100..=400:50"
-        )
-    };
-    let (from, rest) = text.split_once("..=").with_context(wrong)?;
+    let ends = text.split_once("..=").or_else(|| text.split_once(".."));
+    let (from, rest) = ends
+        .filter(|(_, rest)| !rest.starts_with('.') || text.contains('='))
+        .with_context(|| {
+            format!(
+                "the range {text:?} should be written with ..= between its ends, as in 100..=400:50"
+            )
+        })?;
     let (to, step) = rest
         .split_once(':')
         .map_or((rest, None), |(to, step)| (to, Some(step)));
@@ -142,8 +145,7 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
     {
         let is_whole = numbers.iter().all(|number| number.fract() == 0.0);
         let step = numbers.get(2).copied().or(is_whole.then_some(1.0));
-        let step =
-            step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]], 0.0, ""))?;
+        let step = step.with_context(|| missing_step_message(text, [numbers[0], numbers[1]]))?;
         return Ok(steps(numbers[0], numbers[1], step)?
             .into_iter()
             .map(|one| Value::number(one).into())
@@ -158,37 +160,45 @@ fn range(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choice>> {
         bail!("the range {text:?} should be written as FROM..=TO:STEP, as in 5..=25:5");
     }
     let ends = [ms(from)?, ms(to)?];
-    let step =
-        step.with_context(
-            || match [from, to].map(|end| Value::typed(end.trim()).as_number()) {
-                // The ends have no unit, so suggest a step without one.
-                [Some(from), Some(to)] => missing_step_message(text, [from, to], 1.0, ""),
-                _ => missing_step_message(text, ends, 1.0, "ms"),
-            },
-        )?;
-    let step = factor.map_or_else(
-        || ms(step),
-        |factor| Ok(factor.trim().parse().unwrap_or(f64::NAN)),
-    )?;
-    let all = steps(ends[0], ends[1], step)?.into_iter();
+    let all = match (step, factor) {
+        (_, Some(factor)) => steps(ends[0], ends[1], factor.trim().parse().unwrap_or(f64::NAN))?,
+        (Some(step), None) => steps(ends[0], ends[1], ms(step)?)?,
+        (None, None) => round_values(text, ends)?,
+    };
     Ok(all
+        .into_iter()
         .map(|ms| Value::Duration(Duration::from_millis(ms.round() as u64)).into())
         .collect())
 }
 
-/// Formats the error for a range without a step, and suggests a step that yields about five values. The
-/// suggestion is 1, 2 or 5 times a power of ten, and at least `min_step`.
-fn missing_step_message(text: &str, [first, last]: [f64; 2], min_step: f64, unit: &str) -> String {
+/// Returns a step that yields five or more values. It is 1, 2 or 5 times a power of ten.
+fn round_step([first, last]: [f64; 2]) -> f64 {
     // Five values need a step of a quarter of the span. Add a tiny margin, because differences such as
     // `0.5 - 0.1` are inexact in floating point.
-    let most = (last - first).abs() / 4.0 * (1.0 + 1e-9);
-    let step = round_down(most);
-    let step = if step.is_normal() {
-        (step.max(min_step) * 1e9).round() / 1e9
+    let step = round_down((last - first).abs() / 4.0 * (1.0 + 1e-9));
+    if step.is_normal() {
+        (step * 1e9).round() / 1e9
     } else {
         1.0
-    };
-    format!("the range {text:?} has no step; write {text}:{step}{unit} for steps of {step}{unit}")
+    }
+}
+
+/// Returns both ends of a range of milliseconds, and the multiples of a round step between them.
+fn round_values(text: &str, [first, last]: [f64; 2]) -> anyhow::Result<Vec<f64>> {
+    ensure!(
+        first <= last,
+        "the range {text:?} goes down; write its smaller end first"
+    );
+    let step = round_step([first, last]).max(1.0);
+    let mut values = steps(text, (first / step).floor() * step, last, step)?;
+    values[0] = first;
+    values.push(last);
+    Ok(values)
+}
+
+fn missing_step_message(text: &str, ends: [f64; 2]) -> String {
+    let step = round_step(ends);
+    format!("the range {text:?} has no step; write {text}:{step} for steps of {step}")
 }
 
 /// Returns `first`, `first + step`, … up to and including `last`. `text` is the range as the user typed it,
@@ -290,6 +300,18 @@ mod tests {
     }
 
     #[test]
+    fn a_range_of_durations_needs_neither_an_equals_sign_nor_a_step() {
+        assert_eq!(ms("100..300:100").unwrap(), [100, 200, 300]);
+        assert_eq!(ms("50..500").unwrap(), [50, 100, 200, 300, 400, 500]);
+        assert_eq!(
+            ms("1s..=1.9s").unwrap(),
+            [1000, 1200, 1400, 1600, 1800, 1900]
+        );
+        assert_eq!(ms("1..=3").unwrap(), [1, 2, 3]);
+        assert_eq!(ms("70..70").unwrap(), [70]);
+    }
+
+    #[test]
     fn lists_and_ranges_are_merged_and_sorted() {
         assert_eq!(
             ms("50,25,100..=400:100,200").unwrap(),
@@ -359,20 +381,12 @@ mod tests {
                 "\"1.s\" is not a duration; write a number with a unit, such as 50ms or 1.5s",
             ),
             (
-                "50,100..=400",
-                "the range \"100..=400\" has no step; write 100..=400:50 for steps of 50",
+                "0...400",
+                "the range \"0...400\" should be written with ..= between its ends, as in 100..=400:50",
             ),
             (
-                "1..=3",
-                "the range \"1..=3\" has no step; write 1..=3:1 for steps of 1",
-            ),
-            (
-                "1s..=2s",
-                "the range \"1s..=2s\" has no step; write 1s..=2s:200ms for steps of 200ms",
-            ),
-            (
-                "100..400:50",
-                "the range \"100..400:50\" should be written with ..= between its ends, as in 100..=400:50",
+                "400..100",
+                "the range \"400..100\" goes down; write its smaller end first",
             ),
             (
                 "400..=100:50",
@@ -463,7 +477,7 @@ mod tests {
                 "0,50ms",
                 "\"0\" has no unit, but other values of the list have one; write 0ms or 0s",
             ),
-            ("1..3", "should be written with ..="),
+            ("1...3", "should be written with ..="),
             ("1..=x", "should be written as FROM..=TO:STEP"),
             (
                 "0.1..=0.5",
@@ -474,7 +488,6 @@ mod tests {
             ("1..=5:0", "has a step of 0"),
             ("0..=1e9:1", "more than 10000 points"),
             ("a..=c", "should be written as FROM..=TO:STEP"),
-            ("50ms..=100ms", "has no step"),
             ("1500us", "not a whole number of milliseconds"),
         ] {
             let error = read(text).unwrap_err();

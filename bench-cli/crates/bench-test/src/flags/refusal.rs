@@ -9,6 +9,7 @@ pub const SIBLINGS: [&str; 5] = ["test", "soak", "doctor", "sweep", "tune"];
 /// row that matches counts, and only a command that lacks the flag consults it.
 const REASONS: &[(&str, &str, &str)] = &[
     ("test soak", "--preset", "calls it --challenge"),
+    ("test soak", "--repeat", "calls it --runs"),
     (
         "test",
         "--jobs --parallel",
@@ -21,7 +22,7 @@ const REASONS: &[(&str, &str, &str)] = &[
     ),
     (
         "test soak",
-        "--out --name",
+        "-o --out --output --name",
         "always stores its runs in ./store, as Maelstrom does; leave it out",
     ),
     (
