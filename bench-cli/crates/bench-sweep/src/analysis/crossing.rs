@@ -1,17 +1,24 @@
 //! Finds the batch timeout at which a latency reaches its limit.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use bench_runner::options::durations::milliseconds;
 
-use super::advice::Advice;
 use super::fit::Fits;
 use super::rounding::Rounded;
-use super::{Fit, Metric, Series};
+use super::{Fit, Series};
 use crate::record::Quantile;
-use crate::spec::Parameter;
-use crate::stats::groups::Groups;
+use crate::spec::{Limits, Parameter};
+use crate::stats::groups::{Group, Groups};
 use crate::stats::lack_of_fit::NEGLIGIBLE;
+
+/// How far beyond the longest measured timeout a line is trusted, as a factor.
+const MAX_REACH: f64 = 4.0;
+
+/// The shortest timeout to which a line is extended, in network latencies. Below it, values wait for the network rather
+/// than for the timer, and their latency levels off.
+const MIN_NETWORK_LATENCIES: f64 = 2.0;
 
 /// The first limit that a series reaches as its batch timeout grows.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -26,89 +33,148 @@ pub struct Crossing {
 }
 
 impl Crossing {
-    /// Returns the crossing that ends the recommended series' passes. If nothing passes, returns the highest crossing
-    /// of all series, with the name of that series.
-    pub(super) fn of<'a, 'r: 'a>(
-        fitted: impl Iterator<Item = (&'a Series<'r>, &'a Fits)>,
-        advice: &Advice,
-    ) -> Option<(&'a str, Crossing)> {
-        /// How far beyond the longest measured timeout a line is trusted, as a factor.
-        const MAX_REACH: f64 = 4.0;
-        let best = advice.best(Metric::MsgsPerOp);
-        let limits = [
-            (Quantile::P50, advice.limits.median),
-            (Quantile::Max, advice.limits.max),
-        ];
-        let candidates = fitted.filter(|(series, _)| {
-            series.axis == Parameter::BatchTimeout
-                && best.is_none_or(|best| best.series == series.name)
-        });
-        let crossings = candidates.filter_map(|(series, fits)| {
-            let each = limits.iter().filter_map(|&(quantile, limit)| {
-                Crossing::new(
-                    series,
-                    quantile,
-                    fits[quantile as usize].1.as_ref().ok(),
-                    milliseconds(limit?),
-                )
-            });
-            let first = each.min_by(|a, b| a.timeout_ms.total_cmp(&b.timeout_ms))?;
-            let longest = series.x(series.records.last()?)?;
-            let is_useful = first.timeout_ms > best.map_or(0.0, |best| best.x)
-                && first.timeout_ms <= MAX_REACH * longest;
-            is_useful.then_some((series.name.as_str(), first))
-        });
-        crossings.max_by(|a, b| a.1.timeout_ms.total_cmp(&b.1.timeout_ms))
-    }
+    /// Finds the first of `limits` that `series` reaches. Returns `None` if the runs do not tell which that is, or where.
+    pub(super) fn first(series: &Series<'_>, fits: &Fits, limits: &Limits) -> Option<Crossing> {
+        if series.axis != Parameter::BatchTimeout {
+            return None;
+        }
+        let network_ms = milliseconds(series.records.first()?.settings().latency.mean);
 
-    /// Takes the crossing from the line, unless that bends or contradicts the runs on either side. Then interpolates
-    /// between these. The timeout is 0 if no timeout is known to meet the limit.
-    fn new(
-        series: &Series<'_>,
-        quantile: Quantile,
-        fit: Option<&Fit>,
-        limit_ms: f64,
-    ) -> Option<Crossing> {
-        let groups = Groups::of(&series.points(quantile));
-        let means: Vec<(f64, f64)> = groups
-            .as_slice()
+        let mut known = Vec::new();
+        let mut unknown = Vec::new();
+        for (quantile, limit) in [(Quantile::P50, limits.median), (Quantile::Max, limits.max)] {
+            let Some(limit) = limit else { continue };
+            let latency = LimitedLatency {
+                quantile,
+                limit_ms: milliseconds(limit),
+                groups: Groups::of(&series.points(quantile)),
+                fit: fits[quantile as usize].1.as_ref().ok(),
+            };
+            match latency.crossing(network_ms) {
+                Some(crossing) => known.push(crossing),
+                None => unknown.push(latency),
+            }
+        }
+
+        let first = known
+            .into_iter()
+            .min_by(|a, b| a.timeout_ms.total_cmp(&b.timeout_ms))?;
+        let is_first = unknown
             .iter()
-            .map(|group| (group.x, group.mean()))
-            .collect();
-        let (below, above) =
-            means.split_at(means.iter().take_while(|mean| mean.1 < limit_ms).count());
-        let (below, above) = (below.last(), above.first());
-        let between = below.map_or(0.0, |at| at.0)..=above.map_or(f64::INFINITY, |at| at.0);
-        let of_line = fit
-            .filter(|fit| fit.line.slope > fit.line.slope_margin())
-            .map(|fit| (limit_ms - Rounded::intercept(fit).value) / Rounded::slope(fit).value)
-            .filter(|x| between.contains(x));
-        let is_straight = fit.is_some_and(|fit| fit.is_linear() != Some(false));
+            .all(|latency| latency.is_within_limit_up_to(first.timeout_ms));
+        is_first.then_some(first)
+    }
+}
+
+/// One quantile of a series, with its limit.
+struct LimitedLatency<'a> {
+    quantile: Quantile,
+    limit_ms: f64,
+    /// The runs at each timeout.
+    groups: Groups,
+    fit: Option<&'a Fit>,
+}
+
+impl LimitedLatency<'_> {
+    /// Takes the crossing from the line where that agrees with the runs, and otherwise interpolates between them.
+    fn crossing(&self, network_ms: f64) -> Option<Crossing> {
+        let groups = self.groups.as_slice();
+        let within_limit = groups
+            .iter()
+            .take_while(|group| group.mean() < self.limit_ms)
+            .count();
+        let (below, above) = groups.split_at(within_limit);
+
         let mut interpolated = None;
-        let timeout = match (below, above) {
+        let timeout = match (below.last(), above.first()) {
             (Some(low), Some(high)) => {
-                let of_runs = low.0 + (high.0 - low.0) * (limit_ms - low.1) / (high.1 - low.1);
-                match of_line {
-                    Some(x) if is_straight && (x - of_runs).abs() <= NEGLIGIBLE * of_runs => x,
+                let share = (self.limit_ms - low.mean()) / (high.mean() - low.mean());
+                let by_runs = low.x + share * (high.x - low.x);
+                let is_straight = self.fit.is_some_and(|fit| fit.is_linear() != Some(false));
+                match self.by_line(low.x..=high.x) {
+                    Some(by_line) if is_straight && is_near(by_line, by_runs) => by_line,
                     _ => {
-                        interpolated = Some((low.0, high.0));
-                        of_runs
+                        interpolated = Some((low.x, high.x));
+                        by_runs
                     }
                 }
             }
-            (None, Some(_)) => of_line.unwrap_or(0.0),
-            (_, None) => of_line?,
+            (None, Some(first)) if self.is_on_line(first) => {
+                self.by_line((MIN_NETWORK_LATENCIES * network_ms).max(1.0)..=first.x)?
+            }
+            (Some(last), None) if self.is_on_line(last) => {
+                self.by_line(last.x..=MAX_REACH * last.x)?
+            }
+            _ => return None,
         };
-        let is_inside = below.is_some() && above.is_some();
+        if self.has_run_against(timeout) {
+            return None;
+        }
+
         let step = if timeout < 1000.0 { 1.0 } else { 10.0 };
         Some(Crossing {
-            quantile,
-            limit_ms,
+            quantile: self.quantile,
+            limit_ms: self.limit_ms,
             timeout_ms: (timeout / step).round() * step,
-            is_inside,
+            is_inside: !below.is_empty() && !above.is_empty(),
             interpolated,
         })
     }
+
+    /// Solves the printed equation for the limit. Returns `None` unless the line rises, and reaches it in `range`.
+    fn by_line(&self, range: RangeInclusive<f64>) -> Option<f64> {
+        let fit = self
+            .fit
+            .filter(|fit| fit.line.slope > fit.line.slope_margin())?;
+        let timeout = (self.limit_ms - Rounded::intercept(fit).value) / Rounded::slope(fit).value;
+        range.contains(&timeout).then_some(timeout)
+    }
+
+    fn is_on_line(&self, group: &Group) -> bool {
+        self.fit
+            .is_some_and(|fit| is_near(fit.line.at(group.x), group.mean()))
+    }
+
+    /// Returns whether a run has missed the limit well below `timeout`, or has met it well above.
+    fn has_run_against(&self, timeout: f64) -> bool {
+        let mut distant = self
+            .groups
+            .as_slice()
+            .iter()
+            .filter(|group| !is_near(group.x, timeout));
+        distant.any(|group| {
+            let should_meet = group.x < timeout;
+            group
+                .ys
+                .iter()
+                .any(|&latency| (latency < self.limit_ms) != should_meet)
+        })
+    }
+
+    /// Returns whether the runs rule out that this limit is reached before `timeout`.
+    fn is_within_limit_up_to(&self, timeout: f64) -> bool {
+        for group in self.groups.as_slice() {
+            if group.ys.iter().any(|&latency| latency >= self.limit_ms) {
+                return false;
+            }
+            if group.x >= timeout {
+                return true;
+            }
+        }
+
+        // A table may lack this quantile.
+        let Some(last) = self.groups.as_slice().last() else {
+            return true;
+        };
+        self.fit.is_some_and(|fit| {
+            let steepest = fit.line.slope + fit.line.slope_margin();
+            last.mean() + steepest * (timeout - last.x) < self.limit_ms
+        })
+    }
+}
+
+fn is_near(value: f64, reference: f64) -> bool {
+    (value - reference).abs() <= NEGLIGIBLE * reference
 }
 
 impl fmt::Display for Crossing {
@@ -168,10 +234,7 @@ mod tests {
             said(straight, 2005).unwrap(),
             "max would reach 2005 ms near 1900 ms"
         );
-        assert_eq!(
-            said(straight, 200).unwrap(),
-            "max would reach 200 ms near 95 ms"
-        );
+
         assert_eq!(
             [
                 said(straight, 100),
@@ -182,5 +245,71 @@ mod tests {
         );
         let knee = |timeout| if timeout < 800 { 500 } else { 1500 };
         assert_eq!(said(knee, 600).unwrap(), "max reaches 600 ms near 620 ms");
+    }
+
+    /// Finds the crossing of 3e for rows of a timeout, a median and a max.
+    fn of_rows(rows: &[(u64, u64, u64)]) -> Option<String> {
+        let mut records = Vec::new();
+        for (repetition, &(timeout, median, max)) in (1..).zip(rows) {
+            let mut record = with_max(timeout, repetition, max);
+            record.stable_mut().p50 = Duration::from_millis(median);
+            records.push(record);
+        }
+        let runs = crate::analysis::SweepRuns::from_rows(&records);
+        let conclusions = conclude(&runs, View::new(&Limits::CHALLENGES[1..]));
+        let (_, crossing) = conclusions.scenarios()[0].decisions()[0].crossing()?;
+        Some(crossing.to_string())
+    }
+
+    #[test]
+    fn a_later_limit_never_stands_in_for_an_unknown_one() {
+        let near_its_limit = [
+            (100, 300, 500),
+            (200, 800, 800),
+            (300, 950, 1100),
+            (400, 990, 1400),
+        ];
+        assert_eq!(of_rows(&near_its_limit), None);
+
+        let far_below = near_its_limit.map(|(timeout, median, max)| (timeout, median / 10, max));
+        assert_eq!(
+            of_rows(&far_below).unwrap(),
+            "max would reach 2000 ms near 600 ms"
+        );
+    }
+
+    #[test]
+    fn a_line_is_not_extended_to_where_the_network_sets_the_latency() {
+        let with_intercept =
+            |ms| [600, 700, 800, 900].map(|timeout| (timeout, timeout + ms, timeout + ms));
+        assert_eq!(
+            of_rows(&with_intercept(500)).unwrap(),
+            "median would reach 1000 ms near 500 ms"
+        );
+        assert_eq!(of_rows(&with_intercept(900)), None);
+    }
+
+    #[test]
+    fn a_line_is_not_extended_from_an_end_that_it_misses() {
+        let levels_off = |timeout: u64| timeout.min(650);
+        assert_eq!(said(levels_off, 1000), None);
+    }
+
+    #[test]
+    fn no_crossing_contradicts_a_run() {
+        let passes_again = [
+            (100, 500, 1500),
+            (200, 1200, 1500),
+            (300, 900, 1500),
+            (400, 1400, 1500),
+        ];
+        let misses_early = [
+            (100, 300, 1500),
+            (100, 1100, 1500),
+            (300, 900, 1500),
+            (400, 1400, 1500),
+        ];
+        assert_eq!(of_rows(&passes_again), None);
+        assert_eq!(of_rows(&misses_early), None);
     }
 }

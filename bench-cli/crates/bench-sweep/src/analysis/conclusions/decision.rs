@@ -84,9 +84,9 @@ impl<'a> Decision<'a> {
         let Evidence {
             series,
             labels,
-            curves,
             sweep,
             failures,
+            ..
         } = *evidence;
         let settings = series
             .iter()
@@ -113,10 +113,7 @@ impl<'a> Decision<'a> {
             contender: index_of(&advice, advice.contender(series, Metric::MsgsPerOp)),
             is_indifferent: best
                 .is_some_and(|best| ignores_timeout(&listed(series, &by_series), &best.series)),
-            // A line through the first few timeouts can be far off beyond them.
-            crossing: crossing(series, curves, &advice).filter(|(_, crossing)| {
-                crossing.is_inside || sweep.gaps.grid.is_none() && !sweep.grid().is_empty()
-            }),
+            crossing: None,
             remedy: remedy(series, &by_series, &limits)
                 .filter(|remedy| remedy.rules_out_all_timeouts() || !lacks_listed_timeouts(sweep)),
             is_as_it_is: matches!(series, [only] if only.is_as_it_is()),
@@ -141,6 +138,7 @@ impl<'a> Decision<'a> {
         decision.drop_repetitions_of_flaky();
 
         decision.outcome = ChallengeOutcome::new(&decision, sweep);
+        decision.crossing = decision.find_crossing(evidence);
         log::debug!(
             "{}: {}, from {:?}",
             decision.title,
@@ -156,6 +154,33 @@ impl<'a> Decision<'a> {
                 .collect::<Vec<_>>()
         );
         decision
+    }
+
+    /// Finds the first limit of the series that the result is about.
+    fn find_crossing(&self, evidence: &Evidence<'_, 'a>) -> Option<(String, Crossing)> {
+        let sweep = evidence.sweep;
+        let subject = match &self.outcome {
+            ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) => candidate.as_ref(),
+            _ => self.subject(sweep)?,
+        };
+        let series = evidence
+            .series
+            .iter()
+            .find(|series| series.name == subject.assessed.series)?;
+        let curve = evidence
+            .curves
+            .iter()
+            .find(|curve| curve.belongs_to(series))?;
+        let crossing = Crossing::first(series, curve.fits(), self.limits())?;
+
+        // A line through the first few timeouts can be far off beyond them.
+        let has_whole_grid = sweep.gaps.grid.is_none() && !sweep.grid().is_empty();
+        let denies_subject =
+            subject.judgement.is_within_limits() && crossing.timeout_ms <= subject.assessed.x;
+        if denies_subject || !(crossing.is_inside || has_whole_grid) {
+            return None;
+        }
+        Some((series.name.clone(), crossing))
     }
 
     /// Keeps the advice from asking for more runs of a configuration that no number of them can pass.
@@ -418,8 +443,8 @@ impl<'a> Decision<'a> {
         series.len() > 1 && series.iter().all(|assessed| assessed.x <= best.x)
     }
 
-    /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series of the best
-    /// configuration, if there is one.
+    /// Returns the batch timeout at which a series reaches its first limit, and its name. That is the series that the
+    /// result is about.
     pub fn crossing(&self) -> Option<(&str, Crossing)> {
         self.crossing
             .as_ref()
@@ -494,18 +519,6 @@ fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<S
     }
     listed.retain(|series| !series.records.is_empty());
     listed
-}
-
-fn crossing(
-    series: &[Series<'_>],
-    curves: &[Curve<'_>],
-    advice: &Advice,
-) -> Option<(String, Crossing)> {
-    let fitted = series.iter().filter_map(|series| {
-        let curve = curves.iter().find(|curve| curve.belongs_to(series))?;
-        Some((series, curve.fits()))
-    });
-    Crossing::of(fitted, advice).map(|(name, crossing)| (name.to_owned(), crossing))
 }
 
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
