@@ -26,6 +26,7 @@ use clap::builder::NonEmptyStringValueParser;
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
 use super::output::files::{Outputs, write_all};
+use super::output::summary::Summary;
 use super::{check, output};
 
 const DEFAULT_OUT: &str = "results/imported";
@@ -54,7 +55,7 @@ pub(super) struct ImportArgs {
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     label: Option<String>,
     /// The folder for the sweep, which must be new or empty
-    #[arg(long, value_name = "DIR", default_value = DEFAULT_OUT)]
+    #[arg(short, long, alias = "output", value_name = "DIR", default_value = DEFAULT_OUT)]
     out: PathBuf,
     #[command(flatten)]
     limits: LimitArgs,
@@ -103,7 +104,9 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     };
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
-    output::print_tables(&conclusions, &args.out, Extent::Brief);
+    let asks_for_result = own.is_some() || !args.limits.given().is_empty();
+    let summary = Summary::new(&conclusions, &args.out, Extent::Brief, asks_for_result);
+    summary.print_tables(None);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
     output::answer_files::update(&conclusions, &outputs)?;
     let written = write_all(
@@ -113,7 +116,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         &FormatArgs::default(),
         Plots::Drawn,
     )?;
-    output::print_result(&conclusions, &args.out, Extent::Brief, Some(&written));
+    summary.print_ending(summary.ending(), Some(&written));
     if let Some(offer) = offer_challenge(args, &records) {
         errln!("note: {offer}");
     }

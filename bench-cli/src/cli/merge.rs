@@ -97,6 +97,8 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         limits: &args.limits,
         formats: &args.formats,
         plots: args.plots.plots(),
+        is_gated: args.fail_if.given(),
+        fallback: None,
     }
     .publish(sweep)?;
     let all = count(sweep.planned, "run");

@@ -129,7 +129,7 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     // The runs of `confirm` count towards the figures.
     for (command, answer) in [
         (sweep.as_str(), block),
-        ("plot out -o fit.svg", block),
+        ("plot out -v -o fit.svg", block),
         ("confirm out --runs 2", answer),
     ] {
         assert!(

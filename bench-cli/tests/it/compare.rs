@@ -25,15 +25,14 @@ fn each_sweep_is_compared_with_the_first() {
     let said = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{said}");
     for words in [
-        "a → b\n",
-        "a → c\n",
-        "\nhub → direct\n",
+        "a → b (medians; times in ms):\n",
+        "a → c (medians; times in ms):\n",
         "  hub → direct: ",
         "drew all.png",
     ] {
         assert!(said.contains(words), "{words}: {said}");
     }
-    let lines: Vec<&str> = said.lines().collect();
+    let lines: Vec<&str> = said.split("\n\n").nth(2).unwrap().lines().collect();
     assert!(
         lines[0].starts_with("b does not differ significantly from a in msgs/op, median, max"),
         "{said}"
@@ -107,7 +106,7 @@ fn a_higher_latency_is_a_regression_and_another_seed_is_not() {
             .arg("--fail-on-regression");
         command
     };
-    let slopes = "Slope of latency against timeout, before → again:\n  direct, median: ";
+    let slopes = "median slope";
     compare(&again)
         .assert()
         .success()
@@ -190,7 +189,10 @@ fn differences_are_printed_as_json_markdown_and_text() {
     };
     // Four metrics, each at two batch timeouts and over both.
     assert_eq!(
-        (rows(&["--threshold", "500%"]), rows(&["--all"])),
+        (
+            rows(&["--threshold", "500%", "--fail-on-regression"]),
+            rows(&["--all"])
+        ),
         (3, 4 * 3)
     );
     let wrong = place
@@ -226,22 +228,21 @@ fn the_best_passing_configurations_and_changed_verdicts_follow_the_verdict() {
     };
     let text = compare("text");
     assert!(
-        text.lines()
-            .next()
+        text.split("\n\n")
+            .nth(1)
             .unwrap()
             .ends_with("; 1 verdict on the limits changed."),
         "{text}"
     );
-    let lines: Vec<&str> = text.lines().skip(2).collect();
+    let lines: Vec<&str> = text
+        .lines()
+        .skip_while(|line| !line.starts_with("Fewest"))
+        .collect();
     assert!(
         lines[0].starts_with("Fewest messages within max < 5000 ms"),
         "{text}"
     );
-    assert!(
-        lines[1].starts_with("  v1: hub at 50 ms: ")
-            && lines[2].starts_with("  v2: hub at 400 ms: "),
-        "{text}"
-    );
+    assert_eq!(lines[1..3], ["  v1: hub at 50 ms", "  v2: hub at 400 ms"]);
     assert_eq!(
         lines[3],
         "  verdict changed: hub at 400 ms: did not pass in v1, passed in v2"
@@ -265,11 +266,11 @@ fn the_best_passing_configurations_and_changed_verdicts_follow_the_verdict() {
 
     fs::remove_file(place.path("v1/sweep.csv")).unwrap();
     write_csv(&place.path("v1/sweep.csv"), &rows[..3]);
-    for format in ["text", "markdown"] {
+    for (format, after_verdict) in [("text", 2), ("markdown", 1)] {
         assert!(
             compare(format)
-                .lines()
-                .nth(2)
+                .split("\n\n")
+                .nth(after_verdict)
                 .unwrap()
                 .contains("v1 is unfinished: 3 of 4 runs are done.")
         );
@@ -303,7 +304,7 @@ fn a_configuration_that_newly_fails_is_a_regression() {
     let said = stdout(&output);
     assert_eq!(output.status.code(), Some(3), "{said}");
     assert!(
-        said.starts_with("FAILED, since hub at 400 ms failed in 1 of 2 runs, and in 0 of 2"),
+        said.contains("\n\nFAILED, since hub at 400 ms failed in 1 of 2 runs, and in 0 of 2"),
         "{said}"
     );
     assert!(
@@ -372,7 +373,10 @@ fn a_sweep_that_its_next_command_extended_is_finished() {
         )),
         "{said}"
     );
-    let (_, finish) = said.lines().nth(3).unwrap().split_once(" sweep ").unwrap();
+    let (_, finish) = said
+        .lines()
+        .find_map(|line| line.split_once(" sweep "))
+        .unwrap();
     assert!(
         bench(place.0.path(), &format!("sweep {finish}"))
             .status
@@ -393,7 +397,9 @@ fn without_arguments_the_two_latest_sweeps_are_compared() {
     );
     let said = stdout(&bench(place.0.path(), "compare"));
     assert!(
-        said.starts_with("comparing the two latest sweeps: results/old → results/new\nnew "),
+        said.starts_with(
+            "comparing the two latest sweeps: results/old → results/new\nold → new (medians"
+        ),
         "{said}"
     );
     serde_json::from_slice::<serde_json::Value>(

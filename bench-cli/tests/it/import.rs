@@ -55,7 +55,7 @@ fn the_articles_bare_results_have_a_slope_of_about_4() {
     assert!(said(&place, &import, 2).contains("5.86 msgs/op, median 615 ms, max 850 ms"));
     assert!(said(&place, &format!("{import} --batch-timeout 25,50"), 2).contains("has 2 values"));
     let import = format!("{import} --batch-timeout 25,50,100,200..=0.8s:200");
-    assert!(said(&place, &import, 0).contains("fit: median = (3.9 ± "));
+    assert!(said(&place, &import, 0).contains("median = (3.9 ± "));
     assert!(said(&place, &import, 2).contains("exists already"));
     assert!(
         place
@@ -138,15 +138,15 @@ fn a_typed_table_is_fitted_and_nothing_else_is_claimed() {
     for (table, fit) in [
         (
             "Timeout (s),max\n0.001,10.5\n0.002,11\n0.003,11.5\n",
-            "fit: max = (0.500 ± 0.000) · timeout",
+            "max = (0.500 ± 0.000) · timeout",
         ),
         (
             "fanout;p99\n1;10\n2;20\n3;30\n",
-            "fit: p99 = (10.0 ± 0.0) · fanout",
+            "p99 = (10.0 ± 0.0) · fanout",
         ),
         (
             "timeout|msgs/op\n100|5\n200|3\n400|2\n",
-            "fit: msgs/op = (400 ± 0) / timeout",
+            "msgs/op = (400 ± 0) / timeout",
         ),
     ] {
         fs::write(place.path("t.csv"), table).unwrap();

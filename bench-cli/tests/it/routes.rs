@@ -92,7 +92,7 @@ fn the_bundled_node_has_the_same_routes_in_process_and_as_a_program() {
         built_node().display()
     );
     for node in ["--strategy tree", &program] {
-        let text = said(&place, &format!("{sweep} --out out {node}"));
+        let text = said(&place, &format!("{sweep} --limit 3e --out out {node}"));
         assert!(
             text.contains("a typical value makes 3 hops (") && !text.contains("last node"),
             "{text}"

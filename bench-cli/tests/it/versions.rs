@@ -270,7 +270,7 @@ fn versions_without_a_run_that_passed_have_a_figure_and_exit_status_1() {
 #[test]
 fn a_row_that_was_cut_short_still_proves_its_miss() {
     let place = saved("cut-short");
-    says(&place, "plot out -o fit.svg", 0, "at least 21 msgs/op");
+    says(&place, "plot out -v -o fit.svg", 0, "at least 21 msgs/op");
     says(
         &place,
         "plot out -o fit.svg --fail-if unmet",
@@ -294,7 +294,7 @@ fn a_row_that_was_cut_short_still_proves_its_miss() {
 fn slow_a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
     const FORECAST: &str = "send each peer one message every";
     let [naive, storm] = ["tallies", "storm"].map(saved);
-    assert!(!says(&naive, "plot out -o fit.svg", 0, FORECAST).contains("unfinished"));
+    assert!(!says(&naive, "plot out -v -o fit.svg", 0, FORECAST).contains("unfinished"));
     says(&storm, "plot out", 1, "far too many messages: at least");
     if !has(Tool::Go) {
         return;

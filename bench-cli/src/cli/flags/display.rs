@@ -130,7 +130,7 @@ impl AxisArgs {
 /// How much of the results is printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Extent {
-    /// Only the names of the written files.
+    /// Little more than the names of the written files.
     Files,
     /// A summary that fits on one screen.
     Brief,

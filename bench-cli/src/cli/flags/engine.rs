@@ -1,8 +1,8 @@
 //! The flags that choose the engine.
 
-use std::io;
 use std::path::PathBuf;
 use std::sync::OnceLock;
+use std::{fmt, io};
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
@@ -50,6 +50,19 @@ pub(crate) fn engine_help(default: &str) -> String {
 pub(crate) struct EngineReason {
     text: String,
     source: EngineSource,
+}
+
+impl EngineReason {
+    /// Returns the reason, if bench-cli itself has chosen `engine` in place of Maelstrom.
+    pub(crate) fn fallback(&self, engine: EngineKind) -> Option<&str> {
+        (self.source == EngineSource::Auto && engine != EngineKind::Maelstrom).then_some(&self.text)
+    }
+}
+
+impl fmt::Display for EngineReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,9 +130,9 @@ impl EngineArgs {
         node: &KeptNode,
         chosen: EngineReason,
         is_dry_run: bool,
-    ) -> anyhow::Result<String> {
+    ) -> anyhow::Result<EngineReason> {
         if spec.backend() != Backend::Runner(ClockKind::Simulated) {
-            return Ok(chosen.text);
+            return Ok(chosen);
         }
         let run = spec.first_run()?;
         if !is_dry_run {
@@ -136,7 +149,7 @@ impl EngineArgs {
                 .or_else(|_| probe::simulates_cluster(&node, &run.settings)),
         };
         let Err(reason) = probed else {
-            return Ok(chosen.text);
+            return Ok(chosen);
         };
         if chosen.source == EngineSource::Flag {
             if let Some(advice) = container::advice_for_sweep(spec) {
@@ -152,7 +165,10 @@ impl EngineArgs {
             ))
         };
         ensure!(spec.ensure_settings_exist().is_ok(), lacking());
-        Ok(reason)
+        Ok(EngineReason {
+            text: reason,
+            source: EngineSource::Auto,
+        })
     }
 
     /// Says which engine would be faster than Maelstrom, if the `runs` of `spec` take minutes under it.
@@ -233,7 +249,7 @@ fn auto(
     };
     let [simulated, embedded] = [EngineKind::Simulated, EngineKind::Embedded].map(&accepted);
     let why = match Places::of_process(None).find()? {
-        None => "Maelstrom not found".to_owned(),
+        None => "Maelstrom was not found".to_owned(),
         // No engine supports the sweep. Return Maelstrom anyway; validation reports the problem later.
         Some(launcher) if simulated.is_none() && embedded.is_none() => {
             return Ok((EngineKind::Maelstrom, launcher.shown));
@@ -266,7 +282,7 @@ fn auto(
             Ok(()) => (EngineKind::Simulated, why),
             Err(reason) => (
                 EngineKind::Embedded,
-                format!("{why}, and no simulated time: {reason}"),
+                format!("{why}, and simulated time is unavailable: {reason}"),
             ),
         },
     })

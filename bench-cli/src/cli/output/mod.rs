@@ -1,4 +1,4 @@
-//! Terminal output and report files. This module prints a sweep's tables and recommendations.
+//! Terminal output and report files. This module publishes the results of a sweep.
 
 pub(crate) mod answer;
 pub(crate) mod answer_files;
@@ -13,6 +13,7 @@ pub(crate) mod provisional;
 pub(crate) mod results;
 mod second_constant;
 pub(crate) mod status_area;
+pub(crate) mod summary;
 mod ticker;
 
 use std::path::{Component, Path, PathBuf};
@@ -20,22 +21,20 @@ use std::path::{Component, Path, PathBuf};
 use bench_harness::results::Plots;
 use bench_report::Sweep;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
-use bench_report::formats::terminal::{WIDEST, failures, full, short};
-use bench_report::sentences::findings::{self, Answer};
-use bench_report::sentences::next_steps::{self, Described};
+use bench_report::formats::terminal::{WIDEST, failures};
+use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
-use bench_sweep::spec::{Limits, SweepSpec};
+use bench_sweep::spec::SweepSpec;
 
 use self::earlier::Earlier;
 use self::files::{Outputs, Written, write_all};
+use self::summary::Summary;
 use super::flags::display::{Extent, FormatArgs};
-use super::flags::engine::can_confirm_under_maelstrom;
-use super::flags::limits;
 use super::flags::limits::LimitArgs;
 use super::signals;
 
@@ -55,6 +54,10 @@ pub(crate) struct Reports<'a> {
     pub limits: &'a LimitArgs,
     pub formats: &'a FormatArgs,
     pub plots: Plots,
+    /// Whether the command has a gate, which the results must then explain.
+    pub is_gated: bool,
+    /// Why bench-cli has chosen another engine than Maelstrom, if it has.
+    pub fallback: Option<&'a str>,
 }
 
 impl Reports<'_> {
@@ -73,17 +76,18 @@ impl Reports<'_> {
     ) -> anyhow::Result<()> {
         signals::mark_runs_finished();
         self.conclude(ended, |conclusions, write| {
-            print_tables(conclusions, self.directory, self.extent);
+            let asks_for_result = self.is_gated || !self.limits.given().is_empty();
+            let summary = Summary::new(conclusions, self.directory, self.extent, asks_for_result);
+            summary.print_tables(self.fallback);
             let written = write();
             options
                 .iter()
                 .for_each(|options| print_size(&ended.records, options));
             // The result comes last, and even if a file could not be written.
-            let mut ending = if ended.stopped && options.is_some() {
-                without_resume(conclusions)
-            } else {
-                Ending::new(conclusions, MAX_BLOCKS)
-            };
+            let mut ending = summary.ending();
+            if ended.stopped && options.is_some() {
+                ending = without_resume(ending);
+            }
             if let Some(earlier) = earlier
                 && !ended.stopped
             {
@@ -96,13 +100,7 @@ impl Reports<'_> {
                     .closing
                     .extend(second_constant::advice(conclusions, source));
             }
-            print_ending(
-                ending,
-                conclusions,
-                self.directory,
-                self.extent,
-                written.as_ref().ok(),
-            );
+            summary.print_ending(ending, written.as_ref().ok());
             written.map(drop)
         })
     }
@@ -147,13 +145,13 @@ pub(crate) fn publish_answer(directory: &Path, limits: &LimitArgs) -> anyhow::Re
 
     answer_files::update(&conclusions, &Outputs::in_folder(directory))?;
     print_failures(&conclusions, directory, Extent::Brief);
-    answer::print(without_resume(&conclusions), &conclusions, directory);
+    let ending = without_resume(Ending::new(&conclusions, MAX_BLOCKS));
+    answer::print(ending, &conclusions, directory);
     Ok(())
 }
 
 /// Returns the ending of a sweep that was stopped. The command goes on to print how to resume, with all the user's flags.
-fn without_resume(conclusions: &Conclusions<'_>) -> Ending {
-    let mut ending = Ending::new(conclusions, MAX_BLOCKS);
+fn without_resume(mut ending: Ending) -> Ending {
     ending
         .closing
         .retain(|part| !matches!(part, Part::Step(Step::Resume(_))));
@@ -167,33 +165,6 @@ pub(super) fn print_size(records: &[RunRecord], options: &Options) {
         .for_each(|note| outln!("{note}"));
 }
 
-/// Prints the result of a sweep, what to do next, and the files that were `written`.
-pub(crate) fn print_result(
-    conclusions: &Conclusions<'_>,
-    folder: &Path,
-    extent: Extent,
-    written: Option<&Written>,
-) {
-    print_ending(
-        Ending::new(conclusions, MAX_BLOCKS),
-        conclusions,
-        folder,
-        extent,
-        written,
-    );
-}
-
-pub(crate) fn print_tables(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
-    match extent {
-        Extent::Files => {}
-        Extent::Brief => out!("{}", short::measurements(conclusions, folder, width())),
-        Extent::Full => outln!(
-            "{}",
-            full::render(conclusions, folder, prose_width()).trim_end()
-        ),
-    }
-}
-
 /// Prints the failed attempts, for a command that prints no tables.
 pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, extent: Extent) {
     let detail = if extent == Extent::Full {
@@ -202,91 +173,6 @@ pub(crate) fn print_failures(conclusions: &Conclusions<'_>, folder: &Path, exten
         failures::Detail::Short
     };
     out!("{}", failures::render(conclusions, folder, width(), detail));
-}
-
-fn print_ending(
-    mut ending: Ending,
-    conclusions: &Conclusions<'_>,
-    directory: &Path,
-    extent: Extent,
-    written: Option<&Written>,
-) {
-    let spec = conclusions.runs().spec.as_ref();
-    let (folder, start) = as_argument(directory, spec);
-    let described = spec.map(|spec| Described {
-        spec,
-        folder: Some(&folder),
-    });
-
-    if extent == Extent::Full {
-        for section in findings::all(conclusions, described) {
-            if !section.findings.is_empty() || !section.next.is_empty() {
-                outln!("\n{}", format_advice(section, start.as_deref()));
-            }
-        }
-    }
-    if extent != Extent::Brief {
-        written.iter().for_each(|written| written.print_all());
-    }
-    if extent == Extent::Files {
-        return;
-    }
-
-    if conclusions.limits().is_empty() {
-        ending
-            .closing
-            .extend(limits::why_no_verdict(conclusions.records()).map(Part::Text));
-    }
-    if extent == Extent::Brief
-        && let Some(next) = next_steps::most_useful(conclusions, described)
-    {
-        let command = invocation::as_typed(&next.command, start.as_deref());
-        ending.advise(
-            &next.question,
-            [
-                Part::Text(format!("{}:", next.purpose)),
-                Part::Step(Step::Literal("Next", command)),
-            ],
-        );
-    }
-
-    let closing = &mut ending.closing;
-    if let Some(command) = confirm_command(conclusions, &folder) {
-        closing.push(Part::Step(Step::Literal(
-            "Confirm",
-            invocation::as_typed(&command, start.as_deref()),
-        )));
-    }
-    for (label, path) in written.iter().flat_map(|written| written.main_files()) {
-        closing.push(Part::Step(Step::Literal(label, path.display().to_string())));
-    }
-    answer::print(ending, conclusions, directory);
-}
-
-/// Returns the command that checks a pass under Maelstrom, if that is installed and has not made the runs.
-fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<String> {
-    let runs = conclusions.runs();
-    let has_pass = conclusions.scenarios().len() == 1
-        && conclusions
-            .answers()
-            .iter()
-            .any(|answer| answer.outcome.passed().is_some());
-    if !has_pass
-        || !runs.changed_files.is_empty()
-        || !can_confirm_under_maelstrom(runs.spec.as_ref()?)
-    {
-        return None;
-    }
-
-    let flags = Limits::flags(conclusions.limits());
-    let limits: String = flags
-        .iter()
-        .map(|(name, value)| format!(" --{name} {value}"))
-        .collect();
-    Some(format!(
-        "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
-        shell::path(Path::new(folder))
-    ))
 }
 
 /// Returns `folder` as a suggested command names it, and the directory in which to run that, unless it is this one.

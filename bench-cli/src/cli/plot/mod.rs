@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
-use bench_report::formats::{markdown, terminal};
+use bench_report::formats::markdown;
 use bench_report::plot::Figures;
 use bench_report::plot::page::{Page, Width};
 use bench_report::plot::rename::Rename;
@@ -34,6 +34,7 @@ use super::output::artifacts::{COMPARISON, FIGURE_FORMATS, PICTURE_FORMATS};
 use super::output::files::{
     Outputs, draw_combined, draw_figures, figures_folder, write_all, write_picture,
 };
+use super::output::summary::Summary;
 use super::sweeps::Sweeps;
 use super::{compare, latest, output};
 
@@ -77,7 +78,7 @@ pub struct PlotArgs {
     fail_if: FailIfArgs,
     /// Draw only this file, .svg, .png or .pdf [default: every plot and report.html, next to the CSV;
     /// comparison.svg and the folder comparison, next to the last of several]
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "out", value_name = "FILE")]
     output: Option<PathBuf>,
     /// The plot that -o writes [default: latency-fit, or the comparison of several sweeps]
     #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
@@ -338,7 +339,13 @@ fn redraw(
     let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
         .with_foreign_limits(are_foreign(&limits, runs));
     let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
-    let extent = Extent::from_verbose(args.verbose);
+    let extent = if args.output.is_some() && !args.verbose {
+        Extent::Files
+    } else {
+        Extent::from_verbose(args.verbose)
+    };
+    let asks_for_result = args.fail_if.given() || !args.limits.given().is_empty();
+    let summary = Summary::new(&conclusions, &outputs.folder, extent, asks_for_result);
     let is_table = args.formats.has_markdown() && !args.paper.given();
     if runs.patch_base.is_none()
         && !args.limits.given().is_empty()
@@ -351,7 +358,7 @@ fn redraw(
     if is_table {
         out!("{}", markdown::summary::medians(&conclusions));
     } else {
-        output::print_tables(&conclusions, &outputs.folder, extent);
+        summary.print_tables(None);
     }
 
     let has_figures = records
@@ -364,10 +371,8 @@ fn redraw(
     }
     // The table is all that is printed, so that it can be redirected into a file.
     if !is_table {
-        output::print_result(
-            &conclusions,
-            &outputs.folder,
-            extent,
+        summary.print_ending(
+            summary.ending(),
             written.as_ref().ok().and_then(Option::as_ref),
         );
     }
@@ -465,12 +470,7 @@ fn compare_all(
     } else {
         Some(compare::report(&compared, &sweeps, Some(&combined))?)
     };
-    if format == DifferencesFormat::Text && !args.versions {
-        out!(
-            "{}",
-            terminal::lines::render(&combined, args.verbose, output::width())
-        );
-        outln!();
+    if format == DifferencesFormat::Text && args.verbose && !args.versions {
         for sweep in &sweeps.stored {
             outln!("read {}", sweep.csv.display());
         }
@@ -479,7 +479,7 @@ fn compare_all(
     let svg = match (&args.plot, of_versions) {
         (Some(name), _) => figures.draw(name)?,
         (None, Some(figure)) => figure.svg,
-        (None, None) => figures.draw_comparison(&combined)?,
+        (None, None) => figures.draw_comparison()?,
     };
     let last = csv_of(csvs.last().context("no sweep is given")?);
     write_comparison(args, &svg, &last)?;

@@ -23,6 +23,7 @@ use super::narration::Narration;
 use super::shard::ShardChoice;
 use super::{SweepArgs, done, versions};
 use crate::cli::flags::description::{Request, Resumed};
+use crate::cli::flags::engine::EngineReason;
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::source::Mode;
 use crate::cli::flags::{description, no_effect};
@@ -44,7 +45,7 @@ pub(super) struct LocalSweep {
     /// The folder of the whole sweep, of which a shard has a subfolder.
     whole: PathBuf,
     /// Why the engine was chosen.
-    engine_reason: String,
+    engine_reason: EngineReason,
     is_resumed: bool,
     /// Present for a whole sweep of the user's node.
     pub version: Option<Version>,
@@ -285,6 +286,7 @@ impl LocalSweep {
             };
             Reports {
                 limits,
+                fallback: self.engine_reason.fallback(self.spec.engine),
                 ..args.reports(directory)
             }
             .publish_with_size(sweep, Some(&self.options), self.earlier.as_ref())?;

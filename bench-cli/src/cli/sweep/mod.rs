@@ -367,6 +367,8 @@ impl SweepArgs {
             limits: &self.limits,
             formats: &self.formats,
             plots: self.plots.plots(),
+            is_gated: self.fail_if.given(),
+            fallback: None,
         }
     }
 

@@ -235,6 +235,8 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         limits: &args.limits,
         formats: &args.formats,
         plots: args.plots.plots(),
+        is_gated: false,
+        fallback: None,
     };
     reports.conclude(searched, |conclusions, write| {
         write()?.print_all();

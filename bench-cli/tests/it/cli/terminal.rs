@@ -234,19 +234,17 @@ fn slow_progress_bars_work_on_a_narrow_terminal_and_next_to_log_lines() {
 }
 
 #[test]
-fn the_default_sweep_explains_its_latency_and_lists_no_runs() {
+fn the_default_sweep_ends_in_its_engine_table_and_lines_on_one_small_screen() {
     if !has(Tool::Python) {
         return;
     }
-    let said = on_terminal(
-        &Place::new(),
-        100,
-        &["sweep", "--no-plots", "--seed", "1", "--name", "x"],
-    );
-    assert!(
-        said.contains("a typical value makes 2 hops") && !said.contains("#1: ok"),
-        "{said}"
-    );
+    let place = Place::with_plots();
+    let mut sweep = terminal_command(&place, 80, &["sweep", "--seed", "1", "--name", "x"]);
+    let output = sweep.env_remove("RUST_LOG").output().unwrap();
+    let mut terminal = vt100::Parser::new(24, 80, 0);
+    terminal.process(&output.stdout);
+
+    insta::assert_snapshot!("default_sweep", terminal.screen().contents());
 }
 
 /// A terminal would wrap longer lines inside words. Commands are exempt, so that they can be pasted.

@@ -146,7 +146,7 @@ impl Folder {
             axis: None,
         });
         let combined = Combined::new(&parts, View::new(&LIMITS));
-        let mut text = comparison::rankings(&combined, WIDTH);
+        let mut text = comparison::rankings(&combined.rankings(), WIDTH);
         text.extend(failures::in_short("out", Path::new("out"), &self.runs));
         text.extend(unfinished::sentence("out", &combined.conclusions()[0].1));
         let rankings = combined.rankings();

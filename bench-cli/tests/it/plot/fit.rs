@@ -33,12 +33,9 @@ fn one_line_is_drawn_printed_and_exported() {
             .output()
             .unwrap(),
     );
-    assert!(
-        whole.matches("the max leaves its line").count() == 1,
-        "{whole}"
-    );
+    assert!(whole.matches("the measured max is").count() == 1, "{whole}");
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
-    assert!(compared.contains("not linear"), "{compared}");
+    assert!(compared.contains("the measured max is"), "{compared}");
     let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
     assert!(figure.contains("the max leaves its line"), "{figure}");
     let verbose = stdout(
@@ -56,7 +53,7 @@ fn one_line_is_drawn_printed_and_exported() {
     );
     let read = |name: &str| fs::read_to_string(place.path("out").join(name)).unwrap();
     for text in [
-        "max = (2.000 ± 0.012) · timeout + (1 ± 5) ms",
+        " = (2.000 ± 0.012) · timeout + (1 ± 5) ms",
         "fitted on 200–500 ms",
     ] {
         assert!(

@@ -19,7 +19,7 @@ fn published_table() -> PathBuf {
 #[test]
 fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let place = Place::new();
-    let screen = stdout(&bench(&place.path(""), SWEEP));
+    let screen = stdout(&bench(&place.path(""), &format!("{SWEEP} --limit 3e")));
     let records = place.records();
 
     let mut table = csv::Reader::from_path(published_table()).unwrap();
@@ -82,8 +82,8 @@ fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() 
     let screen = stdout(&plot.output().unwrap());
 
     for text in [
-        "median = (3.97 ± 0.24)",
-        "median = (3.9 ± 0.7)",
+        "published    3.97 ± 0.24",
+        "maelstrom      3.9 ± 0.7",
         "738 → 808   +9 %",
     ] {
         assert!(screen.contains(text), "{text}: {screen}");

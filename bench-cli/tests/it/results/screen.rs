@@ -71,11 +71,12 @@ fn without_figures(text: &str) -> String {
     };
     let mut lines: Vec<String> = Vec::new();
     for line in text.lines().filter(|line| !line.trim().is_empty()) {
-        if line.starts_with("fit: ") {
-            lines.extend(line.split(" =").next().map(str::to_owned));
-        } else if !(line.starts_with(' ')
-            && lines.last().is_some_and(|last| last.starts_with("fit: ")))
-        {
+        let is_remark_on_line = ["At ", "The slope of ", "The median ", "The max "]
+            .iter()
+            .any(|start| line.starts_with(start));
+        if let Some((quantile, _)) = line.split_once(" = (") {
+            lines.push(format!("{quantile} = …"));
+        } else if !is_remark_on_line {
             let words: Vec<&str> = line
                 .split_whitespace()
                 .map(|word| if is_figure(word) { "#" } else { word })

@@ -91,13 +91,15 @@ fn a_sweep_writes_rows_plots_and_a_summary() {
     }
     let said = stdout(&output);
     assert!(
-        said.contains("max = (4.54 ± 0.26) · timeout + (340 ± 130) ms"),
+        said.contains("max    = (4.54 ± 0.26) · timeout + (340 ± 130) ms"),
         "{said}"
     );
     // In a pipe, only the tables and the fitted lines are wrapped.
-    let (measurements, result) = said.split_once("\nChallenge 3d").unwrap();
+    let (measurements, result) = said
+        .split_once("\nNo configuration is within the limits of 3d")
+        .unwrap();
     assert!(
-        result.split("  CSV:").next().unwrap().lines().count() < 23
+        result.split("  CSV:").next().unwrap().lines().count() <= 4
             && measurements.lines().all(|line| line.chars().count() <= 100),
         "{said}"
     );

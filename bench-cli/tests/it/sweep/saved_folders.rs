@@ -573,7 +573,7 @@ fn slow_a_sweep_with_an_answer_opens_and_resumes_with_the_same_answer() {
     const ANSWER: &str =
         "1650 ms   your 120 ms     limit\n  msgs/op             0.04          1.09";
     let place = sweep_of("answer");
-    let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
+    let shown = says(&place, "plot out -v -o fit.svg", 0, ANSWER);
     assert!(
         shown.contains("1900 ms was also tried, but came too close")
             && !shown.contains("unfinished"),
@@ -610,7 +610,7 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
     use crate::source_helpers::says;
     const ANSWER: &str = "send each peer one message every 470 ms";
     let place = sweep_of("forecast");
-    let shown = says(&place, "plot out -o fit.svg", 0, ANSWER);
+    let shown = says(&place, "plot out -v -o fit.svg", 0, ANSWER);
     assert!(
         shown.contains("500 ms was ") && !shown.contains("unfinished"),
         "{shown}"
@@ -636,7 +636,7 @@ fn a_sweep_with_a_forecast_opens_and_resumes_without_another_run() {
 fn slow_a_sweep_with_probes_and_causes_opens_resumes_and_moves_aside_whole() {
     use crate::source_helpers::says;
     let place = sweep_of("probes");
-    let shown = says(&place, "plot out -o fit.svg", 0, "n0 last sent");
+    let shown = says(&place, "plot out -v -o fit.svg", 0, "n0 last sent");
     assert!(
         shown.contains("1750") && !shown.contains("passed ★") && !shown.contains("unfinished"),
         "{shown}"

@@ -17,6 +17,7 @@ mod cause;
 mod failed;
 mod figures;
 mod forecast;
+pub mod grid;
 mod missed;
 mod passed;
 pub mod provisional;
@@ -32,6 +33,7 @@ use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::{
     Basis, ChallengeOutcome, ChallengeResult, Doubt, Lever, Miss,
 };
+use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Node;
 use bench_sweep::spec::names::first_names;
@@ -269,6 +271,18 @@ fn the_node(answer: &ChallengeResult<'_, '_>) -> &'static str {
     }
 }
 
+/// Says that the user's node had no run with partitions, which the challenges require.
+fn untested_partitions(conclusions: &Conclusions<'_>) -> Option<&'static str> {
+    let sweep = conclusions.runs();
+    let attempts = sweep.attempts();
+    let mut runs = attempts.iter().map(|attempt| &attempt.record.run);
+    let is_untested = runs.all(|run| {
+        run.node != Node::Bundled && run.has_settings() && Cuts::Short.apply(run).is_some()
+    });
+    (is_untested && !attempts.is_empty() && sweep.simulated.is_none())
+        .then_some("Network partitions were not tested; a sweep with --challenge 3e tests them.")
+}
+
 /// Makes a sentence of a clause.
 fn sentence(clause: &str) -> String {
     let mut text = format!("{}.", clause.trim_end_matches('.'));
@@ -291,7 +305,13 @@ fn closing(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
     if let Some(last) = answers.last() {
         parts.extend(forecast::further_designs(last));
     }
-    parts.extend(disclaimers(conclusions).into_iter().map(Part::Text));
+    parts.extend(caveats(answers, conclusions));
+    parts
+}
+
+/// Says what the results do not cover: the challenge's settings, today's code, or the runs that are still to be made.
+fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -> Vec<Part> {
+    let mut parts = Vec::from_iter(disclaimers(conclusions).into_iter().map(Part::Text));
 
     let changed = first_names(&conclusions.runs().changed_files, 3);
     if !changed.is_empty() {

@@ -10,7 +10,7 @@ use bench_sweep::spec::Parameter;
 
 use super::figures::{name, table};
 use super::missed;
-use super::{Part, cause, failed, rejections, undecided};
+use super::{Part, cause, failed, rejections, undecided, untested_partitions};
 use crate::sentences::answer::values;
 
 /// The ratio to a limit from which another machine or engine can make the difference.
@@ -106,6 +106,9 @@ fn evidence(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -> Vec<
 
     if !best.partitioned.is_empty() && best.partitioned.iter().all(|run| run.is_ok()) {
         sentences.push("No value was lost under network partitions.".to_owned());
+    }
+    if best.partitioned.is_empty() && goal.challenge.is_some() {
+        sentences.extend(untested_partitions(answer.conclusions).map(str::to_owned));
     }
     if best.best.median(MetricDef::MSGS_PER_OP).is_none() {
         sentences.push("The messages were not measured.".to_owned());

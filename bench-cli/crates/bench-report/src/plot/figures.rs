@@ -139,7 +139,7 @@ impl<'c, 'a> Figures<'c, 'a> {
 
     /// Draws the overview of the sweeps from which these figures were prepared: their series on the same axes. If
     /// they share none, draws the frontier, which needs none.
-    pub fn draw_comparison(&self, _: &Combined<'_>) -> anyhow::Result<String> {
+    pub fn draw_comparison(&self) -> anyhow::Result<String> {
         let (series, curves, levels) = self.split_levels();
         if !Series::share_axis(&series) || series.iter().all(Series::is_unbatched) {
             return self.draw(FRONTIER);

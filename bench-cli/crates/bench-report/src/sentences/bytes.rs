@@ -34,7 +34,11 @@ pub fn section(
         .iter()
         .filter(|change| has_limit || change.relative.abs() > threshold);
     let lines: Vec<String> = shown.map(line).collect();
-    let role = if has_limit { "" } else { " (not gated)" };
+    let role = if has_limit {
+        ""
+    } else {
+        " (no part of the verdict)"
+    };
     (!lines.is_empty()).then(|| {
         (
             format!("Bytes per operation, {first} → {other}{role}"),

@@ -4,7 +4,7 @@ use bench_harness::plural::count;
 use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::{Conclusion, Difference, NewFailure, SIGNIFICANCE};
 
-use crate::tables::comparison::Comparison;
+use crate::tables::comparison::{Comparison, Shown};
 
 impl Comparison<'_> {
     /// Returns one line per series, such as `hub: -12.0 % msgs/op, +40.0 % median latency`, followed
@@ -32,6 +32,36 @@ impl Comparison<'_> {
             .map(line)
             .chain(self.failures.iter().map(failure))
             .collect()
+    }
+
+    /// Returns a line for each significant change that goes against, or beyond, what [`Comparison::ratios`] suggests.
+    pub(crate) fn further_ratios(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        for difference in self.shown(Shown::Relevant) {
+            let is_told = difference.is_primary()
+                || difference.x.is_none() && difference.figure == Metric::MsgsPerOp;
+            if difference.is_significant() && !is_told && !self.follows_other_latency(difference) {
+                let place = difference
+                    .x
+                    .map_or_else(String::new, |x| format!(" at {} {x}", self.axis));
+                lines.push(format!(
+                    "{}{place}: {}",
+                    difference.series,
+                    ratio(difference)
+                ));
+            }
+        }
+        lines
+    }
+
+    /// Returns whether `difference` is in a latency, and a primary latency of its series has moved in the same direction.
+    fn follows_other_latency(&self, difference: &Difference) -> bool {
+        difference.figure != Metric::MsgsPerOp
+            && self.primary().any(|primary| {
+                primary.figure != Metric::MsgsPerOp
+                    && primary.series == difference.series
+                    && primary.conclusion == difference.conclusion
+            })
     }
 
     /// Says in which primary metrics the other sweep is better or worse.

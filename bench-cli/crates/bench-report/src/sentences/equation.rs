@@ -10,16 +10,18 @@ use bench_sweep::stats::least_squares::Line;
 
 /// Formats the line as `max = (1.00 ± 0.03) · timeout + (104 ± 9) ms`.
 pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> String {
+    format!("{} = {}", quantile.label(), right_side(series, fit))
+}
+
+/// Formats what follows the equals sign of an [`equation`].
+pub(crate) fn right_side(series: &Series<'_>, fit: &Fit) -> String {
     let axis = axis(series);
     let slope = slope(fit);
     let intercept = intercept(fit);
     let (sign, intercept) = intercept
         .strip_prefix('-')
         .map_or(('+', &*intercept), |rest| ('−', rest));
-    format!(
-        "{} = ({slope}) · {axis} {sign} ({intercept}) ms",
-        quantile.label()
-    )
+    format!("({slope}) · {axis} {sign} ({intercept}) ms")
 }
 
 /// Fits and formats msgs/op, for a table without latencies. Takes a line in x or, as batching suggests, in 1/x, whichever
@@ -63,7 +65,7 @@ pub(crate) fn no_line(series: &Series<'_>, quantile: Quantile, error: FitError) 
     constant(series, quantile).unwrap_or_else(|| format!("no line: {error}"))
 }
 
-fn axis(series: &Series<'_>) -> String {
+pub(crate) fn axis(series: &Series<'_>) -> String {
     match series.axis {
         Parameter::BatchTimeout => "timeout".to_owned(),
         _ => series.axis.words(),

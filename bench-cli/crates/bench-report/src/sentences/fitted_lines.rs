@@ -1,4 +1,4 @@
-//! The fitted lines of a sweep in words. The terminal and the top of `report.html` share them.
+//! The fitted lines of a sweep in words, for the top of `report.html`.
 
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::caveat::Caveat;

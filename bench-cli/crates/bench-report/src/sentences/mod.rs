@@ -2,6 +2,7 @@
 //!
 //! | module | what it says |
 //! |---|---|
+//! | [`heading`] | the node and the engine of a sweep |
 //! | [`answer`] | the name and the figures of a configuration |
 //! | [`findings`] | the verdict on each configuration |
 //! | [`next_steps`] | the commands that would tell more |
@@ -18,6 +19,7 @@ pub(crate) mod equation;
 pub mod failures;
 pub mod findings;
 pub(crate) mod fitted_lines;
+pub mod heading;
 
 pub mod next_steps;
 

@@ -2,11 +2,11 @@
 //! configurations, and the verdicts that changed.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::compare::{Standing, VerdictChange};
 
 use crate::tables::comparison::Comparison;
-use bench_sweep::analysis::advice::Verdict;
+use bench_sweep::analysis::advice::{Assessed, Verdict};
+use bench_sweep::spec::names::distinct;
 
 /// A sweep that lacks some of its planned runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -63,43 +63,80 @@ impl Overview<'_> {
             .collect()
     }
 
-    /// Returns a section, as a heading and lines of text, for each `Standing` (the results of two sweeps
-    /// against one set of limits).
-    pub(crate) fn sections(&self) -> Vec<(String, Vec<String>)> {
-        let mut sections = Vec::new();
-        for (Comparison { first, other, .. }, standings) in
-            self.comparisons.iter().zip(self.standings)
-        {
-            for Standing {
-                limits,
-                settings,
-                best,
-                changes,
-            } in standings
-            {
-                let at = if settings.is_empty() {
-                    String::new()
-                } else {
-                    format!(" at {settings}")
-                };
-                let best = [first, other]
-                    .into_iter()
-                    .zip(best)
-                    .map(|(sweep, best)| match best {
+    /// Returns a heading and its lines for each set of limits: the best configuration of each sweep, as `describe` words
+    /// it, and the verdicts that have changed.
+    pub(crate) fn sections(&self, describe: fn(&Assessed) -> String) -> Vec<(String, Vec<String>)> {
+        let mut sections: Vec<(String, Vec<String>)> = Vec::new();
+        for (comparison, standings) in self.comparisons.iter().zip(self.standings) {
+            let sweeps = [comparison.first, comparison.other];
+            for standing in standings {
+                let mut lines = Vec::new();
+                for (sweep, best) in sweeps.into_iter().zip(&standing.best) {
+                    lines.push(match best {
                         Some(best) => format!("{sweep}: {}", describe(best)),
                         None => format!("{sweep}: no configuration reliably meets the limits"),
                     });
-                let changed = changes.iter().map(|VerdictChange { configuration, before, after }| {
-                    let [before, after] = [*before, *after].map(in_words);
-                    format!("verdict changed: {configuration}: {before} in {first}, {after} in {other}")
-                });
-                let unchanged = changes.is_empty().then(|| "no verdict changed".to_owned());
-                let lines = best.chain(changed).chain(unchanged).collect();
-                sections.push((format!("Fewest messages within {limits}{at}"), lines));
+                }
+                lines.extend(changed_verdicts(&standing.changes, sweeps));
+
+                let heading = heading(standing);
+                match sections.iter_mut().find(|section| section.0 == heading) {
+                    // The first sweep has its line already.
+                    Some((_, earlier)) => earlier.extend(lines.into_iter().skip(1)),
+                    None => sections.push((heading, lines)),
+                }
             }
         }
         sections
     }
+}
+
+fn heading(
+    Standing {
+        limits, settings, ..
+    }: &Standing,
+) -> String {
+    if settings.is_empty() {
+        format!("Fewest messages within {limits}")
+    } else {
+        format!("Fewest messages within {limits} at {settings}")
+    }
+}
+
+/// Returns one line for all configurations whose verdict has changed in the same way.
+fn changed_verdicts(changes: &[VerdictChange], [first, other]: [&str; 2]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for words in distinct(changes.iter().map(before_and_after)) {
+        let alike = changes
+            .iter()
+            .filter(|change| before_and_after(change) == words);
+        let names = list_configurations(alike.map(|change| change.configuration.as_str()));
+        let [before, after] = words;
+        lines.push(format!(
+            "verdict changed: {names}: {before} in {first}, {after} in {other}"
+        ));
+    }
+    lines
+}
+
+fn before_and_after(change: &VerdictChange) -> [&'static str; 2] {
+    [change.before, change.after].map(in_words)
+}
+
+/// Joins names without repeating their series, as in `hub at 50 ms, 100 ms`.
+fn list_configurations<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    let mut parts = Vec::new();
+    let mut last_series = None;
+    for name in names {
+        let (series, value) = name.rsplit_once(" at ").unwrap_or((name, name));
+        parts.push(if last_series == Some(series) {
+            value
+        } else {
+            name
+        });
+        last_series = Some(series);
+    }
+    parts.join(", ")
 }
 
 /// Words a verdict that does not tell a missed limit from a run that was not correct.

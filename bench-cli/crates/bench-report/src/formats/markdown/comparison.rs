@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use bench_runner::output::sheet::Sheet;
+use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::conclusions::combined::Combined;
 
 use super::escape;
@@ -40,7 +41,7 @@ impl Overview<'_> {
             .unfinished
             .iter()
             .map(|one| format!("**{}**\n\n", escape(&one.sentence())));
-        unfinished.collect::<String>() + &sections_markdown(&self.sections())
+        unfinished.collect::<String>() + &sections_markdown(&self.sections(describe))
     }
 }
 

@@ -76,7 +76,7 @@ pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
     }
 }
 
-fn fits(sheet: &Sheet, width: usize) -> bool {
+pub(super) fn fits(sheet: &Sheet, width: usize) -> bool {
     sheet
         .text(0, usize::MAX)
         .lines()

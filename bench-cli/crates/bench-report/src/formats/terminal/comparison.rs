@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_sweep::analysis::advice::Assessed;
+use bench_sweep::analysis::advice::describe::describe;
+use bench_sweep::analysis::conclusions::ranking::Ranking;
 
 use super::WIDEST;
 use crate::sentences::standings::Overview;
@@ -24,6 +26,28 @@ pub fn text(comparisons: &[Comparison<'_>], shown: Shown, width: usize) -> Strin
         let _ = writeln!(text, "{}", wrapped(&comparison.legend(shown), width));
     }
     text
+}
+
+/// Formats the outcome of the tests without their table: the change over all x, and any other that is significant.
+pub fn in_brief(comparison: &Comparison<'_>, width: usize) -> String {
+    let mut lines = comparison.ratios();
+    lines.extend(comparison.further_ratios());
+    // Sweeps are often named after their only series.
+    let repeated_title = format!("{}: ", comparison.title());
+    let lines = lines
+        .iter()
+        .map(|line| {
+            line.strip_prefix(&repeated_title)
+                .unwrap_or(line)
+                .to_owned()
+        })
+        .collect();
+
+    let heading = format!(
+        "On average, {} (compare --all shows the tests)",
+        comparison.title()
+    );
+    sections_text(&[(heading, lines)], width)
 }
 
 /// Formats one row per difference, grouped by series. If the names of the sweeps make the table too wide,
@@ -90,6 +114,12 @@ fn rows(comparison: &Comparison<'_>, shown: Shown, width: usize, bracket: &str) 
 impl Overview<'_> {
     /// Formats the overview for a terminal of `width` columns. Empty if there is nothing to say.
     pub fn text(&self, width: usize) -> String {
+        self.text_with(describe, width)
+    }
+
+    /// Like [`Overview::text`], with `describe` for the best configurations.
+    #[doc(hidden)]
+    pub fn text_with(&self, describe: fn(&Assessed) -> String, width: usize) -> String {
         let mut text = String::new();
         for unfinished in self.unfinished {
             text.push_str(&wrapped(
@@ -98,7 +128,7 @@ impl Overview<'_> {
             ));
             let _ = writeln!(text, "  {}\n", unfinished.command);
         }
-        text + &sections_text(&self.sections(), width)
+        text + &sections_text(&self.sections(describe), width)
     }
 }
 
@@ -118,13 +148,13 @@ pub fn sections_text(sections: &[(String, Vec<String>)], width: usize) -> String
 }
 
 /// Formats each sweep at its own answer, with a table for each scenario and set of limits.
-pub fn rankings(combined: &Combined<'_>, width: usize) -> String {
+pub fn rankings(rankings: &[Ranking<'_>], width: usize) -> String {
     let mut text = String::new();
-    for ranking in combined.rankings() {
-        text.push_str(&wrapped(&format!("{}:", ranking::heading(&ranking)), width));
-        let _ = writeln!(text, "{}", ranking::sheet(&ranking).text(1, width));
+    for ranking in rankings {
+        text.push_str(&wrapped(&format!("{}:", ranking::heading(ranking)), width));
+        let _ = writeln!(text, "{}", ranking::sheet(ranking).text(1, width));
         text.extend(
-            ranking::winners(&ranking)
+            ranking::winners(ranking)
                 .iter()
                 .map(|line| wrapped(line, width)),
         );

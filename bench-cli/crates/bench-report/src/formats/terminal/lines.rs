@@ -4,80 +4,62 @@
 
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::compare::pairs;
 use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{Conclusions, MetricDef, Series};
 
-use crate::sentences::fitted_lines;
+use super::fits::{self, NamedCurve};
 use crate::tables::cells::axis_title;
 
 const METRICS: [&MetricDef; 3] = [MetricDef::MSGS_PER_OP, MetricDef::MEDIAN, MetricDef::MAX];
-const MAX_TABLES: usize = 3;
-const MAX_ROWS: usize = 12;
+
+/// The most pairs of series that get a table, unless all are asked for.
+const MAX_TABLES: usize = 12;
 
 /// The label of a sweep, and its conclusions.
 type Sweep<'a> = (&'a str, Conclusions<'a>);
 
-/// Formats the lines of each sweep, and how each later one differs from the first.
-pub fn render(combined: &Combined<'_>, shows_all: bool, width: usize) -> String {
-    let sweeps = combined.conclusions();
-    let mut text: String = sweeps.iter().map(|sweep| equations(sweep, width)).collect();
-    for later in sweeps.iter().skip(1) {
-        text += &differences(&sweeps[0], later, shows_all, width);
-    }
-    text
-}
-
-fn equations(sweep: &Sweep<'_>, width: usize) -> String {
-    let (of_series, more) = fitted_lines::lines(&sweep.1);
-    let mut text = String::new();
-    for lines in of_series.iter().filter(|lines| !lines.equations.is_empty()) {
-        text.push('\n');
-        text += &wrapped(
-            &format!("Fitted lines of {}:", name(sweep, lines.series)),
-            width,
-        );
-        for equation in &lines.equations {
-            text += &wrapped(&format!("  {equation}"), width);
+/// Formats a table with the lines of each series of each sweep.
+pub fn fits(combined: &Combined<'_>, width: usize) -> String {
+    let mut curves = Vec::new();
+    for sweep in combined.conclusions() {
+        for curve in sweep.1.curves() {
+            curves.push(NamedCurve {
+                name: name(sweep, &curve.series().name),
+                curve,
+            });
         }
     }
-    text.extend(more.map(|more| wrapped(&more, width)));
-    text
+    fits::render(&curves, width)
 }
 
-fn differences(first: &Sweep<'_>, later: &Sweep<'_>, shows_all: bool, width: usize) -> String {
+/// Formats how the sweep at `index` differs from the first. Empty if they share no timeout.
+pub fn differences(combined: &Combined<'_>, index: usize, shows_all: bool, width: usize) -> String {
+    let first = &combined.conclusions()[0];
+    let later = &combined.conclusions()[index];
     let mut tables = Vec::new();
-    let mut is_cut = false;
     for (before, after) in counterparts(first.1.series(), later.1.series()) {
-        let Some(mut sheet) = table(before, after) else {
+        let Some(sheet) = table(before, after) else {
             continue;
         };
-        if !shows_all && sheet.rows.len() > MAX_ROWS {
-            let shown = evenly_spaced(sheet.rows.len(), MAX_ROWS);
-            sheet.rows = shown
-                .into_iter()
-                .map(|index| sheet.rows[index].clone())
-                .collect();
-            is_cut = true;
-        }
         let heading = format!(
             "{} → {} (medians; times in ms):",
             name(first, &before.name),
             name(later, &after.name)
         );
         tables.push(format!(
-            "\n{}{}\n",
+            "{}{}\n",
             wrapped(&heading, width),
             sheet.text(0, width)
         ));
     }
 
-    if !shows_all && (is_cut || tables.len() > MAX_TABLES) {
+    let total = tables.len();
+    if !shows_all && total > MAX_TABLES {
         tables.truncate(MAX_TABLES);
-        tables.push("-v shows all configurations.\n".to_owned());
+        tables.push(format!("These are {MAX_TABLES} of {total} series. compare --all and plot -v show all of them.\n"));
     }
-    tables.concat()
+    tables.join("\n")
 }
 
 /// Pairs series as `compare` does. A single series without a counterpart, such as a typed table, is paired with each.

@@ -4,40 +4,53 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use bench_runner::output::wrap::wrapped;
-use bench_runner::spacing::evenly_spaced;
 use bench_sweep::analysis::conclusions::Basis;
-use bench_sweep::analysis::conclusions::{ChallengeOutcome, Curve, Doubt, Row, RowVerdict};
+use bench_sweep::analysis::conclusions::{ChallengeOutcome, Curve, Row};
 use bench_sweep::analysis::warning::Subject;
 use bench_sweep::analysis::{Conclusions, Warning};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::stats::median::Spread;
 
 use super::failures::{self, Detail};
+use super::fits::{self, NamedCurve};
 use super::{WIDEST, columns};
-use crate::sentences::fitted_lines::{self, Lines};
+use crate::sentences::fitted_lines;
 use crate::tables::{cells, medians};
 
-const MAX_ROWS: usize = 12;
+/// The number of rows beyond which the table leaves out whole series.
+const MAX_ROWS: usize = 120;
 
-/// Formats the short summary for a terminal of `width` columns. It has the medians of up to twelve
+/// The most series whose latency the screen explains. The report explains all.
+const MAX_EXPLAINED_SERIES: usize = 3;
+
+/// What a short summary shows before its warnings and failures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    Fits,
+    TableAndFits,
+    /// The table, the fits, and what causes the latency.
+    Explained,
+}
+
+/// Formats the short summary for a terminal of `width` columns. It has the medians of the
 /// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
 /// with `directory`.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
-    measurements(conclusions, directory, width) + &super::block::for_report(conclusions, width)
+    measurements(conclusions, directory, width, Content::Explained)
+        + &super::block::for_report(conclusions, width)
 }
 
 /// Like [`render`], without the result.
-pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
+pub fn measurements(
+    conclusions: &Conclusions<'_>,
+    directory: &Path,
+    width: usize,
+    content: Content,
+) -> String {
     let mut text = String::new();
-
-    // Beside a forecast, the result has the figures of the node itself.
-    let shown = conclusions.with_lines();
     if needs_table(conclusions) {
-        if shown.runs().design.batcher {
-            text += &wrapped("Forecast, if your node batched:", width);
-        }
-        text += &table(shown, width.min(WIDEST));
-        text.extend(fits(shown).iter().map(|line| wrapped(line, width)));
+        // Beside a forecast, the result has the figures of the node itself.
+        text += &table_and_fits(conclusions.with_lines(), width, content);
     }
 
     text.extend(
@@ -46,6 +59,35 @@ pub fn measurements(conclusions: &Conclusions<'_>, directory: &Path, width: usiz
             .map(|line| wrapped(line, width)),
     );
     text + &failures::render(conclusions, directory, width, Detail::Short)
+}
+
+fn table_and_fits(conclusions: &Conclusions<'_>, width: usize, content: Content) -> String {
+    let shown = shown_series(conclusions.curves());
+    let curves = named_curves(conclusions, &shown);
+
+    let mut paragraphs = Vec::new();
+    if content != Content::Fits {
+        paragraphs.push(table(conclusions, &shown, width.min(WIDEST)));
+    }
+    paragraphs.push(fits::render(&curves, width));
+    paragraphs.retain(|paragraph| !paragraph.is_empty());
+
+    let mut text = paragraphs.join("\n");
+    if conclusions.runs().design.batcher {
+        text.insert_str(0, &wrapped("Forecast, if your node batched:", width));
+    }
+    if content == Content::Explained && curves.len() <= MAX_EXPLAINED_SERIES {
+        text.extend(causes(&curves).iter().map(|cause| wrapped(cause, width)));
+    }
+    let total = conclusions.curves().len();
+    if shown.len() < total {
+        let omitted = format!(
+            "These are {} of {total} series. -v and summary.md show all of them.",
+            shown.len()
+        );
+        text += &wrapped(&omitted, width);
+    }
+    text
 }
 
 /// Returns false if a search has measured no line, so that the table would only repeat the figures of the result.
@@ -76,20 +118,23 @@ fn has_source(conclusions: &Conclusions<'_>) -> bool {
         .is_some_and(SweepSpec::has_source)
 }
 
-/// Formats the table of medians, cut to [`MAX_ROWS`], with its caption.
-fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
+/// Formats the table of medians, with the series whose indices are `shown`, and its caption.
+fn table(conclusions: &Conclusions<'_>, shown: &BTreeSet<usize>, width: usize) -> String {
     let mut sheet = medians::medians(conclusions, cells::median);
     sheet.remove(medians::ABOVE_MODEL);
     columns::split_parameters(&mut sheet, conclusions);
-    let (all, shown) = (sheet.rows.len(), shown_rows(conclusions));
-    sheet.rows = shown
-        .iter()
-        .map(|&index| std::mem::take(&mut sheet.rows[index]))
-        .collect();
+    let mut all_rows = std::mem::take(&mut sheet.rows).into_iter();
+    for (index, curve) in conclusions.curves().iter().enumerate() {
+        let rows: Vec<_> = all_rows.by_ref().take(curve.table_rows().count()).collect();
+        if shown.contains(&index) {
+            sheet.rows.extend(rows);
+        }
+    }
     if has_source(conclusions) {
         columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
     }
     columns::narrow(&mut sheet, width);
+
     let rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
         Some(Spread { max: ..=1.0, .. }) => "Times are in ms.".to_owned(),
@@ -105,91 +150,56 @@ fn table(conclusions: &Conclusions<'_>, width: usize) -> String {
     if let Some(marks) = medians::explain_marks(conclusions) {
         caption = format!("{caption} {marks}");
     }
-    if shown.len() < all {
-        caption = format!(
-            "{} of {all} configurations; all are in summary.md, or with -v\n{caption}",
-            shown.len()
-        );
-    }
     format!("{}\n{caption}\n", sheet.text(0, width))
 }
 
-/// Chooses up to [`MAX_ROWS`] rows: the recommended ones, then neighbours whose verdicts differ, since they show where
-/// a limit is crossed, and then any.
-fn shown_rows(conclusions: &Conclusions<'_>) -> BTreeSet<usize> {
-    let named = conclusions
-        .decisions()
-        .flat_map(|(_, decision)| match decision.outcome() {
-            ChallengeOutcome::Undecided(Doubt::Unproven(candidate, _)) => Some(candidate.as_ref()),
-            _ => decision.contender(),
-        });
-    let named: Vec<_> = named.map(|one| &one.runs[0].run).collect();
-    let curves = conclusions.curves().iter().enumerate();
-    let rows: Vec<(usize, &Row<'_>)> = curves
-        .flat_map(|(index, curve)| curve.table_rows().map(move |row| (index, row)))
-        .collect();
-    let recommended = (0..rows.len()).filter(|&index| {
-        rows[index].1.is_recommended()
-            || rows[index]
-                .1
-                .runs
-                .iter()
-                .any(|record| named.contains(&&record.run))
-    });
-    let is_boundary = |&index: &usize| {
-        rows[index - 1].0 == rows[index].0 && !have_same_verdicts(rows[index - 1].1, rows[index].1)
-    };
-    let boundaries: BTreeSet<usize> = (1..rows.len())
-        .filter(is_boundary)
-        .flat_map(|index| [index - 1, index])
-        .collect();
-    let boundaries = Vec::from_iter(boundaries);
-    let boundaries = evenly_spaced(boundaries.len(), MAX_ROWS)
-        .into_iter()
-        .map(|index| boundaries[index]);
-    let mut kept = BTreeSet::new();
-    for index in recommended
-        .chain(boundaries)
-        .chain(evenly_spaced(rows.len(), MAX_ROWS))
-    {
-        if kept.len() < MAX_ROWS {
-            kept.insert(index);
+/// Chooses the indices of whole series: those with a recommended row, and then others up to [`MAX_ROWS`].
+fn shown_series(curves: &[Curve<'_>]) -> BTreeSet<usize> {
+    let mut by_importance: Vec<usize> = (0..curves.len()).collect();
+    by_importance.sort_by_key(|&index| !curves[index].table_rows().any(Row::is_recommended));
+
+    let mut shown = BTreeSet::new();
+    let mut rows = 0;
+    for index in by_importance {
+        if rows >= MAX_ROWS {
+            break;
         }
+        rows += curves[index].table_rows().count();
+        shown.insert(index);
     }
-    kept
+    shown
 }
 
-fn have_same_verdicts(first: &Row<'_>, second: &Row<'_>) -> bool {
-    first
-        .verdicts
-        .iter()
-        .map(RowVerdict::verdict)
-        .eq(second.verdicts.iter().map(RowVerdict::verdict))
+/// Names the `shown` series, without the name of a node that all of them share.
+fn named_curves<'a>(
+    conclusions: &'a Conclusions<'_>,
+    shown: &BTreeSet<usize>,
+) -> Vec<NamedCurve<'a>> {
+    let prefix = shared_node(conclusions).map_or_else(String::new, |node| format!("{node}, "));
+    let mut named = Vec::new();
+    for &index in shown {
+        let curve = &conclusions.curves()[index];
+        let name = &curve.series().name;
+        named.push(NamedCurve {
+            name: name.strip_prefix(&prefix).unwrap_or(name).to_owned(),
+            curve,
+        });
+    }
+    named
 }
 
-/// Returns the fitted lines, and a sentence on the cause of each series' latency.
-fn fits(conclusions: &Conclusions<'_>) -> Vec<String> {
-    let (lines, more) = fitted_lines::lines(conclusions);
-    let mut text = Vec::new();
-    for Lines {
-        series,
-        equations,
-        cause,
-    } in lines
-    {
-        let of = match shared_node(conclusions).and_then(|node| series.strip_prefix(&node)) {
-            Some(rest) => rest.to_owned(),
-            None => format!(", {series}"),
+/// Says what causes the latency of each series.
+fn causes(curves: &[NamedCurve<'_>]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for NamedCurve { name, curve } in curves {
+        let label = if curves.len() == 1 {
+            "why".to_owned()
+        } else {
+            format!("why, {name}")
         };
-        text.extend(
-            equations
-                .iter()
-                .map(|equation| format!("fit{of}: {equation}")),
-        );
-        text.extend(cause.map(|cause| format!("why{of}: {cause}")));
+        lines.extend(curve.cause().map(|cause| format!("{label}: {cause}")));
     }
-    text.extend(more);
-    text
+    lines
 }
 
 /// Returns the name of the node, if all series have the same.
@@ -346,13 +356,24 @@ mod tests {
         });
         records.drain(..3);
         let text = shown(&records);
-        for line in [
-            "3 nodes: no line: ",
-            "4 nodes: median = (0.000 ± 0.014) · timeout",
-            "2 more series in fits.csv",
-        ] {
-            assert!(text.contains(line), "{line}\n{text}");
+        assert!(text.contains("3 nodes: no line: "), "{text}");
+        for nodes in 4..=7 {
+            let row = text
+                .lines()
+                .find(|line| line.starts_with(&format!(" {nodes} nodes")));
+            assert!(row.unwrap().contains("0.000 ± 0.014"), "{text}");
         }
+    }
+
+    #[test]
+    fn only_whole_series_are_left_out() {
+        let timeouts = Vec::from_iter((1..=50).map(|step| 10 * step));
+        let text = shown(&grid(&[3, 4, 5, 6], &timeouts));
+
+        let rows =
+            [3, 4, 5, 6].map(|nodes| text.matches(&format!("\n hub, {nodes} nodes")).count());
+        assert_eq!(rows, [50, 50, 50, 0], "{text}");
+        assert!(text.contains("These are 3 of 4 series."), "{text}");
     }
 
     #[test]
@@ -374,10 +395,7 @@ mod tests {
             })
         }));
         let text = shown(&records);
-        assert!(
-            text.contains("12 of 121 configurations; all are in summary.md, or with -v"),
-            "{text}"
-        );
+        assert_eq!(text.matches(" 3/3 ").count(), 120, "{text}");
         // 3d is met below 400 ms.
         assert!(text.contains(" 375 ") && text.contains(" 400 "), "{text}");
         assert!(

@@ -146,7 +146,7 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
     let combined = Combined::new(&parts, View::new(limits));
     let figures = Figures::from_combined(&combined, page, &[]).unwrap();
     assert!(!figures.draw_all(|_, _| {}).is_empty());
-    figures.draw_comparison(&combined).unwrap()
+    figures.draw_comparison().unwrap()
 }
 
 #[test]

@@ -1,12 +1,14 @@
 //! `bench-cli compare`: tests sweeps for significant differences.
 
+mod screen;
+
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::bail;
 use bench_report::block::{Ending, MAX_BLOCKS};
-use bench_report::formats::{self, data, markdown};
+use bench_report::formats::{data, markdown};
 use bench_report::plot;
 use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
@@ -14,7 +16,6 @@ use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
 use bench_report::tables::comparison::{Comparison, Shown};
-use bench_runner::output::terminal;
 use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::compare::answers::{changes, has_searched, have_comparable_rows};
@@ -32,6 +33,7 @@ use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names, Parameter};
 use clap::{Args, ValueEnum};
 
+use self::screen::Screen;
 use super::flags::no_effect;
 use super::gate::{self, SubsetArgs};
 use super::output::files::write_picture;
@@ -46,7 +48,8 @@ use super::{latest, output};
   bench-cli compare results/main results/branch --fail-on-regression
   bench-cli compare results/go results/rust results/zig -o nodes.svg
 
-If the sweeps have limits, compare begins with each sweep's best passing configuration and the verdicts that changed.
+compare begins with the medians at the timeouts that the sweeps share. If they have limits, it also names each \
+sweep's best passing configuration and the verdicts that changed.
 
 The verdict depends only on the metrics that have a limit in the first sweep, averaged over the timeouts. Without \
 limits, these are msgs/op, median and max. Simulated sweeps with the same --seed are compared run by run, which shows \
@@ -64,14 +67,14 @@ pub struct CompareArgs {
     #[arg(long, value_enum, default_value_t = DifferencesFormat::Text)]
     pub(super) format: DifferencesFormat,
     /// Draw all sweeps into this file, .svg, .png or .pdf
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, alias = "out", value_name = "FILE")]
     pub(super) output: Option<PathBuf>,
     /// Exit with status 3 if a later sweep is significantly worse than the first, and with 4 if the runs cannot tell
     #[arg(long)]
     pub(super) fail_on_regression: bool,
     #[command(flatten)]
     pub(super) subset: SubsetArgs,
-    /// Show every difference, not only the significant ones
+    /// Show the test of every difference, with its confidence interval
     #[arg(long)]
     pub(super) all: bool,
     /// Ignore differences up to this, such as 5% [default: 2%]
@@ -140,7 +143,7 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     let combined = sweeps.combine(View::new(&sweeps.limits()));
     let outcome = report(args, &sweeps, Some(&combined))?;
     write_picture(
-        &Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison(&combined)?,
+        &Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison()?,
         file,
     )?;
     args.format.note(&format!("drew {}\n", file.display()));
@@ -190,9 +193,6 @@ impl DifferencesFormat {
         }
     }
 }
-
-/// The number of lines after which the first has left a small terminal.
-const SCREEN_LINES: usize = 20;
 
 /// What remains of a comparison after its report.
 pub(super) struct ComparisonEnding {
@@ -482,10 +482,7 @@ pub(super) fn report(
             limits_bytes,
         )
     });
-    let slopes: Vec<_> = size_sections
-        .chain(reported().filter_map(beside_first))
-        .collect();
-    let width = output::prose_width();
+    let size_sections: Vec<_> = size_sections.collect();
     let shown = if args.all {
         Shown::All
     } else {
@@ -494,32 +491,23 @@ pub(super) fn report(
     let mut closing = None;
     match args.format {
         DifferencesFormat::Text => {
-            let verdicts = answers(gate::text)
-                + &verdicts
-                    .iter()
-                    .map(|line| wrapped(line, width))
-                    .collect::<String>();
-            let best = combined
-                .map(|combined| formats::terminal::comparison::rankings(combined, output::width()))
-                .unwrap_or_default();
-            let failed: String = failed.iter().map(|line| wrapped(line, width)).collect();
-            let [first, last] = args.place_designs(best);
-            let details = format!(
-                "{}{}{}{last}{failed}",
-                prose.text(width),
-                formats::terminal::comparison::sections_text(&slopes, width),
-                formats::terminal::comparison::text(&comparisons, shown, width)
-            );
-            let text = format!("{first}{verdicts}\n{details}");
-            if terminal::columns().is_some()
-                && text.lines().count() > SCREEN_LINES
-                && !verdicts.is_empty()
-            {
-                outln!("{}", format!("{first}{details}").trim_matches('\n'));
-                closing = Some(verdicts);
-            } else {
-                outln!("{}", text.trim_matches('\n'));
-            }
+            let tabled = (1..runs.len()).filter(|&index| {
+                !args.are_versions
+                    && (at_answers[index - 1].is_none()
+                        || have_comparable_rows(&runs[0], &runs[index]))
+            });
+            let screen = Screen {
+                args,
+                sweeps: all,
+                drawn: combined,
+                tabled: tabled.collect(),
+                verdicts: answers(gate::text) + &screen::lines(&verdicts),
+                overview: prose,
+                shown,
+                sizes: &size_sections,
+                failed: &failed,
+            };
+            closing = screen.print();
         }
         DifferencesFormat::Json => {
             let sizes: Vec<_> = reported()
@@ -540,7 +528,9 @@ pub(super) fn report(
                 .iter()
                 .map(|line| format!("**{}**\n\n", markdown::escape(line)))
                 .collect();
-            let slopes = markdown::comparison::sections_markdown(&slopes);
+            let mut sections = size_sections;
+            sections.extend(reported().filter_map(beside_first));
+            let slopes = markdown::comparison::sections_markdown(&sections);
             let best = combined
                 .map(markdown::comparison::rankings)
                 .unwrap_or_default();

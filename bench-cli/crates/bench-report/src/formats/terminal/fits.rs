@@ -1,0 +1,198 @@
+//! The fitted lines on a terminal: equations for one series, and a table with a row each for several.
+
+use bench_runner::output::sheet::Sheet;
+use bench_runner::output::wrap::wrapped;
+use bench_sweep::analysis::caveat::Caveat;
+use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::record::Quantile;
+use bench_sweep::spec::names::distinct;
+
+use super::columns;
+use crate::sentences::equation;
+
+const R_SQUARED: &str = "R²";
+
+/// A series, with the name that tells it from the others on the screen.
+pub(super) struct NamedCurve<'a> {
+    pub name: String,
+    pub curve: &'a Curve<'a>,
+}
+
+/// Formats the lines of `curves`, and below them what a reader must know about these. Empty if there is nothing to say.
+pub(super) fn render(curves: &[NamedCurve<'_>], width: usize) -> String {
+    let has_lines = curves
+        .iter()
+        .any(|named| named.curve.lines().next().is_some());
+    let mut text = match curves {
+        _ if !has_lines => String::new(),
+        [only] => equations(only.curve, width),
+        _ => table(curves, width),
+    };
+
+    // Slopes of different ranges can differ although the nodes do not.
+    let ranges = distinct(
+        curves
+            .iter()
+            .filter_map(|named| equation::range_of_lines(named.curve)),
+    );
+    let mut of_each = Vec::new();
+    for NamedCurve { curve, .. } in curves {
+        let mut of_curve = Vec::new();
+        if ranges.len() > 1 || has_unfitted_rows(curve) {
+            of_curve.extend(
+                equation::range_of_lines(curve).map(|range| format!("The lines are {range}.")),
+            );
+        }
+        of_curve.extend(remarks(curve, has_lines));
+        of_each.push(of_curve);
+    }
+
+    for remark in distinct(of_each.iter().flatten()) {
+        let concerned = curves
+            .iter()
+            .zip(&of_each)
+            .filter(|(_, remarks)| remarks.contains(remark));
+        let names: Vec<&str> = concerned.map(|(named, _)| named.name.as_str()).collect();
+        if names.len() == curves.len() {
+            text += &wrapped(remark, width);
+        } else {
+            text += &wrapped(&format!("{}: {remark}", names.join("; ")), width);
+        }
+    }
+    text
+}
+
+/// Formats the equations of one series, aligned at their equals signs.
+fn equations(curve: &Curve<'_>, width: usize) -> String {
+    let series = curve.series();
+    let quantiles = equation::main_quantiles(series);
+    let lines: Vec<_> = curve
+        .lines()
+        .filter(|(quantile, _)| quantiles.contains(quantile))
+        .collect();
+    let terms: Vec<String> = lines
+        .iter()
+        .map(|(_, fit)| equation::right_side(series, fit))
+        .collect();
+    let label_width = lines
+        .iter()
+        .map(|(quantile, _)| quantile.label().len())
+        .max()
+        .unwrap_or(0);
+    let term_width = terms
+        .iter()
+        .map(|term| term.chars().count())
+        .max()
+        .unwrap_or(0);
+
+    let mut text = String::new();
+    for ((quantile, fit), term) in lines.iter().zip(&terms) {
+        let label = quantile.label();
+        let r_squared = equation::r_squared(fit);
+        text += &wrapped(
+            &format!("{label:label_width$} = {term:term_width$}     {r_squared}"),
+            width,
+        );
+    }
+    text
+}
+
+fn table(curves: &[NamedCurve<'_>], width: usize) -> String {
+    let mut quantiles = Quantile::ALL.to_vec();
+    quantiles.retain(|quantile| {
+        curves
+            .iter()
+            .any(|named| equation::main_quantiles(named.curve.series()).contains(quantile))
+    });
+
+    let mut sheet = Sheet::new(&["fit"]);
+    for quantile in &quantiles {
+        sheet.header.extend([
+            format!("{} slope", quantile.label()),
+            "intercept".to_owned(),
+            R_SQUARED.to_owned(),
+        ]);
+    }
+    for NamedCurve { name, curve } in curves {
+        let mut row = vec![name.clone()];
+        for &quantile in &quantiles {
+            row.extend(match curve.fit(quantile) {
+                Ok(fit) => [
+                    equation::slope(fit),
+                    equation::intercept(fit),
+                    format!("{:.3}", fit.line.r_squared),
+                ],
+                Err(_) => ["–"; 3].map(str::to_owned),
+            });
+        }
+        sheet.rows.push(row);
+    }
+    // The margins and the remarks also say how well a line fits.
+    if !columns::fits(&sheet, width) {
+        quantiles.iter().for_each(|_| sheet.remove(R_SQUARED));
+    }
+
+    let axes = distinct(
+        curves
+            .iter()
+            .map(|named| equation::axis(named.curve.series())),
+    );
+    let caption = format!(
+        "Latency in ms = slope · {} + intercept, with 95 % margins.",
+        axes.join(" or ")
+    );
+    format!("{}\n{}", sheet.text(0, width), wrapped(&caption, width))
+}
+
+/// Says where the lines of `curve` do not hold, and why one is missing. Unless the screen `has_lines`, a warning says that.
+fn remarks(curve: &Curve<'_>, has_lines: bool) -> Vec<String> {
+    let series = curve.series();
+    let quantiles = equation::main_quantiles(series);
+    if quantiles.is_empty() {
+        return Vec::from_iter(equation::of_messages(series));
+    }
+
+    let mut remarks = Vec::new();
+    let mut departures = Vec::new();
+    for quantile in quantiles {
+        let label = quantile.label();
+        match curve
+            .fit(quantile)
+            .map(|fit| Caveat::of(series, quantile, fit))
+        {
+            Ok(None) => {}
+            Ok(Some(Caveat::Off {
+                at,
+                line_ms,
+                runs_ms,
+                ..
+            })) => {
+                let side = if runs_ms < line_ms { "below" } else { "above" };
+                let distance = (runs_ms - line_ms).abs();
+                departures.push(format!(
+                    "At {at}, the measured {label} is {distance:.0} ms {side} its line."
+                ));
+            }
+            Ok(Some(trend @ Caveat::FewRuns { trend_ms: Some(_) })) => {
+                remarks.push(format!("The {label} {}.", trend.with_advice(series)));
+            }
+            Ok(Some(doubt)) => remarks.push(format!(
+                "The slope of the {label} is {}.",
+                doubt.with_advice(series)
+            )),
+            Err(why) if has_lines => remarks.push(equation::no_line(series, quantile, *why)),
+            Err(_) => remarks.extend(equation::constant(series, quantile)),
+        }
+    }
+    // The lines usually bend together, so only the first departure is named.
+    remarks.extend(departures.into_iter().next());
+    remarks
+}
+
+fn has_unfitted_rows(curve: &Curve<'_>) -> bool {
+    curve.lines().any(|(_, fit)| {
+        curve
+            .table_rows()
+            .any(|row| !fit.range().contains(&row.point.x))
+    })
+}

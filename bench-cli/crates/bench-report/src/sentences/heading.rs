@@ -1,0 +1,58 @@
+//! The line above a sweep's table, which says what was measured and by which engine.
+
+use bench_runner::options::engine::EngineKind;
+use bench_sweep::record::RunRecord;
+use bench_sweep::spec::Node;
+use bench_sweep::spec::names::distinct;
+
+/// Names the nodes and the engines of `records`, as in `The bundled hub in simulated time`. Returns `None` if the engine is
+/// unknown, as that of a typed table is.
+pub fn node_and_engine(records: &[RunRecord]) -> Option<String> {
+    let engines = distinct(records.iter().filter_map(engine));
+    if engines.is_empty() {
+        return None;
+    }
+
+    let names = distinct(records.iter().map(RunRecord::series));
+    let is_bundled = records
+        .iter()
+        .all(|record| record.run.node == Node::Bundled);
+    let nodes = match (&names[..], is_bundled) {
+        ([name], true) => format!("The bundled {name}"),
+        (_, true) => "The bundled node".to_owned(),
+        ([name], false) => format!("Your node ({name})"),
+        (_, false) => "Your nodes".to_owned(),
+    };
+    Some(format!("{nodes} {}", engines.join(" and ")))
+}
+
+fn engine(record: &RunRecord) -> Option<&'static str> {
+    match record.run.engine {
+        _ if !record.run.has_engine() => None,
+        EngineKind::Maelstrom => Some("under Maelstrom"),
+        _ if record.is_simulated() => Some("in simulated time"),
+        _ => Some("in real time"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_runner::options::engine::ClockKind;
+    use bench_sweep::examples::of_program;
+
+    use super::*;
+
+    #[test]
+    fn a_fallback_to_real_time_is_named() {
+        let runs = [ClockKind::Simulated, ClockKind::Real].map(|clock| {
+            of_program("gossip", 100).with(|record| {
+                record.run.engine = EngineKind::Simulated;
+                record.measured.clock = Some(clock);
+            })
+        });
+        assert_eq!(
+            node_and_engine(&runs).unwrap(),
+            "Your node (gossip) in simulated time and in real time"
+        );
+    }
+}

@@ -1,0 +1,228 @@
+//! The screen with which a sweep ends: its engine, its table and fits, its results, and its files.
+
+use std::path::Path;
+
+use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
+use bench_report::formats::terminal::full;
+use bench_report::formats::terminal::short::{self, Content};
+use bench_report::sentences::next_steps::{self, Described};
+use bench_report::sentences::{findings, heading};
+use bench_runner::options::shell;
+use bench_runner::output::wrap::wrapped;
+use bench_runner::{out, outln};
+use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::Grade;
+use bench_sweep::spec::Limits;
+
+use super::files::Written;
+use super::{answer, as_argument, format_advice, invocation, prose_width, width};
+use crate::cli::flags::display::Extent;
+use crate::cli::flags::engine::can_confirm_under_maelstrom;
+use crate::cli::flags::limits;
+
+/// What the screen shows. Every layout has the warnings and the failures.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Layout {
+    /// The fitted lines, for a command that draws one figure.
+    Fits,
+    /// The table, the fitted lines, and a line for each challenge.
+    Grid,
+    /// The table, the fitted lines with their cause, and a block for each result.
+    Results,
+    /// All tables, findings and blocks.
+    Full,
+}
+
+pub(crate) struct Summary<'c, 'a> {
+    conclusions: &'c Conclusions<'a>,
+    folder: &'c Path,
+    layout: Layout,
+}
+
+impl<'c, 'a> Summary<'c, 'a> {
+    /// Chooses the layout. A command `asks_for_result` if it names a challenge, a limit or a gate.
+    pub fn new(
+        conclusions: &'c Conclusions<'a>,
+        folder: &'c Path,
+        extent: Extent,
+        asks_for_result: bool,
+    ) -> Summary<'c, 'a> {
+        let layout = match extent {
+            Extent::Full => Layout::Full,
+            _ if asks_for_result => Layout::Results,
+            Extent::Files => Layout::Fits,
+            Extent::Brief if was_made_for_result(conclusions) => Layout::Results,
+            Extent::Brief => Layout::Grid,
+        };
+        Summary {
+            conclusions,
+            folder,
+            layout,
+        }
+    }
+
+    /// Prints the engine and the measurements. `fallback` says why that engine is not Maelstrom.
+    pub fn print_tables(&self, fallback: Option<&str>) {
+        let short = |content| short::measurements(self.conclusions, self.folder, width(), content);
+        let tables = match self.layout {
+            Layout::Fits => short(Content::Fits),
+            Layout::Grid => short(Content::TableAndFits),
+            Layout::Results => short(Content::Explained),
+            Layout::Full => full::render(self.conclusions, self.folder, prose_width()),
+        };
+
+        let heading = match (
+            heading::node_and_engine(self.conclusions.records()),
+            fallback,
+        ) {
+            (Some(heading), Some(reason)) => format!("{heading}, since {reason}"),
+            (Some(heading), None) => heading,
+            (None, _) => String::new(),
+        };
+        let text = format!("{}\n{tables}", wrapped(&heading, prose_width()));
+        if !text.trim().is_empty() {
+            outln!("{}", text.trim_matches('\n'));
+        }
+    }
+
+    /// Returns the blocks of this layout, to which a command may add its own remarks.
+    pub fn ending(&self) -> Ending {
+        match self.layout {
+            Layout::Fits | Layout::Grid => grid::ending(self.conclusions),
+            Layout::Results | Layout::Full => Ending::new(self.conclusions, MAX_BLOCKS),
+        }
+    }
+
+    /// Prints the results, what to do next, and the files that were `written`.
+    pub fn print_ending(&self, mut ending: Ending, written: Option<&Written>) {
+        let spec = self.conclusions.runs().spec.as_ref();
+        let (folder, start) = as_argument(self.folder, spec);
+        let start = start.as_deref();
+        let described = spec.map(|spec| Described {
+            spec,
+            folder: Some(&folder),
+        });
+
+        match self.layout {
+            Layout::Fits => {}
+            Layout::Grid => {
+                self.print_result_lines();
+                if self.is_undecided() {
+                    self.add_next_step(&mut ending, described, start);
+                }
+            }
+            Layout::Results => {
+                self.explain_missing_limits(&mut ending);
+                self.add_next_step(&mut ending, described, start);
+            }
+            Layout::Full => {
+                self.print_findings(described, start);
+                written.iter().for_each(|written| written.print_all());
+                self.explain_missing_limits(&mut ending);
+            }
+        }
+
+        if matches!(self.layout, Layout::Results | Layout::Full)
+            && let Some(command) = confirm_command(self.conclusions, &folder)
+        {
+            let command = invocation::as_typed(&command, start);
+            ending
+                .closing
+                .push(Part::Step(Step::Literal("Confirm", command)));
+        }
+        for (label, path) in written.iter().flat_map(|written| written.main_files()) {
+            ending
+                .closing
+                .push(Part::Step(Step::Literal(label, path.display().to_string())));
+        }
+        answer::print(ending, self.conclusions, self.folder);
+    }
+
+    fn print_result_lines(&self) {
+        let lines = grid::lines(self.conclusions);
+        if !lines.is_empty() {
+            out!("\n{}", wrapped(&lines.join("\n"), prose_width()));
+        }
+    }
+
+    fn print_findings(&self, described: Option<Described<'_>>, start: Option<&Path>) {
+        for section in findings::all(self.conclusions, described) {
+            if !section.findings.is_empty() || !section.next.is_empty() {
+                outln!("\n{}", format_advice(section, start));
+            }
+        }
+    }
+
+    /// Returns whether the main result, which is the last, needs more runs.
+    fn is_undecided(&self) -> bool {
+        self.conclusions
+            .answers()
+            .last()
+            .is_some_and(|answer| answer.outcome.grade() == Grade::Undecided)
+    }
+
+    fn explain_missing_limits(&self, ending: &mut Ending) {
+        if self.conclusions.limits().is_empty() {
+            ending
+                .closing
+                .extend(limits::why_no_verdict(self.conclusions.records()).map(Part::Text));
+        }
+    }
+
+    fn add_next_step(
+        &self,
+        ending: &mut Ending,
+        described: Option<Described<'_>>,
+        start: Option<&Path>,
+    ) {
+        if let Some(next) = next_steps::most_useful(self.conclusions, described) {
+            let command = invocation::as_typed(&next.command, start);
+            let advice = [
+                Part::Text(format!("{}:", next.purpose)),
+                Part::Step(Step::Literal("Next", command)),
+            ];
+            ending.advise(&next.question, advice);
+        }
+    }
+}
+
+/// Returns whether the command that made a sweep has asked for a result, a patch or a forecast.
+fn was_made_for_result(conclusions: &Conclusions<'_>) -> bool {
+    let sweep = conclusions.runs();
+    let has_question = sweep
+        .spec
+        .as_ref()
+        .is_some_and(|spec| !spec.limits.is_empty() || spec.has_source());
+    let has_batcher = conclusions
+        .with_lines()
+        .records()
+        .iter()
+        .any(|record| record.run.has_batcher());
+    has_question || has_batcher || sweep.tuned.is_some()
+}
+
+/// Returns the command that checks a pass under Maelstrom, if that is installed and has not made the runs.
+fn confirm_command(conclusions: &Conclusions<'_>, folder: &str) -> Option<String> {
+    let runs = conclusions.runs();
+    let has_pass = conclusions.scenarios().len() == 1
+        && conclusions
+            .answers()
+            .iter()
+            .any(|answer| answer.outcome.passed().is_some());
+    if !has_pass
+        || !runs.changed_files.is_empty()
+        || !can_confirm_under_maelstrom(runs.spec.as_ref()?)
+    {
+        return None;
+    }
+
+    let flags = Limits::flags(conclusions.limits());
+    let limits: String = flags
+        .iter()
+        .map(|(name, value)| format!(" --{name} {value}"))
+        .collect();
+    Some(format!(
+        "bench-cli confirm {} --engine maelstrom --runs 3{limits}",
+        shell::path(Path::new(folder))
+    ))
+}
