@@ -68,7 +68,7 @@ pub(crate) async fn supervise_until(
     let group = ProcessGroup::led_by(leader);
     let mut ticks = interval(tick);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let deadline = sleep(deadline);
+    let deadline = sleep_while_awake(deadline);
     tokio::pin!(deadline);
     loop {
         tokio::select! {
@@ -82,9 +82,24 @@ pub(crate) async fn supervise_until(
             _ = ticks.tick() => if is_hung(leader) { break },
         }
     }
+    // After a suspension, timers fire before the runtime has noticed that the child is gone.
+    if let Some(status) = child.try_wait()? {
+        return Ok(Exit::Ended(status));
+    }
     log::info!("{group} has reached its deadline");
     terminate(&group, &mut child, &mut stop).await;
     Ok(Exit::TimedOut)
+}
+
+/// Sleeps for `duration`, not counting the time in which this process is suspended, as by Ctrl-Z. However long a suspension
+/// lasts, it takes the place of only one tick.
+async fn sleep_while_awake(duration: Duration) {
+    let mut left = duration;
+    while !left.is_zero() {
+        let step = left.min(TICK);
+        sleep(step).await;
+        left -= step;
+    }
 }
 
 /// Gives the group of `leader` a tenth of the usual share of a busy core. With less, it would starve.
@@ -124,5 +139,22 @@ async fn wait_until_empty(group: &ProcessGroup, leader: &mut Child) {
     let _ = leader.wait().await;
     while group.exists() {
         sleep(POLL).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_suspension_does_not_count_towards_a_deadline() {
+        let deadline = tokio::spawn(sleep_while_awake(Duration::from_secs(10)));
+        sleep(Duration::from_secs(1)).await;
+        tokio::time::advance(Duration::from_secs(3600)).await;
+
+        sleep(Duration::from_secs(8)).await;
+        assert!(!deadline.is_finished());
+        sleep(Duration::from_secs(2)).await;
+        assert!(deadline.is_finished());
     }
 }
