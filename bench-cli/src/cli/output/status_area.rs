@@ -18,6 +18,8 @@ struct Area {
     bar: ProgressBar,
     provisional: String,
     results: BTreeMap<String, EarlyResult>,
+    /// What the sweep is doing for minutes, whatever notes come meanwhile.
+    activity: String,
     note: String,
 }
 
@@ -44,6 +46,7 @@ pub(crate) fn open() -> Guard {
             bar: terminal::bars().add(ProgressBar::hidden().with_style(style)),
             provisional: String::new(),
             results: BTreeMap::new(),
+            activity: String::new(),
             note: String::new(),
         });
         update(|_| ());
@@ -65,6 +68,11 @@ pub(crate) fn is_open() -> bool {
 /// Shows a note until the next one.
 pub(crate) fn note(text: &str) {
     update(|area| area.note = wrapped(text));
+}
+
+/// Says what the sweep is doing, until it does something else.
+pub(crate) fn activity(text: &str) {
+    update(|area| area.activity = wrapped(text));
 }
 
 /// Shows a verdict until there is a result.
@@ -109,7 +117,7 @@ impl Area {
         let parts = [&self.provisional]
             .into_iter()
             .chain(self.results.values().map(form))
-            .chain([&self.note]);
+            .chain([&self.activity, &self.note]);
         let parts: Vec<&str> = parts
             .map(|part| part.trim_matches('\n'))
             .filter(|part| !part.is_empty())

@@ -3,6 +3,7 @@
 use bench_harness::plural::count;
 use bench_report::block::{self, Block, Ending};
 use bench_report::sentences;
+use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{Agenda, Question, plan};
@@ -243,6 +244,7 @@ impl<'a> Narration<'a> {
                 {
                     let is_confirmed = before.awaits_maelstrom && !now.awaits_maelstrom;
                     if is_confirmed {
+                        self.show_that_maelstrom_measures();
                         let forecast = if now.run.has_batcher() {
                             "the forecast for "
                         } else {
@@ -257,6 +259,7 @@ impl<'a> Narration<'a> {
                 }
                 (Some(before), _) => {
                     status_area::unpin(&title);
+                    self.show_that_maelstrom_measures();
                     let by = if before.awaits_maelstrom {
                         "Maelstrom disagrees, and "
                     } else {
@@ -310,6 +313,28 @@ impl<'a> Narration<'a> {
         Ok(())
     }
 
+    /// Replaces the note on Maelstrom's check, which is true only while the simulated result stands unchecked.
+    fn show_that_maelstrom_measures(&self) {
+        if self.question.spec.engine == EngineKind::Maelstrom {
+            status_area::activity("Maelstrom is measuring. Ctrl-C keeps the finished runs.");
+        }
+    }
+
+    /// Takes each value off the terminal that the result no longer recommends. The end of the wave says why.
+    fn unpin_withdrawn(&self, conclusions: &Conclusions<'_>) {
+        for answer in conclusions.answers() {
+            let Some(told) = self.announced.iter().find(|told| told.is_about(&answer)) else {
+                continue;
+            };
+            if Announced::new(&answer)
+                .is_none_or(|now| now.run.configuration() != told.run.configuration())
+            {
+                status_area::unpin(&answer.title());
+                self.show_that_maelstrom_measures();
+            }
+        }
+    }
+
     /// Names a faster engine, before Maelstrom spends minutes on a new sweep.
     fn suggest_faster_engine(&self, may_simulate: bool) -> anyhow::Result<()> {
         if folder::engine_in(&self.sweep.options.directory).is_none() {
@@ -322,20 +347,27 @@ impl<'a> Narration<'a> {
         Ok(())
     }
 
-    /// Keeps a refuted patch from outliving a sweep that is killed in the middle of a wave.
+    /// Withdraws a refuted result at once, since its wave may go on for minutes, or be killed.
     fn reconsider_after(&self, record: &RunRecord) -> anyhow::Result<()> {
         let limits = &self.question.limits;
         let directory = &self.sweep.options.directory;
-        let is_setback = !limits.iter().all(|limits| limits.are_met_by(record));
-        if self.is_simulated_part
-            || !is_setback
-            || !artifacts::has_patch(directory, &patch_file(directory, &record.run))
+        if self.is_simulated_part || limits.iter().all(|limits| limits.are_met_by(record)) {
+            return Ok(());
+        }
+        // A failure at any value may refute the node.
+        let concerns_result = self
+            .announced
+            .iter()
+            .any(|told| !record.is_ok() || told.run.configuration() == record.run.configuration());
+        if !concerns_result && !artifacts::has_patch(directory, &patch_file(directory, &record.run))
         {
             return Ok(());
         }
 
         let runs = SweepRuns::read_so_far(directory)?;
-        self.update_files(&conclude(&runs, View::new(limits)))?;
+        let conclusions = conclude(&runs, View::new(limits));
+        self.update_files(&conclusions)?;
+        self.unpin_withdrawn(&conclusions);
         artifacts::remove_reports(directory)
     }
 }
@@ -384,7 +416,16 @@ impl Narrator for Narration<'_> {
             } => {
                 self.screen.restart();
                 self.tell_simulated_answer(attempts)?;
-                self.screen.progress(&format!("Maelstrom now checks this in about {}, which take {}. Ctrl-C keeps the simulated result.", count(runs, "run"), rounded(duration)));
+                let check = format!(
+                    "Maelstrom now checks this in about {}, which take {}. Ctrl-C keeps the simulated result.",
+                    count(runs, "run"),
+                    rounded(duration)
+                );
+                if status_area::is_open() {
+                    status_area::activity(&check);
+                } else {
+                    self.screen.note(&check);
+                }
             }
             Stage::OnlyMaelstrom { obstacle } => {
                 if let Some(reason) = obstacle {
@@ -392,6 +433,7 @@ impl Narrator for Narration<'_> {
                         .note(&format!("Maelstrom searches by itself, since {reason}"));
                 }
                 self.suggest_faster_engine(obstacle.is_none())?;
+                self.show_that_maelstrom_measures();
             }
         }
         Ok(())
