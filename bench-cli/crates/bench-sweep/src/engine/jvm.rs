@@ -8,6 +8,8 @@ use super::locate::Launcher;
 
 /// A run is over before the optimising compiler has repaid its processor time.
 const QUICK_COMPILER_ONLY: &str = "-XX:TieredStopAtLevel=1";
+/// The default collector has threads for all cores, which other runs need, and takes more processor time and memory.
+const SERIAL_COLLECTOR: &str = "-XX:+UseSerialGC";
 const OPTION_VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
 /// The command of the script in Maelstrom's releases.
 const RELEASED_COMMAND: &str =
@@ -22,7 +24,7 @@ pub(super) fn tuned(launcher: Launcher, variable: impl Fn(&str) -> Option<String
     };
     if OPTION_VARIABLES
         .into_iter()
-        .filter_map(variable)
+        .filter_map(&variable)
         .any(names_compiler)
     {
         return launcher;
@@ -40,17 +42,28 @@ pub(super) fn tuned(launcher: Launcher, variable: impl Fn(&str) -> Option<String
     else {
         return launcher;
     };
-    let leading_args = vec![
-        QUICK_COMPILER_ONLY.into(),
-        "-Djava.awt.headless=true".into(),
-        "-jar".into(),
-        jar.into(),
-    ];
+
+    let mut leading_args = vec![QUICK_COMPILER_ONLY.into()];
+    if !OPTION_VARIABLES
+        .into_iter()
+        .filter_map(&variable)
+        .any(|options| may_name_collector(&options))
+    {
+        leading_args.push(SERIAL_COLLECTOR.into());
+    }
+    leading_args.extend(["-Djava.awt.headless=true".into(), "-jar".into(), jar.into()]);
     Launcher {
         program,
         leading_args,
         ..launcher
     }
+}
+
+/// Returns whether `options`, or a file that they name, may choose a garbage collector. A JVM refuses to start with two.
+fn may_name_collector(options: &str) -> bool {
+    ["GC", "@", "VMOptionsFile", "Flags=", "AggressiveHeap"]
+        .iter()
+        .any(|word| options.contains(word))
 }
 
 fn is_as_released(script: &str) -> bool {
@@ -86,6 +99,18 @@ mod tests {
             )),
             launcher
         );
+        for (options, is_serial) in [
+            ("-Xmx1g", true),
+            ("-XX:+UseZGC", false),
+            ("@options", false),
+        ] {
+            let arguments = tuned(launcher.clone(), |_| Some(options.to_owned())).leading_args;
+            assert_eq!(
+                arguments.contains(&SERIAL_COLLECTOR.into()),
+                is_serial,
+                "{options}"
+            );
+        }
         assert!(is_as_released(&format!(
             "#!/usr/bin/env bash\n\nSCRIPT_DIR=$(pwd)\n{RELEASED_COMMAND}\n"
         )));
