@@ -115,7 +115,14 @@ impl EngineArgs {
                 (kind, why.to_owned())
             }
             None if self.maelstrom.is_none() => auto(on_engine)?,
-            _ => (EngineKind::Maelstrom, self.programs()?.maelstrom()?.shown),
+            _ => match self.programs()?.maelstrom() {
+                Ok(launcher) => (EngineKind::Maelstrom, launcher.shown),
+                // The stored sweep may be finished. If not, its next run fails with this error.
+                Err(_) if earlier == Some(EngineKind::Maelstrom) => {
+                    (EngineKind::Maelstrom, "as in sweep.toml".to_owned())
+                }
+                Err(error) => return Err(error),
+            },
         };
         Ok((kind, EngineReason { text, source }))
     }
@@ -183,7 +190,7 @@ impl EngineArgs {
             let (flag, gain) =
                 match spec.node == Node::Bundled || may_simulate && probe::can_simulate().is_ok() {
                     true => ("--engine simulated", "takes seconds for a run"),
-                    false => ("--real-time", "has several runs at a time"),
+                    false => ("--real-time", "has more runs at a time"),
                 };
             let replaced = self
                 .maelstrom

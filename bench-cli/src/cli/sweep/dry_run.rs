@@ -28,7 +28,7 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
         commands,
         ..
     } = sweep;
-    sweep::validate(spec, options)?;
+    sweep::validate_without_engine(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
     let question = sweep.question(args)?;

@@ -231,7 +231,7 @@ impl LocalSweep {
             };
             return Ok((Ended { sweep, end }, Agenda::default()));
         }
-        sweep::validate(spec, options)?;
+        sweep::validate_without_engine(spec, options)?;
         let question = self.question(args)?;
         if args.answer_only && !question.may_skip_runs() {
             no_effect::warn(

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use bench_runner::errln;
+use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
 use bench_sweep::campaign::sweep::versions::{History, Reason, Request, Succession, Version};
 use bench_sweep::campaign::sweep::{Existing, Options, folder};
@@ -59,6 +60,10 @@ pub(super) fn make_way(
     if args.dry_run {
         pretend(&succession, options);
         return Ok(());
+    }
+    // A sweep that cannot start must not move the one before.
+    if succession.back.is_none() && spec.engine == EngineKind::Maelstrom {
+        options.programs.maelstrom()?;
     }
     // An edit that does not compile is no version.
     options

@@ -180,6 +180,16 @@ impl Engine {
         })
     }
 
+    /// Creates an engine for a wave without runs, whose program need not be installed.
+    pub(crate) fn without_program(kind: EngineKind) -> Engine {
+        Engine {
+            kind,
+            version: String::new(),
+            program: PathBuf::new(),
+            leading_args: Vec::new(),
+        }
+    }
+
     /// Returns the engine's version, or an empty string if it is unknown.
     pub fn version(&self) -> &str {
         &self.version

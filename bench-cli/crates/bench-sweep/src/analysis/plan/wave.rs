@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{Cuts, Design, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Runs that do not depend on each other's results.
@@ -30,6 +30,8 @@ pub struct Batch {
     pub max_messages: Option<u64>,
     /// For a check: the limits whose first miss makes its other runs, and those with partitions, pointless.
     pub ends_at_miss: Option<Limits>,
+    /// For runs with partitions: their kind.
+    pub cuts: Option<Cuts>,
     /// Whether its runs are rows that were only made for the answer.
     pub is_for_answer: bool,
 }
@@ -63,16 +65,13 @@ impl Batch {
             runs,
             max_messages: None,
             ends_at_miss: None,
+            cuts: None,
             is_for_answer: false,
         }
     }
 
     pub fn is_short(&self) -> bool {
         self.purpose == Purpose::Probe
-    }
-
-    pub fn has_long_cut(&self) -> bool {
-        self.folder.ends_with(Design::LONG_CUT_FOLDER)
     }
 
     /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.

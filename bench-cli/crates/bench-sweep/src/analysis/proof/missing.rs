@@ -225,6 +225,7 @@ pub(crate) fn batches(
         )?;
         batches.push(Batch {
             folder: design.folder().join(folder),
+            cuts: Some(cuts),
             ..batch
         });
     }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Design, Purpose};
+use super::{Cuts, Design, Purpose};
 use crate::spec::RunSpec;
 use crate::spec::names::plain_name;
 
@@ -27,6 +27,17 @@ impl Purpose {
             Purpose::Confirm
         } else {
             Purpose::Grid
+        }
+    }
+}
+
+impl Cuts {
+    /// Tells which partitions the runs in a subfolder of a sweep had, if any.
+    pub(crate) fn of_folder(subfolder: &Path) -> Option<Cuts> {
+        match Purpose::of_folder(subfolder) {
+            Purpose::Partitions if subfolder.ends_with(Design::LONG_CUT_FOLDER) => Some(Cuts::Long),
+            Purpose::Partitions => Some(Cuts::Short),
+            _ => None,
         }
     }
 }

@@ -2,66 +2,132 @@
 
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
+
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{Cuts, Design, Purpose};
 use crate::campaign::sweep::Event;
-use crate::campaign::sweep::parts::{self, Part};
+use crate::campaign::sweep::parts::{Part, Parts, Preflight, Role};
 use crate::campaign::sweep::store::SweepFolder;
 use crate::campaign::sweep::{
     Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
 };
 use crate::spec::{RunSpec, SweepSpec};
 
-/// Executes the first wave of a command, with the preflight checks. It also has the stored runs that are repeated.
-pub(super) fn execute_first(
-    wave: &Wave,
-    spec: &SweepSpec,
-    attempts: &SweepRuns,
-    options: &Options,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    let mut wave = wave.clone();
-    let retries_failed = options.existing == Existing::RetryFailed;
-    add(
-        &mut wave,
-        Batch::new(
-            Design::OWN,
-            Purpose::Grid,
-            spec.clone(),
-            runs_to_repeat(attempts.grid(), retries_failed),
-        ),
-    );
-    if options.existing != Existing::Replace {
-        let parts = SweepFolder::on_disk(&options.directory).parts_of_answer();
-        for subfolder in parts
-            .iter()
-            .map(|part| part.subfolder().to_owned())
-            .filter(|folder| !folder.starts_with(Design::SIMULATED_FOLDER))
-        {
-            if let Some(batch) = repetitions_in(&options.directory, subfolder, retries_failed)? {
-                add(&mut wave, batch);
-            }
-        }
-    }
-    execute_with_grid(&wave, spec, options, options.preflight, observer)
+/// A wave of a sweep. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
+pub(super) struct SweepWave<'a> {
+    options: &'a Options,
+    /// The rows of `sweep.csv`.
+    grid: Batch,
+    in_subfolders: Vec<Batch>,
 }
 
-/// Makes the folder that of a sweep of `spec`, without any run. With `checks`, the preflight checks come first.
+impl<'a> SweepWave<'a> {
+    pub fn new(wave: &Wave, spec: &SweepSpec, options: &'a Options) -> SweepWave<'a> {
+        let mut sweep_wave = SweepWave {
+            options,
+            grid: Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()),
+            in_subfolders: Vec::new(),
+        };
+        for batch in &wave.batches {
+            if batch.folder == sweep_wave.grid.folder {
+                sweep_wave.grid.runs.extend_from_slice(&batch.runs);
+                sweep_wave.grid.is_for_answer = batch.is_for_answer;
+            } else {
+                sweep_wave.in_subfolders.push(batch.clone());
+            }
+        }
+        sweep_wave
+    }
+
+    /// Adds the stored runs that resuming repeats, as the first wave of a command does.
+    pub fn add_repetitions(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
+        let Options {
+            directory,
+            existing,
+            ..
+        } = self.options;
+        if *existing == Existing::Replace {
+            return Ok(());
+        }
+        let retries_failed = *existing == Existing::RetryFailed;
+        self.grid
+            .runs
+            .extend(runs_to_repeat(attempts.grid(), retries_failed));
+
+        for stored in SweepFolder::on_disk(directory).parts_of_answer() {
+            // The simulated part is a sweep of its own, which repeats its runs itself.
+            if stored.subfolder().starts_with(Design::SIMULATED_FOLDER) {
+                continue;
+            }
+            let Some(batch) =
+                repetitions_in(directory, stored.subfolder().to_owned(), retries_failed)?
+            else {
+                continue;
+            };
+            match self
+                .in_subfolders
+                .iter_mut()
+                .find(|planned| planned.folder == batch.folder)
+            {
+                Some(planned) => planned.runs.extend(batch.runs),
+                None => self.in_subfolders.push(batch),
+            }
+        }
+        Ok(())
+    }
+
+    pub fn has_runs(&self) -> bool {
+        self.in_subfolders
+            .iter()
+            .chain([&self.grid])
+            .any(|batch| !batch.runs.is_empty())
+    }
+
+    /// Executes the runs, one engine after the other, and returns the sweep's rows.
+    pub fn execute(
+        mut self,
+        preflight: Preflight,
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<Ended> {
+        // Runs that only our own runner can make come first, since they take seconds where Maelstrom takes minutes.
+        if let Some(simulated) = self.split_off_other_engine() {
+            let ended =
+                simulated
+                    .parts()?
+                    .execute(&self.options.directory, Preflight::Skip, observer)?;
+            if ended.sweep.stopped || preflight == Preflight::Skip && !self.has_runs() {
+                return Ok(ended);
+            }
+        }
+        self.parts()?
+            .execute(&self.options.directory, preflight, observer)
+    }
+
+    fn split_off_other_engine(&mut self) -> Option<SweepWave<'a>> {
+        let spec = &self.grid.spec;
+        let mut other = SweepWave::new(&Wave::default(), spec, self.options);
+        other.in_subfolders.extend(
+            self.in_subfolders
+                .extract_if(.., |batch| batch.spec.engine != spec.engine),
+        );
+        (!other.in_subfolders.is_empty()).then_some(other)
+    }
+
+    fn parts(&self) -> anyhow::Result<Parts> {
+        parts(&self.grid, &self.in_subfolders, self.options)
+    }
+}
+
+/// Makes the folder that of a sweep of `spec`, without any run.
 pub(super) fn open(
     spec: &SweepSpec,
     options: &Options,
-    checks: bool,
+    preflight: Preflight,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
-    execute_on_one_engine(
-        &[without_runs],
-        spec,
-        options,
-        checks,
-        &mut OnlyWarnings(observer),
-    )
+    SweepWave::new(&Wave::default(), spec, options).execute(preflight, &mut OnlyWarnings(observer))
 }
 
 struct OnlyWarnings<'a>(&'a mut dyn Observer);
@@ -75,105 +141,112 @@ impl Observer for OnlyWarnings<'_> {
     }
 }
 
-/// Executes a later wave. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
-pub(super) fn execute(
+/// Executes a wave of `tune`, which has no grid, and returns how its first batch has ended.
+pub(crate) fn execute_for_tune(
     wave: &Wave,
-    spec: &SweepSpec,
     options: &Options,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
-    let mut wave = wave.clone();
-    add(
-        &mut wave,
-        Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()),
-    );
-    execute_with_grid(&wave, spec, options, false, observer)
+    let (main, others) = wave.batches.split_first().context("a wave has no batch")?;
+    parts(main, others, options)?.execute(
+        &options.directory,
+        Preflight::from_options(options),
+        observer,
+    )
 }
 
-fn execute_with_grid(
-    wave: &Wave,
-    spec: &SweepSpec,
-    options: &Options,
-    checks: bool,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    let (own, others): (Vec<Batch>, Vec<Batch>) = wave
-        .batches
-        .iter()
-        .cloned()
-        .partition(|batch| batch.spec.engine == spec.engine);
-    // The runs with partitions come first, since they take seconds where Maelstrom takes minutes.
-    if !others.is_empty() {
-        let without_runs = Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new());
-        let ended = execute_on_one_engine(
-            &[vec![without_runs], others].concat(),
-            spec,
-            options,
-            false,
-            observer,
-        )?;
-        if ended.sweep.stopped || !checks && own.iter().all(|batch| batch.runs.is_empty()) {
-            return Ok(ended);
+fn parts(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Result<Parts> {
+    Ok(Parts {
+        main: part(main, options)?,
+        others: others
+            .iter()
+            .map(|batch| part(batch, options))
+            .collect::<anyhow::Result<_>>()?,
+    })
+}
+
+/// Where a batch is stored.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    /// The folder that the user has named.
+    Top,
+    /// A folder with the working material of a search.
+    Answer,
+    /// A subfolder that is a sweep for the user, as a check of `tune` is.
+    Beside,
+}
+
+impl Place {
+    fn of(batch: &Batch) -> Place {
+        if batch.folder.as_os_str().is_empty() {
+            Place::Top
+        } else if batch.folder.starts_with(super::manifest::FOLDER) {
+            Place::Answer
+        } else {
+            Place::Beside
         }
     }
-    execute_on_one_engine(&own, spec, options, checks, observer)
-}
-
-fn execute_on_one_engine(
-    batches: &[Batch],
-    spec: &SweepSpec,
-    options: &Options,
-    checks: bool,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    let mut parts = parts(batches, options)?;
-    parts.sort_by_key(|part| part.options.directory != options.directory);
-    parts[0].spec.clone_from(spec);
-    Ok(parts::execute(parts, &options.directory, checks, observer)?.swap_remove(0))
-}
-
-/// Executes a wave of `tune`, and returns how its first batch has ended.
-pub(crate) fn execute_batches(
-    wave: &Wave,
-    options: &Options,
-    observer: &mut dyn Observer,
-) -> anyhow::Result<Ended> {
-    Ok(parts::execute(
-        parts(&wave.batches, options)?,
-        &options.directory,
-        options.preflight,
-        observer,
-    )?
-    .swap_remove(0))
-}
-
-/// Adds `batch`, or its runs to the batch that has the same folder.
-fn add(wave: &mut Wave, batch: Batch) {
-    match wave
-        .batches
-        .iter_mut()
-        .find(|other| other.folder == batch.folder)
-    {
-        Some(other) => other.runs.extend(batch.runs),
-        None => wave.batches.push(batch),
-    }
-}
-
-fn parts(batches: &[Batch], options: &Options) -> anyhow::Result<Vec<Part>> {
-    batches.iter().map(|batch| part(batch, options)).collect()
 }
 
 fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
-    let is_subfolder = batch.folder != Path::new("");
-    let mut options = of_sweep.clone();
+    let place = Place::of(batch);
+    let options = options_for(batch, place, of_sweep);
+    let is_whole_grid =
+        batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
+
+    // A folder of chosen runs describes those of all its waves.
     let mut spec = batch.spec.clone();
-    if is_subfolder {
-        options.directory.push(&batch.folder);
-        options.preflight &=
-            batch.purpose == Purpose::Check && !batch.folder.starts_with(super::manifest::FOLDER);
+    if place != Place::Top
+        && !is_whole_grid
+        && of_sweep.existing != Existing::Replace
+        && let Some(stored) = folder::spec_in(&options.directory)?
+    {
+        spec.grid.include(&stored.grid);
     }
+
+    let runs = batch.runs.clone();
+    let is_for_answer = batch.is_for_answer || place == Place::Answer;
+    Ok(Part {
+        spec,
+        runs: if is_whole_grid {
+            Runs::Among(runs)
+        } else {
+            Runs::Chosen(runs)
+        },
+        role: role(batch),
+        options,
+        keeps_node_logs: !is_for_answer || of_sweep.kept_node.keeps_all_logs,
+    })
+}
+
+fn role(batch: &Batch) -> Role {
+    match (batch.purpose, batch.cuts) {
+        (_, Some(cuts)) => Role::Partitions(cuts),
+        (Purpose::Probe, _) => Role::Short {
+            max_messages: batch.max_messages,
+        },
+        (Purpose::Check, _) => Role::Check {
+            ends_at_miss: batch.ends_at_miss,
+        },
+        (Purpose::Control, _) => Role::Control,
+        _ if batch.design.tree4 => Role::OnTree,
+        _ => Role::Measurement,
+    }
+}
+
+fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
+    let mut options = of_sweep.clone();
+    if place != Place::Top {
+        options.directory.push(&batch.folder);
+        options.preflight &= batch.purpose == Purpose::Check && place == Place::Beside;
+        // Opening the sweep's own folder removes the old answer.
+        if options.existing == Existing::Replace {
+            options.existing = Existing::Resume;
+        }
+    }
+
     // A batch size may matter only at longer timeouts, so one run of each value cannot show that it is ignored.
-    if batch.is_for_answer && spec.has_source() && spec.grid.users().next().is_some() {
+    if batch.is_for_answer && batch.spec.has_source() && batch.spec.grid.users().next().is_some() {
         options.preflight = false;
     }
     if batch.design.batcher {
@@ -182,42 +255,7 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
     if batch.purpose == Purpose::Probe && options.keep == Keep::All {
         options.keep = Keep::Failed;
     }
-    let is_whole =
-        batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
-    // Opening the sweep's own folder removes the old answer.
-    if is_subfolder && options.existing == Existing::Replace {
-        options.existing = Existing::Resume;
-    } else if is_subfolder
-        && !is_whole
-        && let Some(stored) = folder::spec_in(&options.directory)?
-    {
-        spec.grid.include(&stored.grid);
-    }
-    let runs = batch.runs.clone();
-    Ok(Part {
-        spec,
-        runs: if is_whole {
-            Runs::Among(runs)
-        } else {
-            Runs::Chosen(runs)
-        },
-        options,
-        max_messages: batch.max_messages,
-        has_long_cut: batch.has_long_cut(),
-        ends_at_miss: batch.ends_at_miss,
-        keeps_node_logs: !(batch.is_for_answer
-            || batch.folder.starts_with(super::manifest::FOLDER))
-            || of_sweep.kept_node.keeps_all_logs,
-        needs_check: matches!(batch.purpose, Purpose::Check | Purpose::Partitions),
-        remark: match batch.purpose {
-            Purpose::Probe => Wave::SHORT_RUN_REMARK.to_owned(),
-            Purpose::Control => ", control run".to_owned(),
-            _ if batch.has_long_cut() => ", with one node cut off".to_owned(),
-            Purpose::Partitions => ", with partitions".to_owned(),
-            _ if batch.design.tree4 => ", on tree4".to_owned(),
-            _ => String::new(),
-        },
-    })
+    options
 }
 
 /// Returns the runs in a subfolder of the answer that resuming repeats, if it has any.
@@ -226,7 +264,7 @@ fn repetitions_in(
     subfolder: PathBuf,
     retries_failed: bool,
 ) -> anyhow::Result<Option<Batch>> {
-    let is_probe = subfolder.ends_with(Design::PROBES_FOLDER);
+    let is_probe = Purpose::of_folder(&subfolder) == Purpose::Probe;
     // Reports name a folder that is damaged.
     let mut rows = folder::records_in(&directory.join(&subfolder)).unwrap_or_default();
     rows.retain(|row| !is_probe || !row.is_result() && row.storm().is_none());
@@ -245,6 +283,7 @@ fn repetitions_in(
     };
     Ok(
         folder::spec_in(&directory.join(&subfolder))?.map(|spec| Batch {
+            cuts: Cuts::of_folder(&subfolder),
             folder: subfolder,
             ..Batch::new(design, purpose, spec, runs)
         }),

@@ -15,6 +15,7 @@ use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::copy::copy_atomically;
+use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{
     End, Ended, Existing, MeasuredJobs, Options, expected_duration, folder,
 };
@@ -95,8 +96,14 @@ impl Simulation {
         narrator: &mut dyn Narrator,
     ) -> anyhow::Result<(Ended, Agenda)> {
         // A sweep that cannot start must not remove the one that it replaces.
+        options.programs.maelstrom()?;
         let checks_first = options.preflight && options.existing == Existing::Replace;
-        let mut opened = batches::open(&question.spec, options, checks_first, narrator)?;
+        let preflight = if checks_first {
+            Preflight::Check
+        } else {
+            Preflight::Skip
+        };
+        let mut opened = batches::open(&question.spec, options, preflight, narrator)?;
         if opened.sweep.stopped {
             return Ok((opened, Agenda::default()));
         }
@@ -120,7 +127,7 @@ impl Simulation {
 
         // Only a check that can begin is announced.
         if options.preflight && !checks_first {
-            batches::open(&question.spec, options, true, narrator)
+            batches::open(&question.spec, options, Preflight::Check, narrator)
                 .context("Maelstrom could not check the simulated result")?;
         }
         let (runs, duration) = cost_of_check(question, &attempts, options)?;

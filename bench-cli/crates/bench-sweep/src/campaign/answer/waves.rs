@@ -1,8 +1,10 @@
 //! The loop of a sweep on one engine: plan a wave, execute it, and store what it has shown.
 
-use super::{Narrator, attempts_so_far, batches, read, store};
+use super::batches::SweepWave;
+use super::{Narrator, attempts_so_far, read, store};
 use crate::analysis::plan::{Agenda, Question, Wave, plan};
 use crate::analysis::runs::Purpose;
+use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
 
@@ -44,7 +46,7 @@ pub(super) fn run(
             return Ok((ended, next));
         };
 
-        match batches::execute(wave, &question.spec, options, narrator) {
+        match SweepWave::new(wave, &question.spec, options).execute(Preflight::Skip, narrator) {
             // The rows of the earlier waves still get their report.
             Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
                 ended = Ended {
@@ -75,7 +77,15 @@ fn run_first(
         narrator.planned(&agenda, None)?;
 
         let wave = agenda.wave.unwrap_or_default();
-        match batches::execute_first(&wave, &question.spec, &attempts, options, narrator) {
+        let mut first = SweepWave::new(&wave, &question.spec, options);
+        first.add_repetitions(&attempts)?;
+        // A finished sweep needs neither Maelstrom nor its tools.
+        let preflight = if first.has_runs() {
+            Preflight::from_options(options)
+        } else {
+            Preflight::Skip
+        };
+        match first.execute(preflight, narrator) {
             Ok(ended) => return Ok(ended),
             Err(error) => skip_unbuildable(error, &wave, options, unbuildable_ms, narrator)?,
         }

@@ -41,7 +41,7 @@ pub use self::checks::ensure_runnable;
 pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
-use self::parts::Part;
+use self::parts::{Part, Parts, Preflight, Role};
 pub use self::prepared::pending_runs;
 pub use self::resume::ended_runs;
 pub(super) use self::resume::{
@@ -174,18 +174,30 @@ pub(crate) const MAX_RUNS: usize = 1_000_000;
 /// # Errors
 /// If the sweep has too many runs, its settings are invalid, or a required program is missing.
 pub fn validate(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    validate_without_engine(spec, options)?;
+    Engine::new(spec.engine, &options.programs).map(drop)
+}
+
+/// Like [`validate`], for a sweep that may have no run left to make, and then needs no Maelstrom.
+#[doc(hidden)]
+pub fn validate_without_engine(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     if spec.run_count() > MAX_RUNS {
         bail!(
             "the sweep has more than {MAX_RUNS} runs; give fewer values, or --sample to choose among them"
         );
     }
-    validate_chosen(spec, options)
+    validate_node(spec, options)
 }
 
 /// Like [`validate`], but without the limit on the number of runs, for use with [`run_chosen`].
 pub fn validate_chosen(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    validate_node(spec, options)?;
+    Engine::new(spec.engine, &options.programs).map(drop)
+}
+
+/// Checks that the node exists, and can run with the settings of `spec`.
+fn validate_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
     checks::ensure_runnable(spec)?;
-    Engine::new(spec.engine, &options.programs)?;
     let runs = if options.kept_node.source().is_some() {
         spec.outline()?
     } else {
@@ -278,16 +290,20 @@ pub fn run_chosen(
         spec: spec.clone(),
         runs: chosen.map_or(Runs::All, Runs::Chosen),
         options: options.clone(),
-        max_messages: None,
-        has_long_cut: false,
-        ends_at_miss: None,
-        needs_check: false,
+        role: Role::Measurement,
         keeps_node_logs: true,
-        remark: String::new(),
     };
     let is_whole = matches!(part.runs, Runs::All);
-    let sweep = parts::execute(vec![part], &options.directory, options.preflight, observer)?
-        .swap_remove(0)
+    let parts = Parts {
+        main: part,
+        others: Vec::new(),
+    };
+    let sweep = parts
+        .execute(
+            &options.directory,
+            Preflight::from_options(options),
+            observer,
+        )?
         .sweep;
     if is_whole && !sweep.records.is_empty()
         || sweep

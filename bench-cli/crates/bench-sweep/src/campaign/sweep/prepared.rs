@@ -18,7 +18,6 @@ use super::{
     kept_node, receipts, resume,
 };
 use crate::campaign::answer::removal;
-use crate::engine::Backend;
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
@@ -378,11 +377,6 @@ impl Prepared {
         }
         if spec.backend().spawns_process() {
             hide_from_git(directory);
-        }
-        if let Some(maelstrom) = &options.programs.maelstrom
-            && spec.backend() == Backend::Maelstrom
-        {
-            folder::write_maelstrom(directory, maelstrom)?;
         }
         if let Some(asked) = &work.extension {
             extension::write(directory, asked)?;

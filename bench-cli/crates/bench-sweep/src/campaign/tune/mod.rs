@@ -372,7 +372,7 @@ impl<'a> Tuner<'a> {
             has_runs: !batch.runs.is_empty(),
         };
         let ended =
-            batches::execute_batches(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
+            batches::execute_for_tune(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
         if ended.stopped && ended.records.is_empty() && !self.resumes() {
             return Ok(true);
         }

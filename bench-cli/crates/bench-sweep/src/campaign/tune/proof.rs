@@ -83,7 +83,7 @@ impl Tuner<'_> {
         };
         while let Some(wave) = self.next_wave(proposed)? {
             self.observer.on(Event::Noted(&wave.note))?;
-            let ended = batches::execute_batches(&wave, &options, self.observer)?;
+            let ended = batches::execute_for_tune(&wave, &options, self.observer)?;
 
             let before = self.attempts.attempts().len();
             self.take_attempts(SweepRuns::read_folder(

@@ -1,0 +1,241 @@
+//! A wave whose folders are open: hands its jobs to the scheduler, and their results to the folders.
+
+use std::cell::RefCell;
+use std::collections::HashSet;
+use std::path::Path;
+use std::sync::Arc;
+
+use bench_runner::options::engine::ClockKind;
+
+use super::recorders::{Owner, PartRecorder, Recorders, Shared};
+use super::{Part, Parts};
+use crate::campaign::answer::manifest;
+use crate::campaign::sweep::prepared::Prepared;
+use crate::campaign::sweep::recorder::Recorder;
+use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
+use crate::campaign::sweep::stopping::StoppingRule;
+use crate::campaign::sweep::{
+    End, Ended, Event, Existing, Futility, Observer, Plan, SweepResult, disk_warning,
+    measured_duration, trial,
+};
+use crate::engine::{Engine, Execute as _};
+use crate::record::RunRecord;
+use crate::spec::RunSpec;
+use crate::supervise::stop::Stop;
+
+pub(super) struct OpenParts<'p> {
+    main: OpenPart<'p>,
+    others: Vec<OpenPart<'p>>,
+}
+
+struct OpenPart<'p> {
+    part: &'p Part,
+    folder: Prepared,
+}
+
+/// The jobs of all parts, in the order in which they are to start.
+#[derive(Default)]
+struct Queue {
+    jobs: Vec<Job>,
+    owners: Vec<Owner>,
+    /// How often earlier commands have attempted each job.
+    tried: Vec<u32>,
+}
+
+impl<'p> OpenParts<'p> {
+    pub fn open(parts: &'p Parts, directory: &Path) -> anyhow::Result<OpenParts<'p>> {
+        // The main part comes first, since `--force` removes the subfolders when it is opened.
+        let main = OpenPart::open(&parts.main, directory)?;
+        let others = parts
+            .others
+            .iter()
+            .map(|part| OpenPart::open(part, directory));
+        Ok(OpenParts {
+            main,
+            others: others.collect::<anyhow::Result<_>>()?,
+        })
+    }
+
+    pub async fn run(
+        mut self,
+        engine: &Arc<Engine>,
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<Ended> {
+        let main = self.main.part;
+        let has_warned_of_disk = self.announce(engine, observer)?;
+        let Queue {
+            jobs,
+            owners,
+            tried,
+        } = self.queue()?;
+
+        let observer: RefCell<&mut dyn Observer> = RefCell::new(observer);
+        let spec = self.main.folder.work.spec.clone();
+        let mut recorders = Recorders {
+            main: self.main.recorder(engine, &tried, Shared(&observer)),
+            others: self
+                .others
+                .iter_mut()
+                .map(|other| other.recorder(engine, &tried, Shared(&observer)))
+                .collect(),
+            owners,
+        };
+        if main.may_be_futile() {
+            recorders.main.recorder.rule = Some(StoppingRule::new(&spec, &main.options));
+        }
+        if !has_warned_of_disk {
+            recorders.main.recorder.unsized_runs = jobs.len();
+        }
+
+        let scheduled = schedule(jobs, main, engine, &mut recorders).await;
+        recorders.on(Event::Ended)?;
+        let (records, futility) = recorders.into_main_result();
+        // The finished rows go to disk even if the wave has ended in an error.
+        let ended = self.close(records, futility)?;
+        scheduled.map(|()| ended)
+    }
+
+    fn folders(&self) -> impl Iterator<Item = &Prepared> {
+        std::iter::once(&self.main)
+            .chain(&self.others)
+            .map(|open| &open.folder)
+    }
+
+    /// Tells the observer of the warnings and of the wave. Returns whether it has warned that the disk is too small.
+    fn announce(&self, engine: &Engine, observer: &mut dyn Observer) -> anyhow::Result<bool> {
+        let Part { spec, options, .. } = self.main.part;
+        let runs: Vec<RunSpec> = self
+            .folders()
+            .flat_map(|folder| folder.work.remaining.runs.clone())
+            .collect();
+
+        let too_large = disk_warning(&runs, options);
+        for warning in self
+            .folders()
+            .flat_map(|folder| &folder.warnings)
+            .chain(&too_large)
+        {
+            observer.on(Event::Warned(warning))?;
+        }
+
+        let each = measured_duration(engine, &runs, &self.main.folder.records);
+        observer.on(Event::Planned(&Plan {
+            directory: &options.directory,
+            runs: runs.len(),
+            done: self.main.folder.work.remaining.done,
+            jobs: options.jobs_of(engine, &spec.node),
+            expected: options.interval(engine, &runs, each),
+            replaced: options.existing == Existing::Replace,
+        }))?;
+        Ok(too_large.is_some())
+    }
+
+    /// Queues the runs that lead to the result before those of the main part, which only the plots need.
+    fn queue(&mut self) -> anyhow::Result<Queue> {
+        let mut queue = Queue::default();
+        for (index, other) in self.others.iter_mut().enumerate() {
+            other.add_to(&mut queue, Owner::Other(index))?;
+        }
+        self.main.add_to(&mut queue, Owner::Main)?;
+        Ok(queue)
+    }
+
+    fn close(
+        mut self,
+        records: Vec<RunRecord>,
+        futility: Option<Futility>,
+    ) -> anyhow::Result<Ended> {
+        for open in std::iter::once(&mut self.main).chain(&mut self.others) {
+            open.folder.csv.sync()?;
+        }
+
+        let stopped = self.main.part.options.stop.current() != Stop::No;
+        let end = if stopped {
+            End::Interrupted
+        } else {
+            futility.map_or(End::Finished, End::Futile)
+        };
+        let work = self.main.folder.work;
+        Ok(Ended {
+            sweep: SweepResult {
+                spec: work.spec,
+                records,
+                planned: work.planned,
+                stopped,
+            },
+            end,
+        })
+    }
+}
+
+impl<'p> OpenPart<'p> {
+    fn open(part: &'p Part, directory: &Path) -> anyhow::Result<OpenPart<'p>> {
+        manifest::claim_folders(directory, &part.options.directory)?;
+        Ok(OpenPart {
+            part,
+            folder: part.open()?,
+        })
+    }
+
+    fn add_to(&mut self, queue: &mut Queue, owner: Owner) -> anyhow::Result<()> {
+        queue
+            .jobs
+            .extend(self.part.take_jobs(&mut self.folder.work)?);
+        queue.owners.resize(queue.jobs.len(), owner);
+        queue.tried.append(&mut self.folder.work.remaining.tried);
+        Ok(())
+    }
+
+    fn recorder<'a, O>(
+        &'a mut self,
+        engine: &Engine,
+        tried: &'a [u32],
+        observer: O,
+    ) -> PartRecorder<'a, O> {
+        let recorder = Recorder {
+            engine_version: engine.version_of(&self.part.spec),
+            latencies: self.folder.latencies.take(),
+            csv: &mut self.folder.csv,
+            options: &self.part.options,
+            keeps_node_logs: self.part.keeps_node_logs,
+            tried,
+            unsized_runs: 0,
+            records: std::mem::take(&mut self.folder.records),
+            rule: None,
+            futility: None,
+            saved: HashSet::new(),
+            observer,
+        };
+        PartRecorder {
+            role: self.part.role,
+            recorder,
+        }
+    }
+}
+
+/// Executes `jobs`, and leaves the pace that the scheduler has found to the next wave.
+async fn schedule(
+    mut jobs: Vec<Job>,
+    main: &Part,
+    engine: &Arc<Engine>,
+    events: &mut impl Events,
+) -> anyhow::Result<()> {
+    if let [job] = &jobs[..]
+        && let Some(trial) = trial::in_place_of(job, main)
+    {
+        return trial::adopt(trial, jobs.remove(0), events);
+    }
+
+    let Part { spec, options, .. } = main;
+    let schedule = Schedule {
+        pacing: options.pacing(engine, &spec.node),
+        start_cost: options.measured_jobs.start_cost(),
+        deadline: options.deadline,
+        latest_start: options.latest_start,
+    };
+    let pacing = scheduler::execute(engine, &jobs, &schedule, options.stop.clone(), events).await?;
+    if spec.backend().clock() == ClockKind::Real && spec.engine == engine.kind() {
+        options.measured_jobs.set(pacing);
+    }
+    Ok(())
+}

@@ -1,0 +1,169 @@
+//! The runs of a wave that share a folder, and what they are for.
+
+use bench_harness::settings::node_names;
+use bench_runner::options::engine::ClockKind;
+use bench_runner::runner::probe;
+
+use crate::analysis::plan::Wave;
+use crate::analysis::runs::Cuts;
+use crate::campaign::sweep::prepared::{Prepared, Work};
+use crate::campaign::sweep::scheduler::Job;
+use crate::campaign::sweep::{
+    End, Ended, Existing, Options, Runs, SweepResult, folder, list_jobs, resume, validate_node,
+    validate_without_engine,
+};
+use crate::spec::{Limits, RunSpec, SweepSpec};
+
+pub(crate) struct Part {
+    pub spec: SweepSpec,
+    pub runs: Runs,
+    pub role: Role,
+    pub options: Options,
+    /// Whether a run that is ok keeps the logs of its nodes, which may be most of its files.
+    pub keeps_node_logs: bool,
+}
+
+/// What the runs of a part are for.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Role {
+    /// Whole runs of a grid or of a search.
+    Measurement,
+    /// Whole runs of a forecast on the topology `tree4`.
+    OnTree,
+    /// Runs that only choose what to measure next. They end after this many messages.
+    Short {
+        max_messages: Option<u64>,
+    },
+    /// Fresh runs of a proposed value. The first that misses these limits rejects it.
+    Check {
+        ends_at_miss: Option<Limits>,
+    },
+    Partitions(Cuts),
+    /// A variation of a failed run.
+    Control,
+}
+
+impl Role {
+    /// Returns the limits whose first miss decides a check.
+    pub(super) fn ends_at_miss(self) -> Option<Limits> {
+        match self {
+            Role::Check { ends_at_miss } => ends_at_miss,
+            _ => None,
+        }
+    }
+
+    /// Returns whether the runs are of no use once a check has rejected the proposed value.
+    pub(super) fn depends_on_check(self) -> bool {
+        matches!(self, Role::Check { .. } | Role::Partitions(_))
+    }
+
+    /// Returns the end of a run's name, which tells it from the runs of other parts.
+    fn remark(self) -> &'static str {
+        match self {
+            Role::Measurement | Role::Check { .. } => "",
+            Role::OnTree => ", on tree4",
+            Role::Short { .. } => Wave::SHORT_RUN_REMARK,
+            Role::Partitions(Cuts::Short) => ", with partitions",
+            Role::Partitions(Cuts::Long) => ", with one node cut off",
+            Role::Control => ", control run",
+        }
+    }
+}
+
+impl Part {
+    /// Validates the part, and returns the runs that it asks for.
+    fn planned(&self) -> anyhow::Result<Vec<RunSpec>> {
+        let Part { spec, options, .. } = self;
+        match &self.runs {
+            Runs::Chosen(runs) => validate_node(spec, options).map(|()| runs.clone()),
+            Runs::Among(runs) => validate_without_engine(spec, options).map(|()| runs.clone()),
+            Runs::All => {
+                validate_without_engine(spec, options).and_then(|()| spec.runs_of(options.shard))
+            }
+        }
+    }
+
+    /// Returns the planned runs, but of a source only those that are not done, since each of the others costs a build.
+    pub(super) fn pending(&self) -> anyhow::Result<Vec<RunSpec>> {
+        let Options {
+            kept_node,
+            existing,
+            directory,
+            ..
+        } = &self.options;
+        let planned = self.planned()?;
+        if kept_node.source().is_none() || *existing == Existing::Replace || planned.is_empty() {
+            return Ok(planned);
+        }
+        let records = folder::records_in(directory).unwrap_or_default();
+        Ok(resume::remaining(planned, &records, *existing == Existing::RetryFailed).runs)
+    }
+
+    pub(super) fn build(&self, pending: &[RunSpec]) -> anyhow::Result<()> {
+        self.options.kept_node.build(pending)?;
+        if self.options.kept_node.source().is_some()
+            && self.spec.backend().clock() == ClockKind::Real
+        {
+            let nodes: Vec<_> = pending
+                .iter()
+                .filter_map(|run| self.options.node_command(run).ok())
+                .collect();
+            probe::warm_up(
+                &nodes,
+                &node_names(self.spec.first_run()?.settings.node_count),
+            );
+        }
+        Ok(())
+    }
+
+    pub(super) fn open(&self) -> anyhow::Result<Prepared> {
+        let chosen = if let Runs::Chosen(runs) = &self.runs {
+            Some(runs.clone())
+        } else {
+            None
+        };
+        let mut prepared = Prepared::open(&self.spec, chosen, &self.options)?;
+        if let Runs::Among(wanted) = &self.runs {
+            prepared
+                .work
+                .remaining
+                .retain(&wanted.iter().map(RunSpec::slot).collect());
+        }
+        Ok(prepared)
+    }
+
+    /// Turns the runs that remain of `work` into jobs.
+    pub(super) fn take_jobs(&self, work: &mut Work) -> anyhow::Result<Vec<Job>> {
+        let mut jobs = list_jobs(
+            &work.spec,
+            std::mem::take(&mut work.remaining.runs),
+            &self.options,
+        )?;
+        for job in &mut jobs {
+            job.name += self.role.remark();
+            job.has_long_cut = self.role == Role::Partitions(Cuts::Long);
+            if let Role::Short { max_messages } = self.role {
+                job.max_messages = max_messages;
+            }
+        }
+        Ok(jobs)
+    }
+
+    /// Returns whether the part may end early because more runs would tell nothing new.
+    pub(super) fn may_be_futile(&self) -> bool {
+        matches!(self.runs, Runs::Among(_)) && self.role.ends_at_miss().is_none()
+    }
+
+    pub(super) fn interrupted(&self) -> Ended {
+        let sweep = SweepResult {
+            spec: self.spec.clone(),
+            records: Vec::new(),
+            planned: self.spec.run_count(),
+            stopped: true,
+        };
+        Ended {
+            sweep,
+            end: End::Interrupted,
+        }
+    }
+}

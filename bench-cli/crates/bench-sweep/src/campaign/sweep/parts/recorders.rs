@@ -1,0 +1,113 @@
+//! Hands each job's events to the recorder of its part.
+
+use std::cell::RefCell;
+
+use bench_harness::settings::NodeCommand;
+
+use super::Role;
+use crate::analysis::plan::has_lost;
+use crate::campaign::sweep::recorder::Recorder;
+use crate::campaign::sweep::scheduler::{Completed, Events, Job};
+use crate::campaign::sweep::{Event, Futility, Observer};
+use crate::record::RunRecord;
+use crate::record::attempts::RetryReason;
+
+/// The one observer of all recorders.
+pub(super) struct Shared<'a, 'o>(pub &'a RefCell<&'o mut dyn Observer>);
+
+impl Observer for Shared<'_, '_> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        self.0.borrow_mut().on(event)
+    }
+}
+
+/// The part that a job belongs to.
+#[derive(Clone, Copy)]
+pub(super) enum Owner {
+    Main,
+    Other(usize),
+}
+
+pub(super) struct PartRecorder<'a, O> {
+    pub role: Role,
+    pub recorder: Recorder<'a, O>,
+}
+
+pub(super) struct Recorders<'a, O> {
+    pub main: PartRecorder<'a, O>,
+    pub others: Vec<PartRecorder<'a, O>>,
+    pub owners: Vec<Owner>,
+}
+
+impl<'a, O> Recorders<'a, O> {
+    /// Returns the rows of the main part, and why it has ended early, if it has.
+    pub fn into_main_result(self) -> (Vec<RunRecord>, Option<Futility>) {
+        (self.main.recorder.records, self.main.recorder.futility)
+    }
+
+    fn recorder_of(&mut self, job: usize) -> &mut Recorder<'a, O> {
+        match self.owners[job] {
+            Owner::Main => &mut self.main.recorder,
+            Owner::Other(index) => &mut self.others[index].recorder,
+        }
+    }
+
+    fn role_of(&self, job: usize) -> Role {
+        match self.owners[job] {
+            Owner::Main => self.main.role,
+            Owner::Other(index) => self.others[index].role,
+        }
+    }
+
+    fn has_check_missed(&self) -> bool {
+        std::iter::once(&self.main).chain(&self.others).any(|part| {
+            part.role
+                .ends_at_miss()
+                .is_some_and(|limits| has_lost(&part.recorder.records, &limits))
+        })
+    }
+}
+
+impl<O: Observer> Events for Recorders<'_, O> {
+    fn on(&mut self, event: Event<'_>) -> anyhow::Result<()> {
+        self.main.recorder.observer.on(event)
+    }
+
+    fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand> {
+        self.recorder_of(index).node(index, job)
+    }
+
+    fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool {
+        self.recorder_of(index)
+            .options
+            .kept_node
+            .was_one_build(index, is_ok)
+    }
+
+    fn keep_failed_files(&mut self, index: usize, job: &Job) -> anyhow::Result<()> {
+        self.recorder_of(index).keep_failed_files(index, job)
+    }
+
+    fn discarded(
+        &mut self,
+        index: usize,
+        job: &Job,
+        completed: &Completed,
+        reason: RetryReason,
+    ) -> anyhow::Result<()> {
+        self.recorder_of(index)
+            .discarded(index, job, completed, reason)
+    }
+
+    fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+        self.recorder_of(index).completed(index, job, completed)
+    }
+
+    fn is_futile(&self) -> bool {
+        self.main.recorder.futility.is_some()
+    }
+
+    fn is_wanted(&self, index: usize) -> bool {
+        !(self.role_of(index).depends_on_check() && self.has_check_missed())
+    }
+}
