@@ -34,8 +34,8 @@ pub struct RunArgs {
     /// Number of parallel runs
     ///
     /// [default: 1 per core in simulated time and 4 per core in real time, or fewer if the first run of --bin needs a
-    /// lot of CPU. Under Maelstrom, a run starts while the previous one waits for its final reads, unless you give
-    /// --jobs 1]
+    /// lot of CPU. Under Maelstrom, the first run is alone, and then as many run as the cores and the free memory
+    /// allow. With --jobs 1, runs never overlap]
     #[arg(long, alias = "parallel", value_name = "N")]
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Kill a run after this much wall-clock time

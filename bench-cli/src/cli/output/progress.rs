@@ -39,6 +39,8 @@ pub struct Screen {
     spent: Duration,
     /// The finished runs, some of which may be repeated.
     finished: BTreeSet<usize>,
+    /// The active runs whose operations are not over.
+    measuring: BTreeSet<usize>,
     /// For each run that the next has overlapped, when that began.
     overlapped: BTreeMap<usize, Duration>,
     /// Whether to withhold time estimates until a run has finished.
@@ -67,6 +69,7 @@ impl Screen {
             jobs: 1,
             spent: Duration::ZERO,
             finished: BTreeSet::new(),
+            measuring: BTreeSet::new(),
             overlapped: BTreeMap::new(),
             needs_measurement: false,
             whole: None,
@@ -259,16 +262,20 @@ impl Screen {
         ));
     }
 
+    /// Notes that the next wave begins, if the operations of all active runs are over. They then hold up no other run.
+    fn note_overlap(&mut self) {
+        if self.measuring.is_empty() {
+            for (index, bar) in &self.runs {
+                self.overlapped.entry(*index).or_insert(bar.elapsed());
+            }
+        }
+    }
+
     /// Adds a progress bar for a run.
     pub(crate) fn started(&mut self, index: usize, name: &str) {
         self.sweep.inc_length(self.finished.remove(&index).into());
-        if self.runs.len() - self.overlapped.len() >= self.jobs {
-            self.overlapped = self
-                .runs
-                .iter()
-                .map(|(index, bar)| (*index, bar.elapsed()))
-                .collect();
-        }
+        self.note_overlap();
+        self.measuring.insert(index);
         let mut bar = ProgressBar::hidden()
             .with_style(run_style())
             .with_prefix(name.to_owned());
@@ -284,6 +291,7 @@ impl Screen {
     fn remove(&mut self, index: usize) -> Option<ProgressBar> {
         let bar = self.runs.remove(&index)?;
         self.overlapped.remove(&index);
+        self.measuring.remove(&index);
         bar.finish_and_clear();
         terminal::bars().remove(&bar);
         Some(bar)
@@ -291,11 +299,10 @@ impl Screen {
 
     /// Prints a finished run's result, and updates the time estimate and the live report.
     pub(crate) fn completed(&mut self, index: usize, record: &RunRecord) {
-        self.spent += self
-            .overlapped
-            .get(&index)
-            .copied()
-            .unwrap_or(record.measured.duration);
+        let duration = record.measured.duration;
+        let held_up = self.overlapped.get(&index).copied().unwrap_or(duration);
+        let overlap = duration.saturating_sub(held_up);
+        self.spent += held_up;
         self.finished.insert(index);
         let name = self
             .remove(index)
@@ -305,9 +312,13 @@ impl Screen {
         let (done, all) = (self.finished.len(), self.wave_size);
         let seconds = record.measured.duration.as_secs_f64();
         self.needs_measurement = false;
-        let running: Vec<Duration> = self.runs.values().map(ProgressBar::elapsed).collect();
+        let of_this_wave = self
+            .runs
+            .iter()
+            .filter(|(index, _)| !self.overlapped.contains_key(index));
+        let running: Vec<Duration> = of_this_wave.map(|(_, bar)| bar.elapsed()).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
-        let unfinished = all.saturating_sub(done);
+        let unfinished = all.saturating_sub(done + self.overlapped.len());
         let left = match &mut self.whole {
             Some(whole) => {
                 whole.count(record);
@@ -315,7 +326,9 @@ impl Screen {
                     .time_left(&running, unfinished, self.jobs, Some(each))
                     .unwrap_or_default()
             }
-            None => time_left(each, &running, unfinished, self.jobs),
+            None if unfinished == 0 => Duration::ZERO,
+            // No later wave overlaps the end of the last.
+            None => time_left(each, &running, unfinished, self.jobs) + overlap,
         };
         self.set_time_left(Some(left));
         // Omit the estimate if it is under a second, or if the bar already shows it.
@@ -378,6 +391,9 @@ impl Observer for Screen {
             Event::Planned(plan) => self.planned(plan)?,
             Event::Started(index, name) => self.started(index, name),
             Event::Entered(index, phase) => {
+                if matches!(phase, Phase::Recovery | Phase::Checking) {
+                    self.measuring.remove(&index);
+                }
                 let bar = &self.runs[&index];
                 bar.set_message(phase.to_string());
                 if self.detail == Detail::Phases && !self.has_bars() {
@@ -386,6 +402,7 @@ impl Observer for Screen {
             }
             Event::Paced(jobs, why) => {
                 self.jobs = jobs.get();
+
                 let note = match why {
                     Pace::Cost(_) if std::mem::replace(&mut self.has_shown_cost, true) => {
                         return Ok(());

@@ -188,3 +188,60 @@ fn each_engine_names_the_other_where_that_helps() {
         "{said}"
     );
 }
+
+#[test]
+fn maelstrom_is_needed_only_for_a_run_that_is_missing() {
+    let place = Place::new();
+    let sweep = |runs, maelstrom: &[&str]| {
+        let mut command = place.sweep(&["--batch-timeout", "50", "--runs", runs]);
+        command.args(maelstrom).output().unwrap()
+    };
+    assert!(sweep("1", &[]).status.success());
+    let stored_path = std::fs::read(place.path("out/maelstrom.toml")).unwrap();
+
+    let finished = sweep("1", &["--maelstrom", "gone"]);
+    assert!(finished.status.success(), "{}", stderr(&finished));
+    assert_eq!(
+        std::fs::read(place.path("out/maelstrom.toml")).unwrap(),
+        stored_path
+    );
+
+    for flags in [
+        &["--maelstrom", "gone"][..],
+        &["--maelstrom", "gone", "--force"],
+    ] {
+        assert!(!sweep("2", flags).status.success());
+        assert_eq!(place.records().len(), 1);
+    }
+}
+
+#[test]
+fn runs_of_maelstrom_go_side_by_side_once_their_cost_is_known() {
+    let place = Place::new();
+    let script = format!(
+        "#!/bin/sh\n[ \"$2\" = --help ] || {{ echo Relative time begins now; sleep 2; echo Waiting for recovery...; }}\n\
+         exec '{}' \"$@\"\n",
+        crate::common::fixtures().join("fake-maelstrom").display()
+    );
+    crate::common::program(&place.path("slow-maelstrom"), &script);
+    let flags = "--maelstrom ./slow-maelstrom --batch-timeout 200 --runs 3 --time-limit 1";
+    let output = place
+        .sweep(&Vec::from_iter(flags.split(' ')))
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+
+    let mut starts: Vec<_> = place
+        .records()
+        .iter()
+        .map(|row| row.measured.started_at.unwrap().as_second())
+        .collect();
+    starts.sort_unstable();
+    assert!(
+        starts[1] - starts[0] >= 2,
+        "the first run is alone: {starts:?}"
+    );
+    if bench_runner::parallel::cores().get() > 1 {
+        assert!(starts[2] - starts[1] < 2, "{starts:?}");
+    }
+}

@@ -359,7 +359,7 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
     let output = place.sweep(&args).output().unwrap();
     assert!(output.status.success(), "{}", stderr(&output));
     assert!(
-        stderr(&output).contains("2 runs, 1 at a time, would take about 1m"),
+        stderr(&output).contains(", would take about 1m"),
         "{}",
         stderr(&output)
     );
@@ -374,10 +374,7 @@ fn a_dry_run_prints_working_commands_and_writes_nothing() {
         )
         .output();
     let longer = stderr(&longer.unwrap());
-    assert!(
-        longer.contains("2 runs, 1 at a time, would take about 3m"),
-        "{longer}"
-    );
+    assert!(longer.contains(", would take about 3m"), "{longer}");
     assert!(!place.path("out").exists());
     let said = stdout(&output);
     let [_, second] = said.lines().collect::<Vec<_>>()[..] else {

@@ -29,6 +29,7 @@ use bench_runner::parallel::cores;
 use bench_runner::runner::SIMULATOR_REVISION;
 use tokio::sync::mpsc;
 
+use self::child::footprint::Footprint;
 use self::locate::Launcher;
 use self::programs::Programs;
 use crate::record::{Distribution, Load, Outcome, Status};
@@ -240,16 +241,15 @@ impl Engine {
         }
     }
 
-    /// Returns the number of parallel runs when `--jobs` is not given.
+    /// Returns the most parallel runs that the cores allow when `--jobs` is not given.
     ///
-    /// Maelstrom's JVM and its nodes saturate the machine, the embedded runner and its nodes mostly sleep,
-    /// and a simulation keeps one core busy.
+    /// The embedded runner and its nodes mostly sleep. A simulation keeps one core busy, and so does Maelstrom's JVM
+    /// while it starts.
     pub fn default_jobs(&self) -> NonZeroUsize {
         let cores = cores();
         match self.kind {
             EngineKind::Embedded => cores.saturating_mul(EMBEDDED_JOBS_PER_CORE),
-            EngineKind::Simulated => cores,
-            EngineKind::Maelstrom => NonZeroUsize::MIN,
+            EngineKind::Simulated | EngineKind::Maelstrom => cores,
         }
     }
 }
@@ -312,6 +312,7 @@ pub struct Progress {
     gives_way: Arc<AtomicBool>,
     /// The processor time of all finished children, as soon as this run was one of them.
     cpu_at_end: Arc<OnceLock<Duration>>,
+    footprint: Arc<OnceLock<Footprint>>,
 }
 
 impl Progress {
@@ -322,11 +323,21 @@ impl Progress {
             sender,
             gives_way: Arc::default(),
             cpu_at_end: Arc::default(),
+            footprint: Arc::default(),
         }
     }
 
     pub(crate) fn cpu_at_end(&self) -> Option<Duration> {
         self.cpu_at_end.get().copied()
+    }
+
+    pub(crate) fn footprint(&self) -> Option<&Footprint> {
+        self.footprint.get()
+    }
+
+    /// Reports what the run has taken of the machine. The scheduler reads that when the run enters its next phase.
+    pub(crate) fn set_footprint(&self, footprint: Footprint) {
+        self.footprint.get_or_init(|| footprint);
     }
 
     /// Tells the engine that the next run has started, which this run's analysis should not delay.

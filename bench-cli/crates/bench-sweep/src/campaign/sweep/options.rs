@@ -9,9 +9,10 @@ use anyhow::Context as _;
 use bench_harness::settings::NodeCommand;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::start_date::StartDate;
+use bench_runner::parallel::cores;
 
 use super::kept_node::KeptNode;
-use super::scheduler::{Jobs, Overlap, Pacing};
+use super::scheduler::{Jobs, Memory, Overlap, Pacing, Start};
 use crate::engine::programs::Programs;
 use crate::engine::{Backend, Engine, Execute as _};
 use crate::record::Status;
@@ -159,7 +160,7 @@ impl Options {
         }
     }
 
-    /// Returns how many runs to execute in parallel. For a user's node on the embedded engine, the number is
+    /// Returns how many runs to execute in parallel. Under Maelstrom, and for a user's node in real time, the number is
     /// undecided until the first run has measured the node's CPU usage.
     pub fn jobs_of(&self, engine: &Engine, node: &Node) -> Jobs {
         self.pacing(engine, node).jobs
@@ -182,25 +183,31 @@ impl Options {
             .measured_jobs
             .get()
             .filter(|_| backend.clock() == ClockKind::Real);
-        measured.unwrap_or_else(|| {
-            let most = self.jobs.unwrap_or_else(|| engine.default_jobs());
-            let is_known = self.jobs.is_some()
-                || backend != Backend::Runner(ClockKind::Real)
-                || *node == Node::Bundled;
-            let mut pacing = Pacing::new(Jobs {
-                most,
-                now: is_known.then_some(most),
-            });
-            pacing.overlap = match backend {
-                Backend::Maelstrom if self.jobs.is_none() => Overlap::AtOnce,
-                _ if !is_known => Overlap::WhenQuiet,
-                _ => Overlap::Never,
-            };
-            // A JVM takes too long to start for several to form a wave.
-            pacing.has_waves =
-                pacing.overlap == Overlap::AtOnce || backend == Backend::Runner(ClockKind::Real);
-            pacing.excuses_failures = pacing.has_waves && self.jobs.is_none();
-            pacing
-        })
+        measured.unwrap_or_else(|| self.first_pacing(engine, node))
+    }
+
+    fn first_pacing(&self, engine: &Engine, node: &Node) -> Pacing {
+        let most = self.jobs.unwrap_or_else(|| engine.default_jobs());
+        match Backend::new(engine.kind(), node) {
+            Backend::Maelstrom if self.jobs.is_none() => {
+                Pacing::for_maelstrom(cores(), Memory::measure())
+            }
+            Backend::Runner(ClockKind::Real) => {
+                let is_known = self.jobs.is_some() || *node == Node::Bundled;
+                let mut pacing = Pacing::new(Jobs {
+                    most,
+                    now: is_known.then_some(most),
+                });
+                pacing.start = Start::InTurn;
+                pacing.overlap = if is_known {
+                    Overlap::Never
+                } else {
+                    Overlap::WhenQuiet
+                };
+                pacing.excuses_failures = self.jobs.is_none();
+                pacing
+            }
+            _ => Pacing::new(Jobs::fixed(most)),
+        }
     }
 }

@@ -1,10 +1,13 @@
 //! Executes a run in a child process: `maelstrom test` or `bench-cli test`.
 //!
-//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs. `exit_outcome`, `messages`
+//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs. `footprint`
+//! measures what it takes of the machine, and `fixed_resource` what two runs could not share. `exit_outcome`, `messages`
 //! and `lost_replies` read what it leaves.
 
 mod arguments;
 mod exit_outcome;
+mod fixed_resource;
+pub(crate) mod footprint;
 mod heartbeat;
 mod lost_replies;
 mod messages;

@@ -24,6 +24,7 @@ use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
 use super::exit_outcome::{self, RunFiles};
+use super::footprint::Meter;
 use super::heartbeat::Heartbeat;
 use super::messages::MessageFigures;
 use super::phases::PhaseReader;
@@ -155,9 +156,17 @@ impl Engine {
         };
 
         let mut last_phase = None;
+        let is_maelstrom = self.backend(&request.run) == Backend::Maelstrom;
+        let mut meter = Meter::new(request.run.settings.time_limit);
         let is_hung = |leader| {
-            if let Some(phase) = phases.poll() {
-                last_phase = Some(phase);
+            let entered = phases.poll();
+            last_phase = entered.or(last_phase);
+            if is_maelstrom
+                && let Some(footprint) = last_phase.and_then(|phase| meter.poll(leader, phase))
+            {
+                progress.set_footprint(footprint);
+            }
+            if let Some(phase) = entered {
                 // Maelstrom's checkers use all cores, while the next run may already be measuring.
                 if phase == Phase::Checking && progress.gives_way.load(Ordering::Relaxed) {
                     deprioritise(leader);

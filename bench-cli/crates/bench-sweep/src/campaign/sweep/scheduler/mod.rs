@@ -3,9 +3,12 @@
 //! The scheduler knows nothing about file formats or the terminal. An [`Events`] implementation handles the
 //! results.
 
+mod feedback;
 mod jobs;
 mod launch;
 mod launches;
+mod memory;
+mod operations;
 mod overlap;
 mod pacing;
 mod usage;
@@ -16,22 +19,23 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::bail;
-use bench_harness::settings::{NodeCommand, Settings};
-use bench_runner::parallel::cores;
+use bench_harness::settings::NodeCommand;
 use bench_runner::runner::{budget, hold};
 use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
-use tokio::time::sleep_until;
+use tokio::time::{sleep_until, timeout};
 
 pub use self::jobs::{Jobs, Pace};
 use self::launch::{Hold, prepare};
 use self::launches::Waves;
+pub(crate) use self::memory::Memory;
 pub(crate) use self::overlap::Overlap;
-pub(crate) use self::pacing::Pacing;
 use self::pacing::{Active, Disturbance};
+pub(crate) use self::pacing::{Pacing, Start};
 use self::usage::Timeout;
 use super::Event;
 use crate::analysis::lateness::is_late;
+use crate::engine::child::footprint::Footprint;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress};
 use crate::preflight::machine;
 use crate::record::attempts::RetryReason;
@@ -158,7 +162,7 @@ pub(super) async fn execute<E: Execute>(
         pacing: schedule.pacing.clone(),
         timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
         waves: Waves::new(),
-        cores: cores().get(),
+        cores: schedule.pacing.cores,
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
         attempts: vec![0; jobs.len()],
         cpu_before: children_cpu(),
@@ -288,7 +292,7 @@ impl<E: Execute> Scheduler<'_, E> {
             .take(self.pacing.jobs.most.get() + LOOKAHEAD);
         let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
         let before = self.pacing.jobs.now;
-        let Some((chosen, cores)) = self.pacing.fill_wave(&next) else {
+        let Some((chosen, cores)) = self.pacing.fill_wave(&next, self.running.len()) else {
             return Ok(());
         };
         for (place, position) in chosen.into_iter().enumerate() {
@@ -315,6 +319,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if let Some(wait) = self.pacing.overlap.wait_after(phase, &job.run.settings) {
             run.quiet_at = Some(tokio::time::Instant::now() + wait);
         }
+        let footprint = run.take_footprint();
         let launch = run.clock.elapsed();
         if phase == Phase::Operations
             && !run.was_beside_others
@@ -328,7 +333,9 @@ impl<E: Execute> Scheduler<'_, E> {
                 "a cluster takes {seconds:.1} s to launch, so at most {most} run at a time"
             )))?;
         }
-        Ok(())
+        footprint.map_or(Ok(()), |footprint| {
+            self.count_footprint(job, &footprint, events)
+        })
     }
 
     /// Lets the runs of a wave begin, once all of them are set up.
@@ -356,17 +363,25 @@ impl<E: Execute> Scheduler<'_, E> {
         if is_only_job && self.pacing.jobs.most.get() >= self.cores {
             launch::grant_all_cores(job)?;
         }
-        let is_held = self.pacing.has_waves && self.pacing.size().get() > 1;
+        let is_held = self.pacing.start == Start::InTurn && self.pacing.size().get() > 1;
         let hold = is_held.then(|| Hold::new(&job.directory)).transpose()?;
         log::info!("run {} starts", job.name);
         self.attempts[index] += 1;
         events.on(Event::Started(index, &job.name))?;
-        let (engine, stop) = (self.engine.clone(), self.stop.clone());
+
+        let engine = self.engine.clone();
+        let mut stop = self.stop.clone();
+        let delay = self
+            .pacing
+            .delay(self.waves.timeouts(self.waves.latest()).len() - 1);
         let progress = Progress::new(index, self.phases.clone());
         let own = progress.clone();
-        let task = self
-            .tasks
-            .spawn(async move { engine.run(request, own, stop).await });
+        let task = self.tasks.spawn(async move {
+            if !delay.is_zero() && timeout(delay, stop.at_least(Stop::Soon)).await.is_ok() {
+                return Err(Interrupted);
+            }
+            engine.run(request, own, stop).await
+        });
         for other in self.running.values_mut() {
             other.was_beside_others = true;
             if self.pacing.overlap != Overlap::Never && other.active.wave < self.waves.latest() {
@@ -375,8 +390,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let started = Started {
             index,
-            at: jiff::Timestamp::now(),
-            clock: Instant::now(),
+            at: jiff::Timestamp::now() + delay,
+            clock: tokio::time::Instant::now() + delay,
             active: Active {
                 wave: self.waves.latest(),
                 phase: Phase::Starting,
@@ -384,6 +399,7 @@ impl<E: Execute> Scheduler<'_, E> {
             },
             quiet_at: None,
             was_beside_others: !self.running.is_empty(),
+            has_told_footprint: false,
             repeats,
             progress,
             hold,
@@ -441,9 +457,10 @@ impl<E: Execute> Scheduler<'_, E> {
         let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
         let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
         let is_transient = finished.outcome.is_transient();
+        let few_operations = self.count_operations(job, &finished.outcome, &started);
         let disturbance = match status {
             Status::Ok if is_late => finished.timer_p99.map(Disturbance::Late),
-            Status::Ok => None,
+            Status::Ok => few_operations.map(Disturbance::FewOperations),
             _ if finished.is_slow_start => Some(Disturbance::SlowStart),
             _ if is_transient => None,
             _ => Some(Disturbance::Failed),
@@ -480,126 +497,32 @@ impl<E: Execute> Scheduler<'_, E> {
             self.repeat_if_disturbed(&started, disturbance, job, events)
         })
     }
-
-    /// Counts a run of `wave` that has ended. If it was the last, and none was disturbed, the pace may rise again.
-    fn count_for_wave(&mut self, wave: usize, disturbance: Option<Disturbance>) {
-        if disturbance.is_some() {
-            self.waves.disturb(wave);
-        }
-        let has_ended = self.running.values().all(|run| run.active.wave != wave);
-        if has_ended && self.waves.is_punctual(wave) && self.waves.has_present_pace(wave) {
-            self.pacing.count_punctual_wave();
-        }
-    }
-
-    fn count_usage(&mut self, job: &Job, status: Status, run: &Started) {
-        let Settings {
-            node_count,
-            time_limit,
-            ..
-        } = job.run.settings;
-        // The next run may have ended since, and must not be charged to this one.
-        let cpu = run
-            .progress
-            .cpu_at_end()
-            .unwrap_or_else(children_cpu)
-            .max(self.cpu_before);
-        let before = std::mem::replace(&mut self.cpu_before, cpu);
-        let starts = self.schedule.start_cost * u32::try_from(node_count).unwrap_or(u32::MAX);
-        // Nodes use most of their CPU time while clients send operations.
-        let used = (cpu - before)
-            .saturating_sub(starts)
-            .div_duration_f64(time_limit);
-        if matches!(
-            status,
-            Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues
-        ) {
-            self.pacing.count_usage(job.run.batch_timeout, used);
-        }
-    }
-
-    /// Keeps all further runs apart, if one has failed only beside others.
-    fn tried_alone(
-        &mut self,
-        job: &Job,
-        status: Status,
-        events: &mut impl Events,
-    ) -> anyhow::Result<()> {
-        if status != Status::Ok {
-            return Ok(());
-        }
-        self.pacing.keep_apart();
-        events.on(Event::Warned(&format!(
-            "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
-             they may have a rare bug",
-            job.name
-        )))
-    }
-
-    /// Decides whether a run with `disturbance` is repeated, and at which pace.
-    fn repeat_if_disturbed(
-        &mut self,
-        run: &Started,
-        disturbance: Disturbance,
-        job: &Job,
-        events: &mut impl Events,
-    ) -> anyhow::Result<()> {
-        if !run.was_beside_others {
-            self.pacing.observe_alone(disturbance);
-            let before = self.queue.len();
-            self.queue.retain(|(_, repeats)| {
-                repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance))
-            });
-            return if self.queue.len() < before {
-                events.on(Event::Noted(
-                    "that happens to a run alone too, so no more are repeated",
-                ))
-            } else {
-                Ok(())
-            };
-        }
-        if !self.pacing.blames_other_runs(disturbance) {
-            return Ok(());
-        }
-        if disturbance == Disturbance::Failed {
-            self.queue.push_front((run.index, Some(disturbance)));
-            return events.on(Event::Warned(&format!(
-                "{} failed beside other runs, and is tried alone, as with --jobs 1",
-                job.name
-            )));
-        }
-        self.queue.extend(
-            run.repeats
-                .is_none()
-                .then_some((run.index, Some(disturbance))),
-        );
-        let wave = run.active.wave;
-        if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.timeouts(wave)) {
-            self.waves.slow_down();
-            let repeated = self
-                .queue
-                .iter()
-                .filter(|(_, repeats)| repeats.is_some())
-                .count();
-            events.on(Event::Paced(self.pacing.size(), Pace::Repeated(repeated)))?;
-        }
-        Ok(())
-    }
 }
 
 struct Started {
     index: usize,
     at: jiff::Timestamp,
-    clock: Instant,
+    clock: tokio::time::Instant,
     active: Active,
     /// When the next wave may be launched beside this run.
     quiet_at: Option<tokio::time::Instant>,
     was_beside_others: bool,
+    has_told_footprint: bool,
     /// The disturbance of the attempt before.
     repeats: Option<Disturbance>,
     progress: Progress,
     hold: Option<Hold>,
 }
 
+impl Started {
+    /// Returns the run's footprint once, as soon as the engine has measured it.
+    fn take_footprint(&mut self) -> Option<Footprint> {
+        let footprint = self.progress.footprint()?;
+        (!std::mem::replace(&mut self.has_told_footprint, true)).then(|| footprint.clone())
+    }
+}
+
+#[cfg(test)]
+mod recorded_phases;
 #[cfg(test)]
 mod tests;

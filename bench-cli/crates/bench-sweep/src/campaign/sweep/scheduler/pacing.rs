@@ -1,10 +1,11 @@
 //! The one rule for runs that can disturb each other: when the next may start, and what a finished one teaches.
 //!
-//! - Runs start in *waves*. Their clusters are launched in turn, and begin their operations together, since a launch
-//!   beside busy nodes shifts timers ([`bench_runner::runner::hold`]).
-//! - A wave is as large as the processor time of its own runs allows, and the time that they take to launch.
+//! - Runs start in *waves*, since a launch beside busy nodes shifts timers ([`Start`]).
+//! - The first run is alone. A later wave is as large as the processor time of its own runs allows, and the time that
+//!   they take to launch, and the memory.
 //! - It may start while the wave before waits for its final reads ([`Overlap`]).
-//! - A run that was late or failed beside others is repeated in a smaller wave, unless that happens alone too.
+//! - A run that was late, failed or lost operations beside others is repeated in a smaller wave, unless that happens
+//!   alone too.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -12,10 +13,37 @@ use std::time::Duration;
 use bench_runner::parallel::cores;
 
 use super::jobs::Jobs;
+use super::memory::Memory;
+use super::operations::{Operations, OperationsAlone};
 use super::overlap::Overlap;
 use super::usage::{Timeout, Usage};
 use crate::engine::Phase;
+use crate::engine::child::footprint::Footprint;
 use crate::record::attempts::RetryReason;
+
+/// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
+/// cores are busy.
+const MAX_CPU_SHARE: f64 = 0.75;
+
+/// The cores that the analysis of a run of Maelstrom takes during the operations of the next: 6 processor seconds in 20 s.
+/// It has a low priority and yields to bursts, so a wave of Maelstrom needs no further reserve.
+const ANALYSIS_CORES: f64 = 0.3;
+
+/// How far apart the JVMs of a wave are spawned, as a share of the time that one takes to start. That time varies by less.
+const STAGGER: f64 = 0.15;
+const MAX_LAUNCH: Duration = Duration::from_secs(30);
+
+/// How the runs of a sweep start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Start {
+    /// Each as soon as another has ended.
+    Rolling,
+    /// In waves whose clusters are launched in turn, and [held](bench_runner::runner::hold) until all are ready.
+    InTurn,
+    /// In waves whose runs start side by side. Maelstrom cannot be held, so a [small delay](Pacing::delay) keeps the
+    /// launches of their nodes apart.
+    Together,
+}
 
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]
@@ -31,6 +59,7 @@ pub(super) struct Active {
 pub(super) enum Disturbance {
     /// 1 % of its messages were this late.
     Late(Duration),
+    FewOperations(Operations),
     SlowStart,
     /// The nodes of two runs may have shared a file or a port.
     Failed,
@@ -39,7 +68,7 @@ pub(super) enum Disturbance {
 impl Disturbance {
     pub(super) fn retry_reason(self) -> RetryReason {
         match self {
-            Disturbance::Late(_) => RetryReason::Late,
+            Disturbance::Late(_) | Disturbance::FewOperations(_) => RetryReason::Late,
             Disturbance::SlowStart => RetryReason::SlowStart,
             Disturbance::Failed => RetryReason::FailedBesideOthers,
         }
@@ -50,8 +79,7 @@ impl Disturbance {
 #[derive(Clone, Debug)]
 pub(crate) struct Pacing {
     pub jobs: Jobs,
-    /// If not, a run starts as soon as another has ended.
-    pub has_waves: bool,
+    pub start: Start,
     pub overlap: Overlap,
     /// Whether running beside others is our choice, and not that of `--jobs`, and so must not fail it.
     pub excuses_failures: bool,
@@ -59,20 +87,68 @@ pub(crate) struct Pacing {
     usage: Option<Usage>,
     /// The highest lateness of a late run that had the machine to itself.
     lateness_alone: Duration,
+    pub(super) operations_alone: OperationsAlone,
+    /// `None` if the memory does not limit the runs.
+    memory: Option<Memory>,
+    /// How long a run alone has taken to begin its operations.
+    launch: Duration,
+    pub(super) cores: usize,
 }
 
 impl Pacing {
     /// Creates the pace of runs that do not disturb each other.
     pub fn new(jobs: Jobs) -> Pacing {
-        let usage = jobs.now.is_none().then(|| Usage::new(cores().get()));
+        let usage = jobs
+            .now
+            .is_none()
+            .then(|| Usage::new(MAX_CPU_SHARE * cores().get() as f64));
         Pacing {
             jobs,
-            has_waves: false,
+            start: Start::Rolling,
             overlap: Overlap::Never,
             excuses_failures: false,
             usage,
             lateness_alone: Duration::ZERO,
+            operations_alone: OperationsAlone::default(),
+            memory: None,
+            launch: Duration::ZERO,
+            cores: cores().get(),
         }
+    }
+
+    /// Creates the pace of Maelstrom without `--jobs`.
+    pub fn for_maelstrom(cores: NonZeroUsize, memory: Memory) -> Pacing {
+        let most = cores.min(memory.max_runs());
+        let now = (most == NonZeroUsize::MIN).then_some(most);
+        Pacing {
+            start: Start::Together,
+            overlap: if memory.max_runs().get() > 1 {
+                Overlap::AtOnce
+            } else {
+                Overlap::Never
+            },
+            excuses_failures: true,
+            usage: Some(Usage::new(cores.get() as f64)),
+            memory: Some(memory),
+            cores: cores.get(),
+            ..Pacing::new(Jobs { most, now })
+        }
+    }
+
+    /// Returns the size of a wave of runs with such `timeouts`, if no other wave takes memory.
+    fn wave_like(&self, timeouts: &[Timeout]) -> usize {
+        let most = self.jobs.most.get().min(self.room_beside(0));
+        let runs = timeouts.iter().copied().cycle().take(most);
+        self.usage
+            .as_ref()
+            .map_or(most, |usage| usage.pack(runs).len().max(1))
+    }
+
+    /// Returns how many runs the memory has room for, beside `active` ones.
+    fn room_beside(&self, active: usize) -> usize {
+        self.memory.map_or(usize::MAX, |memory| {
+            memory.max_runs().get().saturating_sub(active)
+        })
     }
 
     pub(super) fn size(&self) -> NonZeroUsize {
@@ -89,31 +165,60 @@ impl Pacing {
         let started = timeouts.len();
         let is_over = |run: &Active| matches!(run.phase, Phase::Recovery | Phase::Checking);
         let own = || active.iter().filter(|run| run.wave == latest);
-        if !self.has_waves {
+        if self.start == Start::Rolling {
             return (active.len() < self.size().get())
                 .then_some(latest + usize::from(started >= self.size().get()));
         }
+
         if (1..self.size().get()).contains(&started)
             && own().count() == started
             && !own().any(is_over)
         {
-            return (own().filter(|run| run.phase == Phase::Starting).count() < cores.div_ceil(2))
-                .then_some(latest);
+            let launching = own().filter(|run| run.phase == Phase::Starting).count();
+            let may_join = match self.start {
+                // A JVM that comes later would load its classes during the operations of the others.
+                Start::Together => launching == started && self.room_beside(active.len()) > 0,
+                _ => launching < cores.div_ceil(2),
+            };
+            return may_join.then_some(latest);
         }
-        // The cost of a run is known only once it has ended, and the size of the next wave depends on it.
-        let is_measured =
-            |usage: &Usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout));
-        let may_overlap =
-            self.overlap != Overlap::Never && self.usage.as_ref().is_none_or(is_measured);
+
+        // The size of the next wave depends on the cost of a run, which our own runner tells only once it has ended.
+        let knows_cost = self.start == Start::Together
+            || self
+                .usage
+                .as_ref()
+                .is_none_or(|usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout)));
+        // A whole wave gains more than a part of one that starts early.
+        let has_room = self.room_beside(active.len()) >= self.wave_like(timeouts);
+        let may_overlap = self.overlap != Overlap::Never && knows_cost && has_room;
         // Only one wave may linger, which bounds the memory.
         let may_linger = |run: &Active| may_overlap && run.wave == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
+    }
+
+    /// Returns how long the run at this `position` of its wave waits before it is spawned. A launch takes two cores, and
+    /// with fewer, nodes start so far apart that their timers add latency.
+    pub(super) fn delay(&self, position: usize) -> Duration {
+        match self.start {
+            Start::Together => self
+                .launch
+                .mul_f64(STAGGER * (position / self.cores.div_ceil(2)) as f64),
+            Start::Rolling | Start::InTurn => Duration::ZERO,
+        }
     }
 
     /// Counts a run that has `used` this many cores.
     pub(super) fn count_usage(&mut self, timeout: Timeout, used: f64) {
         if let Some(usage) = &mut self.usage {
             usage.count(timeout, used);
+        }
+    }
+
+    pub(super) fn count_footprint(&mut self, timeout: Timeout, footprint: &Footprint) {
+        self.count_usage(timeout, footprint.cores + ANALYSIS_CORES);
+        if let Some(memory) = &mut self.memory {
+            memory.count_run(footprint.memory_bytes);
         }
     }
 
@@ -125,10 +230,13 @@ impl Pacing {
         patience: Duration,
         cores: usize,
     ) -> bool {
+        // A longer launch is that of a suspended sweep.
+        self.launch = launch.min(MAX_LAUNCH);
         let turns = 1.0 + patience.div_duration_f64(launch).floor();
         let most = NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize)
             .unwrap_or(NonZeroUsize::MIN);
-        let is_lower = self.usage.is_some() && most < self.jobs.most;
+        let is_lower =
+            self.start != Start::Together && self.usage.is_some() && most < self.jobs.most;
         if is_lower {
             self.jobs.most = most;
         }
@@ -137,18 +245,26 @@ impl Pacing {
 
     /// Chooses the runs of the next wave among the `next` ones, and makes that its size. Returns their positions, and the
     /// cores of the first. Returns `None` if the size does not depend on the runs.
-    pub(super) fn fill_wave(&mut self, next: &[Timeout]) -> Option<(Vec<usize>, f64)> {
+    pub(super) fn fill_wave(
+        &mut self,
+        next: &[Timeout],
+        active: usize,
+    ) -> Option<(Vec<usize>, f64)> {
         let usage = self.usage.as_ref()?;
         let cores = usage.cores_of(*next.first()?)?;
         let mut chosen = usage.pack(next.iter().copied());
-        chosen.truncate(self.jobs.most.get());
+        let mut most = self.jobs.most.get();
+        // More JVMs than cores start so slowly that they gain little, unless that spares the last run a wave of its own.
+        if self.start == Start::Together && next.len() == most + 1 {
+            most += 1;
+        }
+        let most = most.min(self.room_beside(active));
+        chosen.truncate(most);
         let size = if chosen.len() < next.len() {
             chosen.len()
         } else {
             // The last runs of a sweep leave room, which the estimates for the next sweep need to know.
-            usage
-                .pack(next.iter().copied().cycle().take(self.jobs.most.get()))
-                .len()
+            usage.pack(next.iter().copied().cycle().take(most)).len()
         };
         self.jobs.now = NonZeroUsize::new(size);
         Some((chosen, cores))
@@ -164,6 +280,7 @@ impl Pacing {
     pub(super) fn observe_alone(&mut self, disturbance: Disturbance) {
         match disturbance {
             Disturbance::Late(p99) => self.lateness_alone = self.lateness_alone.max(p99),
+            Disturbance::FewOperations(operations) => self.operations_alone.count(operations),
             Disturbance::SlowStart | Disturbance::Failed => self.excuses_failures = false,
         }
     }
@@ -172,25 +289,37 @@ impl Pacing {
     pub(super) fn blames_other_runs(&self, disturbance: Disturbance) -> bool {
         match disturbance {
             Disturbance::Late(p99) => p99 > 2 * self.lateness_alone,
+            // Whoever gives `--jobs` has chosen the pace, and only gets a warning.
+            Disturbance::FewOperations(operations) => {
+                self.start == Start::Together && self.operations_alone.exceed(operations)
+            }
             Disturbance::SlowStart => true,
             Disturbance::Failed => self.excuses_failures,
         }
     }
 
-    /// Gives up one thing after a `wave` that was too much: one run, or the overlap. Returns false if runs are strictly
+    /// Gives up one thing after a `wave` that was too much: some runs, or last the overlap. Returns false if runs are strictly
     /// apart already.
     pub(super) fn step_back(&mut self, wave: &[Timeout]) -> bool {
-        let fewer = NonZeroUsize::new(wave.len().min(self.size().get()).saturating_sub(1));
-        // Maelstrom's overlap is busy, and so the first suspect. A quiet one is the last.
-        let Some(fewer) = fewer.filter(|_| self.overlap != Overlap::AtOnce) else {
+        let size = match self.start {
+            // On a large machine, a sweep has too few waves to find its pace one run at a time.
+            Start::Together => wave.len() * 2 / 3,
+            Start::Rolling | Start::InTurn => wave.len().min(self.size().get()).saturating_sub(1),
+        };
+        let Some(fewer) = NonZeroUsize::new(size) else {
             return std::mem::replace(&mut self.overlap, Overlap::Never) != Overlap::Never;
         };
         match &mut self.usage {
-            Some(usage) => usage.step_back(wave),
-            None => self.jobs.most = fewer,
+            Some(usage) => usage.step_back(wave, size),
+            None => self.jobs.most = self.jobs.most.min(fewer),
         }
-        self.jobs.now = Some(fewer);
+        self.jobs.now = Some(fewer.min(self.size()));
         true
+    }
+
+    /// Returns whether runs may still meet by our own choice.
+    pub(super) fn is_adaptive(&self) -> bool {
+        self.usage.is_some()
     }
 
     pub(super) fn keep_apart(&mut self) {

@@ -5,6 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use bench_runner::options::engine::EngineKind;
+use bench_runner::parallel::cores;
 use node::StrategyKind;
 use tokio::sync::watch;
 
@@ -164,7 +165,7 @@ impl Events for Log {
 }
 
 /// Creates a job for each timeout, with its directory in `folder`.
-fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
+pub(super) fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
     let spec = |&ms| {
         let timeouts = [Duration::from_millis(ms)];
         SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts)
@@ -202,7 +203,9 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let folder = tempfile::tempdir().unwrap();
     let mut pacing = Pacing::new(at_once);
     pacing.overlap = log.overlap.unwrap_or(Overlap::Never);
-    pacing.has_waves = log.overlap.is_some() || log.has_waves;
+    if log.overlap.is_some() || log.has_waves {
+        pacing.start = Start::InTurn;
+    }
     pacing.excuses_failures = log.excuses_failures;
     let schedule = Schedule {
         pacing,
@@ -270,7 +273,7 @@ async fn a_wave_of_known_cost_is_overlapped_once_its_nodes_are_quiet() {
 }
 
 #[test]
-fn a_quiet_overlap_is_given_up_last_and_a_busy_one_first() {
+fn the_overlap_is_given_up_last() {
     let steps = |overlap| {
         let mut pacing = Pacing::new(Jobs::fixed(NonZeroUsize::new(2).unwrap()));
         pacing.overlap = overlap;
@@ -289,7 +292,7 @@ fn a_quiet_overlap_is_given_up_last_and_a_busy_one_first() {
     );
     assert_eq!(
         steps(Overlap::AtOnce),
-        [(true, 2, Overlap::Never), apart, no_further]
+        [(true, 1, Overlap::AtOnce), apart, no_further]
     );
 }
 

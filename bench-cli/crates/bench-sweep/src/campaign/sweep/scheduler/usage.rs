@@ -3,9 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
-/// cores are busy.
-const MAX_CPU_SHARE: f64 = 0.75;
 /// No run is free, so that a smaller budget always ends in smaller waves.
 const MIN_CORES: f64 = 0.01;
 
@@ -29,10 +26,11 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    pub fn new(cores: usize) -> Usage {
+    /// Creates the account of waves that may use `budget` cores.
+    pub fn new(budget: f64) -> Usage {
         Usage {
             measured: BTreeMap::new(),
-            budget: MAX_CPU_SHARE * cores as f64,
+            budget,
             earlier: Vec::new(),
             punctual: 0,
             needed: 1,
@@ -76,14 +74,14 @@ impl Usage {
         chosen
     }
 
-    /// Lowers the budget to that of one run fewer than a `wave` that was too much.
-    pub fn step_back(&mut self, wave: &[Timeout]) {
+    /// Lowers the budget to that of `fewer` runs of a `wave` that was too much.
+    pub fn step_back(&mut self, wave: &[Timeout], fewer: usize) {
         let cores: f64 = wave
             .iter()
             .filter_map(|timeout| self.cores_of(*timeout))
             .sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
-        let share = (wave.len() as f64 - 0.5) / wave.len() as f64;
+        let share = (fewer as f64 + 0.5) / wave.len() as f64;
         self.earlier.push(self.budget);
         self.budget = cores.min(self.budget) * share;
         self.punctual = 0;
@@ -118,7 +116,7 @@ mod tests {
 
     #[test]
     fn a_wave_is_sized_by_its_own_runs_and_steps_back_by_one() {
-        let mut usage = Usage::new(2);
+        let mut usage = Usage::new(1.5);
         let fitting = |usage: &Usage, list: &[u64]| usage.pack(timeouts(list).into_iter()).len();
         assert_eq!(fitting(&usage, &[50; 8]), 0);
         usage.count(timeouts(&[50])[0], 0.6);
@@ -132,12 +130,12 @@ mod tests {
             usage.pack(timeouts(&[50, 50, 50, 300, 300]).into_iter()),
             [0, 1, 3]
         );
-        usage.step_back(&timeouts(&[300; 6]));
+        usage.step_back(&timeouts(&[300; 6]), 5);
         assert_eq!(fitting(&usage, &[300; 8]), 5);
         for (punctual_waves, size) in [(1, 6), (3, 5)] {
             (0..punctual_waves).for_each(|_| usage.count_punctual_wave());
             assert_eq!(fitting(&usage, &[300; 8]), size);
-            usage.step_back(&timeouts(&[300; 6]));
+            usage.step_back(&timeouts(&[300; 6]), 5);
         }
     }
 }
