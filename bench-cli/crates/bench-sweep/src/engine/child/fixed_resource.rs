@@ -70,7 +70,7 @@ fn holds_state(process_folder: &Path, descriptor: u32) -> Option<bool> {
     Some(flags.intersects(OFlags::WRONLY | OFlags::RDWR) && !flags.contains(OFlags::APPEND))
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
 mod tests {
     use std::io::Read as _;
     use std::net::TcpListener;
