@@ -20,7 +20,7 @@ const SCREEN_LINES: usize = 20;
 pub(super) struct Screen<'s, 'a> {
     pub args: &'s CompareArgs,
     pub sweeps: &'s Sweeps,
-    /// The sweeps as the figure has them, if the command draws one.
+    /// The sweeps with the figure's axis and fit range, if the command draws a figure.
     pub drawn: Option<&'s Combined<'a>>,
     /// The indices of the sweeps whose rows can stand beside those of the first.
     pub tabled: Vec<usize>,

@@ -30,7 +30,7 @@ pub struct Batch {
     pub max_messages: Option<u64>,
     /// For a check: the limits whose first miss makes its other runs, and those with partitions, pointless.
     pub ends_at_miss: Option<Limits>,
-    /// For runs with partitions: their kind.
+    /// The kind of network partitions in these runs, if they have any.
     pub cuts: Option<Cuts>,
     /// Whether its runs are rows that were only made for the answer.
     pub is_for_answer: bool,

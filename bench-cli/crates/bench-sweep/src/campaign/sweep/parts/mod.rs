@@ -78,7 +78,7 @@ impl Parts {
 
         // The folders are opened last, so that a sweep that cannot start does not remove an existing one.
         let notes = match self.build_and_check(&pending, preflight, &engine, &runtime) {
-            // Ctrl-C also ends the compilers and the checked nodes, which says nothing about those.
+            // Ctrl-C also kills the compiler or the node being checked, so this error is no real failure.
             Err(_) if runtime.block_on(is_stopping(&self.main.options)) => {
                 return Ok(self.main.interrupted());
             }

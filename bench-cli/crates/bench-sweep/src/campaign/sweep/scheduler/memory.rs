@@ -13,9 +13,9 @@ const MAX_SHARE: f64 = 0.9;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Memory {
-    /// What was free before the first run.
+    /// The free memory before the first run.
     free_bytes: u64,
-    /// What the largest run so far has taken.
+    /// The memory of the largest run so far.
     run_bytes: u64,
 }
 

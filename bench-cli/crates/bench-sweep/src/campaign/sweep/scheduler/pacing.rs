@@ -29,7 +29,8 @@ const MAX_CPU_SHARE: f64 = 0.75;
 /// It has a low priority and yields to bursts, so a wave of Maelstrom needs no further reserve.
 const ANALYSIS_CORES: f64 = 0.3;
 
-/// How far apart the JVMs of a wave are spawned, as a share of the time that one takes to start. That time varies by less.
+/// How far apart the JVMs of a wave are spawned, as a share of the time that one takes to start. Start times differ
+/// by less than this share.
 const STAGGER: f64 = 0.15;
 const MAX_LAUNCH: Duration = Duration::from_secs(30);
 
@@ -298,7 +299,7 @@ impl Pacing {
         }
     }
 
-    /// Gives up one thing after a `wave` that was too much: some runs, or last the overlap. Returns false if runs are strictly
+    /// Makes waves smaller after a disturbed `wave`, or ends their overlap if they have only one run. Returns false if runs are strictly
     /// apart already.
     pub(super) fn step_back(&mut self, wave: &[Timeout]) -> bool {
         let size = match self.start {
@@ -317,7 +318,7 @@ impl Pacing {
         true
     }
 
-    /// Returns whether runs may still meet by our own choice.
+    /// Returns whether the measured cost of the runs still sets the size of a wave.
     pub(super) fn is_adaptive(&self) -> bool {
         self.usage.is_some()
     }
