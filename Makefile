@@ -135,9 +135,18 @@ test-wheel: ## Install the wheel of make dist into a new virtual environment, an
 	bench-cli/dist/test-wheel.sh
 
 .PHONY: statistical
-statistical: ## Run the statistical tests: error rates of intervals, compare and tune, and a report of 20,000 runs
+statistical: ## Run the statistical tests: error rates of intervals, compare and tune, a report of 20,000 runs, and mutants
 	$(CARGO) test --release --locked --no-fail-fast -p bench-cli -p bench-sweep --lib --test it -- --ignored --show-output \
 		statistical sweep::large::
+	$(MAKE) mutation
+
+# Flags of bench-cli/tests/mutation/run.py, such as MUTATION_FLAGS='--count 60 --seed 2'.
+MUTATION_FLAGS ?=
+
+.PHONY: mutation
+mutation: build ## Check the results of sweeps on mutants of the Go examples (needs Go and Python)
+	bench-cli/tests/mutation/test_oracle.py
+	bench-cli/tests/mutation/run.py $(or $(CARGO_TARGET_DIR),target)/release/bench-cli $(MUTATION_FLAGS)
 
 .PHONY: timing
 timing: ## Run the tests with upper limits on real time (needs an idle machine, and Python)
