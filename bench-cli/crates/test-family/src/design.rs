@@ -161,6 +161,7 @@ impl Design {
             Habit::RepeatsEarly => sends_new && self.replies != Replies::None,
             Habit::SendsOneByOne => sends_new && !is_prompt,
             Habit::SendsNothing | Habit::SendsToItself => true,
+            Habit::FallsBehind => false,
         }
     }
 

@@ -1,8 +1,10 @@
 //! Why a run of `broadcast` loses values or misses a limit, counted from its messages.
 //!
 //! `test`, `check` and `sweep` all take their cause from here. `table` has a row for each habit of a node, and `exchange`
-//! pairs the requests with their replies and their earlier copies. `fatal` adds a deadlock or a crash from the findings of the run.
+//! pairs the requests with their replies and their earlier copies. `fatal` adds a deadlock or a crash from the findings of the run,
+//! and `backlog` a node that is only too busy to answer.
 
+pub(crate) mod backlog;
 mod exchange;
 mod fatal;
 mod gap;
@@ -41,6 +43,8 @@ pub enum Habit {
     RepeatsBehindBatcher,
     SendsOneByOne,
     SendsToItself,
+    /// A node receives messages faster than it handles them.
+    FallsBehind,
     /// A node stops answering, although its process goes on.
     Hangs,
     /// A node's process ends, or its handler dies of an error.
@@ -89,6 +93,7 @@ impl Habit {
             || matches!(
                 self,
                 Habit::Hangs
+                    | Habit::FallsBehind
                     | Habit::Crashes
                     | Habit::ClientWaits
                     | Habit::SendsOneWay
@@ -120,7 +125,13 @@ impl Causes {
             loss,
             gap,
         };
-        Causes(TABLE.iter().filter_map(|row| row.explain(&run)).collect())
+        let habits = TABLE.iter().filter_map(|row| row.explain(&run));
+        Causes(
+            backlog::explain(history, journal)
+                .into_iter()
+                .chain(habits)
+                .collect(),
+        )
     }
 
     /// Reads the causes of the run in `directory`.

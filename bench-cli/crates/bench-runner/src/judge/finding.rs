@@ -58,7 +58,7 @@ pub enum Cause {
     LateReply,
     /// The node's last line has no newline.
     UnfinishedLine,
-    /// No operation of some type succeeded.
+    /// No operation of some type succeeded, or the operations of `broadcast` keep failing on a healthy network.
     NeverSucceeded,
     /// The node answers no request of some type.
     NeverAnswered,
@@ -70,7 +70,7 @@ pub enum Cause {
     Undecided,
     /// A final read lacks a value, which Maelstrom's checker lets pass.
     MissingValues,
-    /// No final read of a counter succeeded, or a broadcast node refused its final reads.
+    /// No final read of a counter succeeded, or none of some broadcast node.
     NoFinalRead,
     /// The run misses a limit of challenge 3d or 3e.
     Limits,

@@ -1,14 +1,12 @@
 //! The findings that follow from a history.
 
-use std::collections::BTreeSet;
-
-use bench_harness::checker::counterexample::{Claim, Counterexample, list};
+use bench_harness::checker::counterexample::{Claim, Counterexample};
 use bench_harness::checker::{Outcomes, Report, Validity, WorkloadResult, missing_values};
-use bench_harness::history::{Function, History, MalformedReply, Op, OpType, Process};
+use bench_harness::history::{Function, History, MalformedReply, OpType};
 use bench_harness::plural::count;
 use bench_harness::settings::{Settings, WorkloadKind};
 
-use super::{Cause, Finding, Findings};
+use super::{Cause, Finding, Findings, unanswered};
 use crate::explain;
 use crate::store::journal::Journal;
 
@@ -53,8 +51,8 @@ impl Findings {
                 "no last read succeeded, so the sum was not checked",
             )]);
         }
-        if workload.validity == Validity::Valid {
-            findings.extend(refused_final_reads(history));
+        if report.validity() == Validity::Valid {
+            findings.extend(unanswered::find(history, settings));
         }
         findings
     }
@@ -161,79 +159,4 @@ fn is_unread_counter(history: &History) -> bool {
         .events()
         .iter()
         .any(|event| event.is_final && event.kind == OpType::Ok)
-}
-
-/// Finds broadcast nodes that answer their final reads only with errors. Maelstrom's checker never sees what they lack.
-fn refused_final_reads(history: &History) -> Option<Finding> {
-    let events = history.events();
-    // A correct node may refuse reads while it recovers from a fault.
-    let had_faults = events.iter().any(|event| event.process == Process::Nemesis);
-    if history.workload() != WorkloadKind::Broadcast || had_faults {
-        return None;
-    }
-
-    let final_reads: Vec<&Op> = events.iter().filter(|event| event.is_final).collect();
-    let mut nodes: BTreeSet<_> = final_reads
-        .iter()
-        .filter(|read| is_refused(read))
-        .map(|read| history.node_of(read.process))
-        .collect();
-    for read in final_reads.iter().filter(|read| read.kind == OpType::Ok) {
-        nodes.remove(&history.node_of(read.process));
-    }
-    if nodes.is_empty() {
-        return None;
-    }
-
-    let sentence = format!(
-        "{} answered the last read with an error, so values may be missing there",
-        list(nodes.iter())
-    );
-    Some(Finding::new(Cause::NoFinalRead, sentence))
-}
-
-/// Returns whether the node has replied with an error. Timeouts and malformed replies have findings of their own.
-fn is_refused(completion: &Op) -> bool {
-    let failure = completion.failure.as_ref();
-    !completion.is_time_out() && failure.is_some_and(|failure| failure.malformation().is_none())
-}
-
-#[cfg(test)]
-mod tests {
-    use bench_harness::history::file::read_edn_of;
-
-    use super::*;
-
-    const OK: &str = ":type :ok, :value [1]";
-    const REFUSED: &str = r#":type :fail, :value nil, :error [:temporarily-unavailable "busy"]"#;
-    const TIMED_OUT: &str = ":type :fail, :value nil, :error :net-timeout";
-
-    /// Judges the final reads of four clients on two nodes, which end in these `completions`.
-    fn finding(completions: [&str; 4]) -> Option<String> {
-        let mut text = String::new();
-        for (process, completion) in completions.into_iter().enumerate() {
-            for (step, fields) in [":type :invoke, :value nil", completion]
-                .into_iter()
-                .enumerate()
-            {
-                let index = 2 * process + step;
-                text += &format!(
-                    "{{:index {index}, :time {index}, :process {process}, :f :read, :final? true, {fields}}}\n"
-                );
-            }
-        }
-        let mut history = read_edn_of(&text, WorkloadKind::Broadcast).unwrap();
-        history.set_nodes(&["n0", "n1"].map(str::to_owned), 4);
-        refused_final_reads(&history).map(|finding| finding.sentence)
-    }
-
-    #[test]
-    fn a_node_that_refuses_all_its_final_reads_is_named() {
-        assert_eq!(
-            finding([OK, REFUSED, OK, REFUSED]).as_deref(),
-            Some("n1 answered the last read with an error, so values may be missing there")
-        );
-        assert_eq!(finding([OK, REFUSED, OK, OK]), None);
-        assert_eq!(finding([OK, TIMED_OUT, OK, TIMED_OUT]), None);
-    }
 }

@@ -32,7 +32,7 @@ pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
         policy.follows_maelstrom && matches!(evidence.validity, None | Some(Validity::Invalid));
     // Maelstrom has no doubts, but neither has it the time steps of a simulation.
     let fails = |finding: &&Finding| {
-        policy.demands(finding.class)
+        policy.demands(finding.class, &finding.cause)
             || is_rejected
                 && finding.cause.fails_maelstrom()
                 && finding.doubt != Some(Circumstance::Polling)
@@ -49,7 +49,8 @@ pub fn judge(evidence: &Evidence, policy: Policy) -> Judgement {
     let prevents_pass = |finding: &&Finding| match finding.doubt {
         Some(doubt) if doubt.weight() == Weight::Expected => false,
         Some(_) => {
-            policy.demands(finding.cause.class()) || is_rejected && finding.cause.fails_maelstrom()
+            policy.demands(finding.cause.class(), &finding.cause)
+                || is_rejected && finding.cause.fails_maelstrom()
         }
         None => finding.cause.is_gap() && finding.class != Class::Warning,
     };
@@ -346,7 +347,7 @@ mod tests {
             // Nor does a doubt make a pass, unless the finding was to be expected.
             let expected: Vec<_> = circumstances.iter().copied().filter(|one| one.weight() == Weight::Expected).collect();
             prop_assert!(rank(&before, policy) > 0 || rank(&evidence(&found, &expected, validity), policy) == 0);
-            if found.contains(&wrong()) && policy.demands(Class::Safety) {
+            if found.contains(&wrong()) && policy.demands(Class::Safety, &wrong()) {
                 prop_assert_eq!(rank(&before, policy), 2);
             }
         }

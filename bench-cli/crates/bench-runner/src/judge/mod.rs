@@ -4,7 +4,8 @@
 //! Evidence ─► judge(policy) ─► Pass | Fail | Undecided
 //! ```
 //!
-//! `history` finds what the clients saw, `shortfall` why they made few operations, `nodes` what the nodes' output
+//! `history` finds what the clients saw, `unanswered` what they were denied,
+//! `shortfall` why they made few operations, `nodes` what the nodes' output
 //! shows, and `breaches` which of their messages were of no use. `doubts` has the table of what may explain a finding, and
 //! `policy` that of what fails which command.
 
@@ -17,6 +18,7 @@ mod judgement;
 mod nodes;
 mod policy;
 mod shortfall;
+mod unanswered;
 
 use std::io;
 use std::ops::Deref;
@@ -33,6 +35,8 @@ pub use self::judgement::{Answer, Checked, Judgement, judge};
 pub use self::policy::Policy;
 pub use self::shortfall::few_operations;
 pub(crate) use self::shortfall::few_operations_in;
+#[doc(hidden)]
+pub use self::unanswered::has_healthy_network;
 use crate::error::{RunError, with_path};
 
 /// The file in a run's directory that lists its findings.

@@ -8,7 +8,7 @@ use bench_harness::checker::counterexample::list;
 use bench_harness::history::{History, Op};
 
 use super::{Cause, Finding, Findings};
-use crate::causes::{Causes, Habit};
+use crate::causes::{Causes, Habit, backlog};
 use crate::explain::silence::{self, Silence};
 use crate::output_tail::OutputTail;
 use crate::stack_trace::ErrorReport;
@@ -145,6 +145,10 @@ impl Findings {
         let journal = journal.filter(|_| history.events().iter().any(Op::is_time_out));
         let breaches = journal.map(Journal::unmatched_replies).unwrap_or_default();
         let mut silences = silence::silenced(history);
+        if let Some(journal) = journal {
+            let busy = backlog::busy_nodes(history, journal);
+            silences.retain(|silence| !busy.contains(&silence.node));
+        }
         // In a storm, requests wait behind the messages of peers. That proves no deadlock.
         if !silences.is_empty()
             && journal.is_some_and(|journal| {

@@ -1,6 +1,6 @@
 //! Which findings fail which command. `docs/failures.md` shows the same table.
 
-use super::Class;
+use super::{Cause, Class};
 
 /// The findings that fail a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -8,6 +8,8 @@ pub struct Policy {
     /// Whether all that `maelstrom test` does not pass fails, whatever its class.
     pub(super) follows_maelstrom: bool,
     classes: &'static [Class],
+    /// The causes that fail although their class does not.
+    causes: &'static [Cause],
 }
 
 impl Policy {
@@ -15,35 +17,58 @@ impl Policy {
     pub const TEST: Policy = Policy {
         follows_maelstrom: true,
         classes: &[],
+        causes: &[],
     };
     /// `test --challenge`.
     pub const CHALLENGE: Policy = Policy {
         follows_maelstrom: true,
         classes: &[Class::Challenge],
+        causes: &[],
     };
     /// `test --strict`.
     pub const STRICT: Policy = Policy {
         follows_maelstrom: true,
         classes: &[Class::Safety, Class::Liveness],
+        causes: &[],
     };
     /// `test --strict --challenge`.
     pub const STRICT_CHALLENGE: Policy = Policy {
         follows_maelstrom: true,
         classes: &[Class::Safety, Class::Liveness, Class::Challenge],
+        causes: &[],
     };
     /// `sweep` and `tune`. They hold configurations to limits, not single runs.
     pub const SWEEP: Policy = Policy {
         follows_maelstrom: true,
         classes: &[Class::Safety, Class::Challenge],
+        causes: &[],
     };
     /// `soak` and `test --replay`, many of whose runs are too small for Maelstrom's checkers.
     pub const SEARCH: Policy = Policy {
         follows_maelstrom: false,
         classes: &[Class::Safety, Class::Liveness, Class::Challenge],
+        causes: &[],
     };
 
-    pub(super) fn demands(self, class: Class) -> bool {
-        self.classes.contains(&class)
+    /// Also demands what makes a run of `broadcast` correct on a healthy network: every node serves its clients, and its
+    /// final read has all acknowledged values and no others.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_correct_broadcast(self) -> Policy {
+        Policy {
+            causes: &[
+                Cause::NoFinalRead,
+                Cause::MissingValues,
+                Cause::Overlooked,
+                Cause::NeverSucceeded,
+            ],
+            ..self
+        }
+    }
+
+    /// Returns whether a finding fails the run. Its `class` differs from that of its `cause` if it is in doubt.
+    pub(super) fn demands(self, class: Class, cause: &Cause) -> bool {
+        self.classes.contains(&class) || class == cause.class() && self.causes.contains(cause)
     }
 }
 

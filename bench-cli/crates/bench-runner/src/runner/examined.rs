@@ -9,6 +9,7 @@ use bench_harness::verdict;
 
 use super::RunControl;
 use super::driver::{DriverStats, Liveness};
+use crate::causes::backlog;
 use crate::config::TestConfig;
 use crate::explain::{diagnosis, early_end, silence};
 use crate::judge::{Cause, Circumstance, Evidence, Finding, Findings, few_operations_in};
@@ -44,7 +45,10 @@ impl Examined {
         findings.add_output(&nodes, refused);
         findings.add_data_race(directory);
         let stacks = silence::stacks(&nodes);
-        findings.add_replies(history, &stats.breaches, &stats.silences, &stacks);
+        let busy = backlog::busy_nodes(history, &stats.journal);
+        let mut silences = stats.silences.clone();
+        silences.retain(|silence| !busy.contains(&silence.node));
+        findings.add_replies(history, &stats.breaches, &silences, &stacks);
 
         let advised = |anomaly: Counterexample| match (refused, anomaly.claim()) {
             ([], _) => findings.advised(early_end::explain(history, &stats.journal, anomaly)),
@@ -78,7 +82,7 @@ impl Examined {
                 && causes.is_empty()
                 && (control.is_strict || report.validity() == Validity::Valid);
         if is_stuck {
-            counterexamples.extend(silence::counterexample(history, &stats.silences));
+            counterexamples.extend(silence::counterexample(history, &silences));
             causes.extend((!stacks.is_empty()).then_some(stacks));
         }
         let broke = findings

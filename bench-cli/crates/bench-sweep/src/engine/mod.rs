@@ -82,7 +82,9 @@ impl EngineResult {
         self
     }
 
-    pub(crate) fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_causes(mut self, causes: bench_runner::causes::Causes) -> EngineResult {
         Distribution::set_causes(&mut self.distribution, causes);
         self
     }

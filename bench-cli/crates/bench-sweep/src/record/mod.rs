@@ -40,9 +40,11 @@ use bench_harness::checker::set_full::Quantiles;
 use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
-use bench_harness::settings::Settings;
-use bench_runner::causes::Causes;
-use bench_runner::judge::{Answer, Cause, Evidence, Finding, Findings, Policy, judge};
+use bench_harness::settings::{Settings, WorkloadKind};
+use bench_runner::causes::{Causes, Habit};
+use bench_runner::judge::{
+    Cause, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
+};
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::store::abort::on_one_line;
 #[doc(hidden)]
@@ -267,6 +269,18 @@ impl RunRecord {
         routes.is_some_and(|routes| routes.wait_in_each_node_ms().is_some())
     }
 
+    /// Returns whether a node was still working through its input when the run ended.
+    #[doc(hidden)]
+    pub fn has_fallen_behind(&self) -> bool {
+        self.causes().fatal().is_none() && self.causes().of(Habit::FallsBehind).is_some()
+    }
+
+    /// Returns the share of the operations that did not succeed, if that is known.
+    #[doc(hidden)]
+    pub fn failed_share(&self) -> Option<f64> {
+        self.metrics()?.failed_share()
+    }
+
     /// Returns whether values were missing at the end of the run.
     #[doc(hidden)]
     pub fn has_lost_values(&self) -> bool {
@@ -407,7 +421,7 @@ pub enum Status {
     Ok,
     /// The checker found the run invalid.
     Invalid,
-    /// The checker could not decide whether the run is valid.
+    /// The checker could not decide whether the run is valid, or a node withheld answers that would tell.
     Unknown,
     /// The checker accepted the run, but a final read was missing a value.
     LostValues,
@@ -474,7 +488,7 @@ impl Outcome {
 
     /// Judges the findings of a run whose verdict under Maelstrom this outcome has. The findings of a run that is ok
     /// become the `complaints` of its metrics.
-    pub(crate) fn judged(mut self, findings: Findings) -> Outcome {
+    pub(crate) fn judged(mut self, findings: Findings, settings: &Settings) -> Outcome {
         let validity = self.metrics.as_ref().map(|metrics| metrics.validity);
         let judgement = judge(
             &Evidence {
@@ -490,9 +504,11 @@ impl Outcome {
             .as_mut()
             .filter(|_| self.status == Status::Ok && judgement.is_pass())
         {
+            let failed_operations = describe_failed_operations(metrics, settings);
             let sentences: Vec<&str> = judgement
                 .reservations()
                 .map(|finding| finding.sentence.as_str())
+                .chain(failed_operations.as_deref())
                 .collect();
             metrics.complaints =
                 Vec::from_iter((!sentences.is_empty()).then(|| on_one_line(&sentences.join("; "))));
@@ -514,13 +530,12 @@ impl Outcome {
             return self;
         }
         if self.status == Status::Ok {
-            self.status = match (
-                judgement.answer(),
-                judgement.failures().first().map(|failure| &failure.cause),
-            ) {
-                (_, Some(Cause::MissingValues)) => Status::LostValues,
-                (Answer::Undecided(_), _) | (_, Some(Cause::NoFinalRead)) => Status::Unknown,
-                _ => Status::Invalid,
+            let mut failures = judgement.failures().iter();
+            self.status = match failures.find(|failure| failure.class == Class::Safety) {
+                Some(failure) if failure.cause == Cause::MissingValues => Status::LostValues,
+                Some(_) => Status::Invalid,
+                // Answers are missing, but none was wrong.
+                None => Status::Unknown,
             };
         }
         // The node's own errors come first, since a table may cut the reason short.
@@ -550,11 +565,15 @@ impl Outcome {
 
     /// Fails a run that the checker accepts although a node has stopped answering: such a node lacks no value in any read.
     pub(crate) fn with_silent_node(self) -> Outcome {
-        if self.status != Status::Ok {
+        let is_accepted = self
+            .metrics()
+            .is_some_and(|metrics| metrics.validity == Validity::Valid);
+        if !is_accepted || !matches!(self.status, Status::Ok | Status::Unknown) {
             return self;
         }
         let complaints = self.metrics.iter().flat_map(|metrics| &metrics.complaints);
         let mut parts: Vec<&str> = complaints.map(String::as_str).collect();
+        parts.extend((!self.reason.is_empty()).then_some(self.reason.as_str()));
         parts.push("Maelstrom's checker would accept this run");
         Outcome {
             status: Status::Invalid,
@@ -624,6 +643,20 @@ impl Outcome {
     pub fn metrics(&self) -> Option<&Metrics> {
         self.metrics.as_ref()
     }
+}
+
+/// Gives the share of failed operations, where a correct node has none.
+fn describe_failed_operations(metrics: &Metrics, settings: &Settings) -> Option<String> {
+    let failed = metrics.failed_operations()?;
+    if failed == 0 || settings.workload != WorkloadKind::Broadcast || !has_healthy_network(settings)
+    {
+        return None;
+    }
+    let percent = 100.0 * metrics.failed_share()?;
+    Some(format!(
+        "{failed} of {} operations ({percent:.1} %) failed",
+        metrics.operations
+    ))
 }
 
 fn lost_values(slowest: Duration, missed: Option<usize>) -> String {

@@ -57,6 +57,17 @@ pub struct Metrics {
 }
 
 impl Metrics {
+    /// Counts the operations that were refused, or got no valid answer in time.
+    pub(crate) fn failed_operations(&self) -> Option<u64> {
+        self.fail_count
+            .known()?
+            .checked_add(self.info_count.known()?)
+    }
+
+    pub(crate) fn failed_share(&self) -> Option<f64> {
+        Some(self.failed_operations()? as f64 / self.operations.known()?.max(1) as f64)
+    }
+
     /// Explains in one sentence why the run is not valid.
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();

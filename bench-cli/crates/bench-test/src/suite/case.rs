@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use bench_harness::checker::Validity;
 use bench_harness::schedule::{FaultAction, Plan};
+use bench_harness::settings::WorkloadKind;
 use bench_harness::settings::{Fault, FaultKind, Faults, NodeCommand, Settings, node_names};
 use bench_runner::challenge::{
     Challenge, ChallengeVerdict, RunLimits, Stage, maelstrom_defaults, workload_settings,
 };
 use bench_runner::config::{DATA_VARIABLE, TestConfig, empty_data_folder};
-use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy};
+use bench_runner::judge::{Cause, Circumstance, Evidence, Finding, Policy, has_healthy_network};
 use bench_runner::options::engine::ClockKind;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::shell;
@@ -59,7 +60,7 @@ impl TestCase {
     }
 
     pub(crate) fn policy(&self) -> Policy {
-        match (
+        let policy = match (
             self.is_strict(),
             self.challenge.is_some() || self.limits != RunLimits::default(),
         ) {
@@ -68,6 +69,15 @@ impl TestCase {
             (true, false) if self.plan.is_some() => Policy::SEARCH,
             (true, false) => Policy::STRICT,
             (true, true) => Policy::STRICT_CHALLENGE,
+        };
+
+        let settings = &self.config.settings;
+        let is_healthy_broadcast =
+            settings.workload == WorkloadKind::Broadcast && has_healthy_network(settings);
+        if is_healthy_broadcast && (self.strict || self.challenge.is_some()) {
+            policy.with_correct_broadcast()
+        } else {
+            policy
         }
     }
 

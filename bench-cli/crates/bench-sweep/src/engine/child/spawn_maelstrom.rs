@@ -233,7 +233,7 @@ impl Engine {
         }
 
         let findings = files.findings(&request.run.settings);
-        let mut outcome = outcome.judged(findings.clone());
+        let mut outcome = outcome.judged(findings.clone(), &request.run.settings);
         if findings.prove_silence()
             && Causes::default()
                 .with_fatal(&findings, &store, &output)

@@ -61,7 +61,8 @@ pub(crate) fn measure(
         .with_traffic(traffic));
     }
     let findings = files.findings(settings);
-    let outcome = exit_outcome::from_metrics(metrics, &files, settings).judged(findings.clone());
+    let outcome =
+        exit_outcome::from_metrics(metrics, &files, settings).judged(findings.clone(), settings);
     let MessageFigures {
         routes,
         causes,
