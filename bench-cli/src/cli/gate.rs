@@ -8,7 +8,7 @@ use bench_harness::plural::{count, were};
 use bench_report::formats::markdown::escape;
 use bench_runner::output::wrap;
 use bench_runner::{out, outln};
-use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::{Conclusions, SweepRuns};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep, SweepResult};
 use bench_sweep::gate::{self, Command, Condition, Doubt, Gate, GatedSweep, Required, Task};
 use bench_sweep::record::RunRecord;
@@ -24,7 +24,7 @@ pub(super) const UNDECIDED: u8 = Gate::UNDECIDED_STATUS;
 
 /// `--fail-if`.
 #[derive(Clone, Debug, Args)]
-pub(super) struct FailIfArgs {
+pub(crate) struct FailIfArgs {
     /// Fail if this is true, such as 'msgs_per_op > 2'
     ///
     /// The exit status is then 3, or 4 if runs or values are missing. The condition is about the median of each
@@ -51,6 +51,15 @@ impl FailIfArgs {
         self.conditions
             .iter()
             .any(|condition| matches!(condition, Condition::UnmetWithoutPatch))
+    }
+
+    /// Reads all runs of `sweep`, and what the conditions need to know about the code beside it.
+    pub fn read_runs(&self, sweep: &StoredSweep) -> SweepRuns {
+        let mut runs = SweepRuns::read(sweep);
+        if self.judges_unpatched() {
+            runs.compare_with_todays_code(&Path::new(".").join(sweep.csv.with_file_name("")));
+        }
+        runs
     }
 
     /// Evaluates the conditions, if there are any. `adjust` tells the gate what only the caller knows of the sweep.

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use bench_harness::plural::count;
 use bench_runner::options::shell;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
 use bench_sweep::campaign::sweep::folder;
@@ -97,7 +97,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
         limits: &args.limits,
         formats: &args.formats,
         plots: args.plots.plots(),
-        is_gated: args.fail_if.given(),
+        gate: Some(&args.fail_if),
         fallback: None,
     }
     .publish(sweep)?;
@@ -124,7 +124,7 @@ pub fn run(args: &MergeArgs) -> anyhow::Result<ExitCode> {
     }
     let lacks_runs = sweep.stopped;
     let stored = gate::stored(merged.sweep, out);
-    let runs = SweepRuns::read(&stored);
+    let runs = args.fail_if.read_runs(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let conclusions = conclude(&runs, View::new(&limits));
     if let Some(answer) = args.fail_if.evaluate(&stored, &conclusions, |sweep| sweep) {

@@ -16,7 +16,7 @@ use super::references::is_build_file;
 use super::snapshot::MAX_FILE_BYTES;
 use super::tokens::Language;
 use super::tree::parent;
-use super::{Anchor, Edit, File, Source, relative};
+use super::{Anchor, Edit, File, Source, Values, relative};
 
 /// Stands among the names of files for the build command.
 const BUILD_COMMAND: &str = "--build";
@@ -124,11 +124,7 @@ impl Provenance {
     /// Like [`Provenance::differences`], for the files that are in `folder` now. It starts no toolchain, and so misses a
     /// new file that no other names.
     pub fn differences_in(&self, folder: &Path, varied: &[Anchor]) -> Vec<String> {
-        let code: Vec<File> = self
-            .files
-            .keys()
-            .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
-            .collect();
+        let code = self.code_in(folder);
         let contents = without_values(&code, varied);
         let blanked = with_edits(&code, varied, |constant| vec![blank(constant)]);
         let inputs = self.others.iter().flat_map(|others| &others.inputs);
@@ -161,6 +157,38 @@ impl Provenance {
             }
         }
         differences
+    }
+
+    fn code_in(&self, folder: &Path) -> Vec<File> {
+        self.files
+            .keys()
+            .filter_map(|name| File::new(name.into(), fs::read(folder.join(name)).ok()?))
+            .collect()
+    }
+
+    /// Reads the values that the `varied` constants have in `folder` now, with the types of the `stored` ones. Returns
+    /// `None` if one has no such value.
+    #[doc(hidden)]
+    pub fn values_in(
+        &self,
+        folder: &Path,
+        varied: &[Anchor],
+        stored: &Values,
+    ) -> Option<Vec<(String, Value)>> {
+        let code = self.code_in(folder);
+        let constants = constant::scan(&code);
+
+        let mut values = Vec::new();
+        for (name, like) in stored {
+            for anchor in varied.iter().filter(|anchor| anchor.parameter == *name) {
+                values.push((
+                    name.clone(),
+                    anchor.find_in(&code, &constants)?.constant.get(like)?,
+                ));
+            }
+        }
+        values.dedup();
+        Some(values)
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &String> {

@@ -168,6 +168,12 @@ fn shape(code: &str) -> String {
 }
 
 impl Anchor {
+    /// Returns whether `folder` has the file of the constant.
+    #[doc(hidden)]
+    pub fn has_file_in(&self, folder: &std::path::Path) -> bool {
+        folder.join(&self.file).is_file()
+    }
+
     /// Finds the constant in `files`, whose paths are relative to the source's folder.
     pub(crate) fn find_in(&self, files: &[File], constants: &[Constant]) -> Option<Varied> {
         let mut twins = constants.iter().filter(|constant| {

@@ -36,6 +36,7 @@ use self::files::{Outputs, Written, write_all};
 use self::summary::Summary;
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
+use super::gate::FailIfArgs;
 use super::signals;
 
 /// Formats `folder` as an absolute path.
@@ -54,8 +55,8 @@ pub(crate) struct Reports<'a> {
     pub limits: &'a LimitArgs,
     pub formats: &'a FormatArgs,
     pub plots: Plots,
-    /// Whether the command has a gate, which the results must then explain.
-    pub is_gated: bool,
+    /// The command's gate, which the results must explain.
+    pub gate: Option<&'a FailIfArgs>,
     /// Why bench-cli has chosen another engine than Maelstrom, if it has.
     pub fallback: Option<&'a str>,
 }
@@ -76,7 +77,8 @@ impl Reports<'_> {
     ) -> anyhow::Result<()> {
         signals::mark_runs_finished();
         self.conclude(ended, |conclusions, write| {
-            let asks_for_result = self.is_gated || !self.limits.given().is_empty();
+            let asks_for_result =
+                self.gate.is_some_and(FailIfArgs::given) || !self.limits.given().is_empty();
             let summary = Summary::new(conclusions, self.directory, self.extent, asks_for_result);
             summary.print_tables(self.fallback);
             let written = write();
@@ -85,6 +87,9 @@ impl Reports<'_> {
                 .for_each(|options| print_size(&ended.records, options));
             // The result comes last, and even if a file could not be written.
             let mut ending = summary.ending();
+            if self.gate.is_some_and(FailIfArgs::judges_unpatched) && !ended.stopped {
+                ending.judge_unpatched(conclusions);
+            }
             if ended.stopped && options.is_some() {
                 ending = without_resume(ending);
             }

@@ -289,7 +289,7 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     if wants_result && args.fail_if.given() && !stored.records.iter().any(RunRecord::is_ok) {
         output::publish_answer(path, &args.limits)?;
     }
-    let runs = SweepRuns::read(&stored);
+    let runs = args.fail_if.read_runs(&stored);
     let limits = args.limits.for_runs(&stored.records, stored.spec.as_ref());
     let gated = args
         .fail_if
@@ -371,10 +371,11 @@ fn redraw(
     }
     // The table is all that is printed, so that it can be redirected into a file.
     if !is_table {
-        summary.print_ending(
-            summary.ending(),
-            written.as_ref().ok().and_then(Option::as_ref),
-        );
+        let mut ending = summary.ending();
+        if args.fail_if.judges_unpatched() {
+            ending.judge_unpatched(&conclusions);
+        }
+        summary.print_ending(ending, written.as_ref().ok().and_then(Option::as_ref));
     }
     written?;
     ensure!(

@@ -91,7 +91,7 @@ To extend a sweep, repeat the command with more runs or other values. If the nod
 earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
 was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
 
-Exit status: 0 if every run in sweep.csv passed; 1 if such a run, a run of your unmodified code or a requested \
+Exit status: 0 if every run in sweep.csv passed, except at values that --answer-only has rejected; 1 if such a run, a run of your unmodified code or a requested \
 challenge failed, or nothing \
 could be measured; 2 if the flags are wrong; 3 if every run passed and a --fail-if holds; 4 if a --fail-if is \
 undecided, a failed run passed when tried alone, or a run was stopped before it could be checked; 130 if it was \
@@ -367,7 +367,7 @@ impl SweepArgs {
             limits: &self.limits,
             formats: &self.formats,
             plots: self.plots.plots(),
-            is_gated: self.fail_if.given(),
+            gate: Some(&self.fail_if),
             fallback: None,
         }
     }

@@ -235,7 +235,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         limits: &args.limits,
         formats: &args.formats,
         plots: args.plots.plots(),
-        is_gated: false,
+        gate: None,
         fallback: None,
     };
     reports.conclude(searched, |conclusions, write| {

@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_harness::settings::Topology;
+use bench_runner::causes::{Causes, Explanation, Habit};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
@@ -46,6 +47,8 @@ pub enum Mishap {
     LosesOnce(usize),
     /// The run loses values, and so does each later one of its configuration.
     LosesAgain(usize),
+    /// The run shows a bug that no timeout explains, and only a run with the same seed does so again.
+    Breaks(usize, Bug),
     /// The user presses Ctrl-C as the run ends.
     Stops(usize),
     /// Maelstrom does not start, in this run or any later one.
@@ -56,12 +59,36 @@ pub enum Mishap {
     NeverResends,
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Bug {
+    Crash,
+    Hang,
+    WrongRead,
+}
+
+impl Bug {
+    fn result(self) -> EngineResult {
+        let (status, habit) = match self {
+            Bug::Crash => (Status::Crashed, Some(Habit::Crashes)),
+            Bug::Hang => (Status::Invalid, Some(Habit::Hangs)),
+            Bug::WrongRead => (Status::Invalid, None),
+        };
+        let cause = habit.map(|habit| Explanation {
+            habit,
+            percent: 0,
+            text: LOSS.to_owned(),
+        });
+        EngineResult::from(Outcome::failed(status, LOSS)).with_causes(Causes(Vec::from_iter(cause)))
+    }
+}
+
 impl Mishap {
     pub fn index(self) -> Option<usize> {
         match self {
             Mishap::None | Mishap::NeverResends => None,
             Mishap::LosesOnce(index)
             | Mishap::LosesAgain(index)
+            | Mishap::Breaks(index, _)
             | Mishap::Stops(index)
             | Mishap::NoStart(index)
             | Mishap::Late(index) => Some(index),
@@ -129,6 +156,12 @@ impl Cluster {
                 {
                     return Outcome::failed(Status::RunnerFailed, "Java did not start").into();
                 }
+                Mishap::Breaks(broken, bug)
+                    if index == broken || history.repeats_failed(&request.run) =>
+                {
+                    history.failed.get_or_insert_with(|| request.clone());
+                    return bug.result();
+                }
                 Mishap::Late(late) if index == late => return overloaded(),
                 _ => {}
             }
@@ -143,6 +176,15 @@ impl Cluster {
 }
 
 impl History {
+    /// Returns whether `run` has the seed and the operations of the failed run.
+    fn repeats_failed(&self, run: &RunSpec) -> bool {
+        self.failed.as_ref().is_some_and(|failed| {
+            run.seed.is_some()
+                && run.seed == failed.run.seed
+                && run.settings.rate == failed.run.settings.rate
+        })
+    }
+
     fn loses(&self, mishap: Mishap, index: usize, run: &RunSpec) -> bool {
         match (mishap, &self.failed) {
             (Mishap::LosesOnce(first) | Mishap::LosesAgain(first), None) => index == first,

@@ -54,13 +54,29 @@ impl Project {
         )
     }
 
+    /// Adds `--param fanout=4,8`. The source has 4, and the value changes nothing.
+    pub fn with_second_constant() -> Project {
+        let mut file = SpecFile {
+            limits: LIMITS.to_vec(),
+            ..SpecFile::default()
+        };
+        file.parameters
+            .insert("fanout".to_owned(), ValueList("4,8".to_owned()));
+        Project::with(file, Some("50,120,800"), 1)
+    }
+
     /// Takes the settings and limits of `file`. With `timeouts`, the source has a timer of 120 ms.
     pub fn with(mut file: SpecFile, timeouts: Option<&str>, seed: u64) -> Project {
         let has_timer = timeouts.is_some();
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join(".git")).unwrap();
         let path = folder.path().join("node.py");
-        program(&path, "#!/usr/bin/env python3\nFLUSH_MS = 120\n");
+        let has_fanout = file.parameters.contains_key("fanout");
+        let fanout = if has_fanout { "FANOUT = 4\n" } else { "" };
+        program(
+            &path,
+            &format!("#!/usr/bin/env python3\nFLUSH_MS = 120\n{fanout}"),
+        );
         let recipe = Recipe {
             path: &path,
             command: None,
@@ -75,6 +91,9 @@ impl Project {
             table.batcher_timeouts = Some(ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()));
             "none".to_owned()
         };
+        if has_fanout {
+            source.vary_namesake("fanout").unwrap();
+        }
         file.repetitions = Some(2);
         file.parameters
             .insert("batch_timeout".to_owned(), ValueList(timeouts));

@@ -3,6 +3,7 @@
 //! SQLite tests its error paths in this way. The runs are counted and the files listed, so a new kind of either is
 //! covered without an edit. To see the faults of a failing test, read its message: it has a line for each.
 
+mod bugs;
 mod checkpoints;
 mod cluster;
 pub mod commands;
@@ -267,7 +268,12 @@ impl Case {
     ) {
         for (index, (name, gate)) in gates.iter().enumerate() {
             let is_new_loss = *name == "--fail-on-regression" && self.is_design_unfit(failed);
-            let may_pass = !folder.lists(failed) && !is_new_loss;
+            // A loss that its control run repeats is the node's, at whichever timeout.
+            let is_bug = self.loses_again
+                && !failed.has_partitions
+                && !failed.has_batcher
+                && !failed.is_on_tree;
+            let may_pass = !folder.lists(failed) && !is_new_loss && !is_bug;
             self.expect(
                 may_pass || !matches!(gate, Gate::Pass(_)),
                 situation,

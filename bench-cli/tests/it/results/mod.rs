@@ -1,6 +1,7 @@
 //! Each kind of result, as every output shows it.
 
 mod agreement;
+mod evidence;
 mod record;
 mod screen;
 mod second_constant;

@@ -110,6 +110,14 @@ const TRUTHS: [Truth; 14] = [
 ];
 
 impl Truth {
+    pub(super) fn with(self, kind: &'static str, timeout_ms: u32) -> Truth {
+        Truth {
+            kind,
+            timeout_ms,
+            ..self
+        }
+    }
+
     pub(super) fn place(self) -> Place {
         let place = Place::new();
         let code = fs::read_to_string(fixture_node("source/known.go")).unwrap();
@@ -147,13 +155,17 @@ impl Truth {
 }
 
 pub(super) fn status(place: &Place, command: &str) -> i32 {
+    status_and_screen(place, command).0
+}
+
+pub(super) fn status_and_screen(place: &Place, command: &str) -> (i32, String) {
     let mut bench = place.bench(&command.split(' ').collect::<Vec<_>>());
     let output = bench
         .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
         .output()
         .unwrap();
     println!("$ {command}\n{}{}", stderr(&output), stdout(&output));
-    output.status.code().unwrap()
+    (output.status.code().unwrap(), stdout(&output))
 }
 
 pub(super) fn answer(place: &Place, folder: &str) -> Value {

@@ -1,7 +1,8 @@
 //! The block of a node that loses values, hangs or crashes.
 
 use bench_sweep::analysis::Goal;
-use bench_sweep::analysis::conclusions::{ChallengeResult, Reason};
+use bench_sweep::analysis::conclusions::ChallengeResult;
+use bench_sweep::analysis::proof::Symptom;
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::record::{RunRecord, Validity};
 
@@ -65,10 +66,12 @@ pub(super) fn describe(
 
 /// Says what the node does in a failed run, after a subject such as "your node".
 pub(super) fn symptom(failure: &RunRecord) -> &'static str {
-    match Reason::from_failure(failure) {
-        Reason::Hangs => "stops answering",
-        Reason::Crashes => "crashes",
-        Reason::LosesValues => "loses values",
+    match Symptom::of(failure) {
+        Symptom::Hang => "stops answering",
+        Symptom::Crash => "crashes",
+        Symptom::Loss => "loses values",
+        Symptom::Refusal => "fails its clients' requests",
+        Symptom::Backlog => "cannot keep up",
         _ => "does not work correctly",
     }
 }

@@ -26,6 +26,7 @@ mod step;
 #[cfg(test)]
 mod tests;
 mod undecided;
+mod unpatched;
 
 use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
@@ -60,7 +61,7 @@ pub struct Block {
     question: String,
     pub title: String,
     pub verdict: &'static str,
-    /// Begins with a space or a comma, unless it is empty.
+    /// Begins with a space or a comma, unless it or the verdict is empty.
     pub reason: String,
     pub parts: Vec<Part>,
 }

@@ -4,7 +4,7 @@ use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
 };
-use bench_sweep::analysis::runs::{Cuts, FailureKind};
+use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::distinct;
@@ -104,10 +104,10 @@ pub(super) fn failed_elsewhere<'a>(
     answer: &ChallengeResult<'_, 'a>,
 ) -> Vec<&'a RunRecord> {
     let sweep = answer.conclusions.runs();
-    let mut failed = sweep.failures_of_patches(best.run());
+    let mut failed = sweep.rejected_with_partitions(best.run());
     for failure in answer.conclusions.failures() {
         let record = failure.attempt.record;
-        if failure.kind == FailureKind::Explored
+        if failure.is_only_tried()
             && failure.attempt.design == sweep.design
             && *record.settings() == best.run().settings
         {

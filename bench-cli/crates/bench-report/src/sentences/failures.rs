@@ -9,7 +9,7 @@ use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
 
 use bench_harness::plural::were;
-use bench_sweep::analysis::runs::{Design, Failure, FailureKind, Purpose};
+use bench_sweep::analysis::runs::{Chooser, Design, Failure, Purpose};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -45,15 +45,16 @@ enum Topic {
 }
 
 impl Topic {
-    fn new(Failure { kind, attempt, .. }: &Failure<'_>) -> Topic {
+    fn new(failure: &Failure<'_>) -> Topic {
+        let attempt = failure.attempt;
         match (attempt.purpose, attempt.retried) {
-            _ if *kind == FailureKind::Flaky => Topic::Flaky,
+            _ if failure.is_flaky() => Topic::Flaky,
             (_, Some(_)) => Topic::Replaced,
             _ if attempt.design != Design::OWN => Topic::Forecast,
             (Purpose::Confirm, None) => Topic::Confirm,
             (Purpose::Inherited, None) => Topic::Inherited,
             (Purpose::Grid, None) => Topic::Row,
-            _ if *kind == FailureKind::AsWritten => Topic::AsWritten,
+            _ if failure.is_requested() && failure.chooser == Chooser::Source => Topic::AsWritten,
             (Purpose::AsWritten, None) => Topic::AsWritten,
             (Purpose::Probe | Purpose::Search | Purpose::Check | Purpose::Control, None) => {
                 Topic::Search
@@ -133,9 +134,8 @@ pub(crate) fn in_brief<'a>(conclusions: &Conclusions<'a>) -> Vec<Section<'a>> {
     let mut others = Vec::new();
     for failure in conclusions.failures() {
         // Beside a pass, a failed row is the only reason for the exit status 1.
-        let is_needed =
-            has_pass && matches!(failure.kind, FailureKind::Grid | FailureKind::AsWritten);
-        if failure.kind == FailureKind::Flaky {
+        let is_needed = has_pass && failure.fails_sweep();
+        if failure.is_flaky() {
             flaky.push(failure);
         } else if is_needed
             || !explained

@@ -6,7 +6,6 @@ use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
-use bench_sweep::analysis::runs::FailureKind;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
@@ -32,7 +31,7 @@ pub(super) fn all(
     if conclusions
         .failures()
         .iter()
-        .any(|failure| failure.kind == FailureKind::Flaky)
+        .any(|failure| failure.is_flaky())
     {
         return steps;
     }
@@ -106,7 +105,7 @@ pub fn most_useful(
     let is_flaky = conclusions
         .failures()
         .iter()
-        .any(|failure| failure.kind == FailureKind::Flaky);
+        .any(|failure| failure.is_flaky());
     let is_too_close = conclusions
         .decisions()
         .any(|(_, decision)| decision.too_close().is_some());

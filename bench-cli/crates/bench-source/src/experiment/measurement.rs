@@ -199,7 +199,7 @@ impl Source {
         Figures::from_run(run, tally, conditions.settings)
     }
 
-    /// Returns whether the node starts, and then crashes, in a trial with another seed than the usual one.
+    /// Returns whether the node answers `init`, and then crashes, in a trial with another seed than the usual one.
     pub(super) fn crashes_again(
         &self,
         node: NodeCommand,
@@ -211,7 +211,12 @@ impl Source {
                 let had_operations = run
                     .partial
                     .is_some_and(|(history, _)| !history.events().is_empty());
-                had_operations && matches!(run.result, Err(RunError::Node { .. }))
+                match run.result {
+                    Err(RunError::Node { tail, .. }) => {
+                        had_operations || tail.stdout.contains("\"init_ok\"")
+                    }
+                    _ => false,
+                }
             })
     }
 

@@ -8,7 +8,8 @@
 use std::collections::HashMap;
 
 use super::advice::{PROOF, Verdict};
-use super::runs::{Failure, FailureKind};
+use super::proof::Blame;
+use super::runs::Failure;
 use crate::record::RunRecord;
 use crate::spec::run::ConfigurationId;
 use crate::spec::{Limits, RunSpec};
@@ -54,7 +55,7 @@ impl Judge {
         let failures = failures
             .into_iter()
             .filter(|failure| !failure.attempt.is_row());
-        for failure in failures.filter(|failure| failure.kind != FailureKind::NoResult) {
+        for failure in failures.filter(|failure| failure.blame != Blame::Machine) {
             let judgement = if failure.did_not_repeat {
                 ConfigurationVerdict::Flaky
             } else {

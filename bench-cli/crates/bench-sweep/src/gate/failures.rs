@@ -5,44 +5,24 @@ use std::collections::BTreeMap;
 use bench_harness::plural::count;
 
 use super::{Checks, Gate, GatedSweep, MAX_NAMED};
+use crate::analysis::proof::Blame;
 use crate::spec::RunSpec;
 
-use crate::analysis::runs::{Attempt, Cuts, Design, Failure, FailureKind, Purpose};
+use crate::analysis::runs::{Attempt, Chooser, Cuts, Design, Failure, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
 use crate::spec::Names;
 use crate::spec::names::{distinct, first_names};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Effect {
-    Fails,
-    LeavesUndecided,
-    /// A pass says that it does not cover the failure.
-    StandsBeside,
-    /// The run's last attempt counts, and a gate asks for it if it has no result.
-    None,
-}
-
-fn effect(failure: &Failure<'_>) -> Effect {
-    match failure.kind {
-        FailureKind::Grid | FailureKind::AsWritten => Effect::Fails,
-        FailureKind::Flaky => Effect::LeavesUndecided,
-        FailureKind::Explored => Effect::StandsBeside,
-        FailureKind::NoResult => Effect::None,
-    }
-}
-
 /// Returns whether the node has failed in a way that gives a sweep the exit status 1.
 pub fn has_failed(runs: &SweepRuns) -> bool {
-    runs.failures()
-        .iter()
-        .any(|failure| effect(failure) == Effect::Fails)
+    runs.failures().iter().any(Failure::fails_sweep)
 }
 
 /// Returns the doubt of a sweep without a gate, if it has repeated a failed run by itself and that then passed.
 pub fn unexplained_failure(sweep: &GatedSweep<'_>) -> Option<Gate> {
-    let mut flaky = sweep.failures(Effect::LeavesUndecided);
+    let mut flaky = sweep.failures(Failure::is_flaky);
     // Whoever gives `--retry-failed` has seen the failure, and asks about the new attempt.
     flaky.retain(|failure| failure.attempt.retried != Some(RetryReason::Requested));
     let mut checks = Checks::default();
@@ -57,11 +37,11 @@ impl<'a> GatedSweep<'a> {
         is_judged: impl Fn(&RunRecord) -> bool,
         checks: &mut Checks,
     ) {
-        let mut failing = self.failures(Effect::Fails);
+        let mut failing = self.failures(Failure::fails_sweep);
         failing.retain(|failure| failure.attempt.retried.is_none());
         let (as_written, mut listed): (Vec<Failure<'_>>, Vec<Failure<'_>>) = failing
             .into_iter()
-            .partition(|failure| failure.kind == FailureKind::AsWritten);
+            .partition(|failure| failure.chooser == Chooser::Source);
         listed.retain(|failure| !(failure.attempt.is_row() && is_judged(failure.attempt.record)));
         if let Some(first) = listed.first() {
             let further = listed
@@ -82,7 +62,7 @@ impl<'a> GatedSweep<'a> {
                 .failures
                 .push(format!("your unmodified code failed in {runs}: {reason}"));
         }
-        self.doubt_flaky(&self.failures(Effect::LeavesUndecided), checks);
+        self.doubt_flaky(&self.failures(Failure::is_flaky), checks);
         if let Some(problem) = self.runs.gaps.unreadable.first() {
             checks.doubt(
                 format!("some runs of {} may have failed: {problem}", self.name),
@@ -104,16 +84,16 @@ impl<'a> GatedSweep<'a> {
         self.note_gaps(checks);
     }
 
-    fn failures(&self, wanted: Effect) -> Vec<Failure<'a>> {
+    fn failures(&self, is_wanted: fn(&Failure<'a>) -> bool) -> Vec<Failure<'a>> {
         let mut failures = self.runs.failures();
-        failures.retain(|failure| effect(failure) == wanted);
+        failures.retain(is_wanted);
         failures
     }
 
     /// Raises a doubt about every failure that did not repeat, also at a value of the search.
     pub(super) fn doubt_all_flaky(&self, checks: &mut Checks) {
         let mut flaky = self.runs.failures();
-        flaky.retain(|failure| failure.did_not_repeat && failure.kind != FailureKind::NoResult);
+        flaky.retain(|failure| failure.did_not_repeat && failure.blame != Blame::Machine);
         self.doubt_flaky(&flaky, checks);
     }
 
@@ -131,7 +111,7 @@ impl<'a> GatedSweep<'a> {
 
     fn note_uncovered(&self, checks: &mut Checks) {
         let mut by_place: BTreeMap<&str, Vec<Attempt<'_>>> = BTreeMap::new();
-        for Failure { attempt, .. } in self.failures(Effect::StandsBeside) {
+        for Failure { attempt, .. } in self.failures(Failure::is_only_tried) {
             let place = match attempt.purpose {
                 _ if attempt.design != Design::OWN => "of a forecast",
                 Purpose::Partitions => "with partitions",

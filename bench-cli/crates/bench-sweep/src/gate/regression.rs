@@ -50,6 +50,9 @@ pub fn regression(
         sweeps
             .after
             .check_new_faults(sweeps.before, limits, &mut checks);
+        sweeps
+            .after
+            .check_failed_operations(sweeps.before, &mut checks);
         check_limits(sweeps, limits, &mut checks);
         check_as_written(sweeps, (options, limits), &mut checks);
         if limits

@@ -1,10 +1,14 @@
 //! What the result of each challenge does to a gate.
 
+use bench_harness::settings::WorkloadKind;
+use bench_runner::judge::has_healthy_network;
+
 use super::{Checks, GatedSweep};
 use crate::analysis::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
 use crate::analysis::{View, conclude};
 use crate::record::RunRecord;
 use crate::spec::Limits;
+use crate::stats::median::Spread;
 
 pub(super) const UNMET_WITHOUT_PATCH: &str = "unmet-without-patch";
 
@@ -47,16 +51,26 @@ impl GatedSweep<'_> {
                 .failures
                 .push("the sweep has no limits; add --challenge or --max-latency".to_owned());
         }
+        if let Some(error) = &self.runs.gaps.unchecked_source {
+            checks.doubt(
+                format!(
+                    "cannot tell whether {} has measured today's code: {error}",
+                    self.name
+                ),
+                [],
+            );
+        }
         if !self.runs.changed_files.is_empty() {
             checks.doubt(
                 format!("the node has changed since {}; repeat the sweep", self.name),
                 [],
             );
+            return String::new();
         }
 
         for result in results {
             let title = result.title();
-            match result.current_grade() {
+            match result.unpatched_grade() {
                 Grade::Passed => checks.passed += 1,
                 Grade::Missed => checks
                     .failures
@@ -64,6 +78,15 @@ impl GatedSweep<'_> {
                 Grade::Failed => checks
                     .failures
                     .push(format!("your unmodified code fails {title}")),
+                Grade::Undecided if self.runs.edited_values.is_some() => {
+                    checks.doubt(
+                        format!(
+                            "{} has not proven the values that your code has now; repeat the sweep",
+                            self.name
+                        ),
+                        [],
+                    );
+                }
                 Grade::Undecided if result.current().is_none() && self.runs.written.is_empty() => {
                     checks.doubt("it is unknown which of these configurations your code has; vary its constants with --source, or measure only one".to_owned(), []);
                 }
@@ -103,6 +126,36 @@ impl GatedSweep<'_> {
                 self.name, baseline.name
             ));
         }
+    }
+
+    /// Fails if a larger share of the operations fails on a healthy network than in `baseline`. They cost neither messages
+    /// nor latency, and would pass for a saving.
+    pub(super) fn check_failed_operations(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
+        /// The refusals of a node that is starting vary by less.
+        const MAX_RISE: f64 = 0.05;
+
+        if let Some(before) = baseline.failed_share()
+            && let Some(after) = self.failed_share()
+            && after > before + MAX_RISE
+        {
+            checks.failures.push(format!(
+                "{:.1} % of the operations of {} failed, and only {:.1} % of those of {}",
+                100.0 * after,
+                self.name,
+                100.0 * before,
+                baseline.name
+            ));
+        }
+    }
+
+    /// Returns the median share of failed operations among the correct runs of `broadcast` without faults.
+    fn failed_share(&self) -> Option<f64> {
+        let healthy = self.records.iter().filter(|record| {
+            record.is_ok()
+                && record.settings().workload == WorkloadKind::Broadcast
+                && has_healthy_network(record.settings())
+        });
+        Some(Spread::of(healthy.filter_map(RunRecord::failed_share))?.median)
     }
 
     fn floods(&self, limits: &[Limits]) -> bool {

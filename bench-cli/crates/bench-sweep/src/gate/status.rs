@@ -4,7 +4,6 @@ use bench_runner::runner::budget::Ending;
 
 use super::{Gate, has_failed};
 use crate::analysis::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
-use crate::analysis::runs::FailureKind;
 use crate::analysis::{Conclusions, SweepRuns};
 use crate::record::RunRecord;
 
@@ -108,9 +107,7 @@ fn are_only_killed(runs: &[RunRecord]) -> bool {
 }
 
 fn is_flaky(runs: &SweepRuns) -> bool {
-    runs.failures()
-        .iter()
-        .any(|failure| failure.kind == FailureKind::Flaky)
+    runs.failures().iter().any(|failure| failure.is_flaky())
 }
 
 fn is_blocked(result: &ChallengeResult<'_, '_>) -> bool {
@@ -127,4 +124,66 @@ fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<Ending> {
         | ChallengeOutcome::Undecided(Doubt::Storm(run)) => Some(run.storm()?.ending),
         _ => None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::analysis::plan::Abridged;
+    use crate::analysis::proof::tests::{LIMITS, proven, row};
+    use crate::analysis::runs::Purpose;
+    use crate::analysis::{View, conclude};
+    use crate::record::Status;
+
+    /// A timeout beyond the recovery, which explains a loss by itself.
+    const TOO_LONG_MS: u64 = 20_000;
+
+    /// Returns the statuses of `sweep`, of `plot` with a gate that fails, and of `confirm` with correct runs.
+    fn statuses(sweep: &SweepRuns) -> [u8; 3] {
+        let conclusions = conclude(sweep, View::new(&[LIMITS]));
+        [
+            Task::Measure {
+                gate: None,
+                lacks_runs: false,
+            },
+            Task::Check(&Gate::Fail(Vec::new())),
+            Task::Confirm {
+                fresh: &proven(),
+                are_within_limits: true,
+            },
+        ]
+        .map(|task| exit_status(task, &conclusions))
+    }
+
+    #[test]
+    fn the_status_follows_the_blame_and_who_has_chosen_the_value() {
+        // The failed run, and then the statuses if it was only tried, and if it was listed.
+        for (record, tried, listed) in [
+            (row(900, Status::Ok), [0, 3, 0], [0, 3, 0]),
+            (row(900, Status::Invalid), [1, 1, 1], [1, 1, 1]),
+            (row(TOO_LONG_MS, Status::LostValues), [0, 3, 0], [1, 1, 0]),
+            (row(900, Status::RunnerFailed), [0, 3, 0], [1, 3, 0]),
+            (row(900, Status::TimedOut), [0, 3, 0], [4, 3, 0]),
+        ] {
+            let status = record.measured.status;
+            let mut search = proven();
+            search.add(Purpose::Search, [record.clone()]);
+            assert_eq!(statuses(&search), tried, "{status}");
+
+            let mut grid = proven();
+            grid.add_row(record);
+            assert_eq!(statuses(&grid), listed, "{status}");
+        }
+    }
+
+    #[test]
+    fn with_answer_only_a_rejected_value_does_not_fail_the_sweep() {
+        let mut sweep = proven();
+        sweep.gaps.abridged = Some(Abridged::OnRequest);
+        sweep.add_row(row(TOO_LONG_MS, Status::LostValues));
+        assert_eq!(statuses(&sweep), [0, 3, 0]);
+
+        sweep.add_row(row(900, Status::Invalid));
+        assert_eq!(statuses(&sweep), [1, 1, 1]);
+    }
 }

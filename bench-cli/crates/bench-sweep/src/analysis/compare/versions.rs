@@ -58,7 +58,15 @@ impl<'a> VersionAnswer<'a> {
             .filter(|side| side.has_failed())
             .and_then(|side| {
                 let own = side.runs.iter().copied().find(|run| run.has_failed());
-                own.or_else(|| runs.failure_of_design(side.run()))
+                let mut convictions = runs.convictions().into_iter();
+                own.or_else(|| {
+                    Some(
+                        convictions
+                            .find(|fault| fault.concerns(side.run()))?
+                            .attempt
+                            .record,
+                    )
+                })
             });
         let limits = limits.at(runs.grid().iter().map(RunRecord::settings));
         VersionAnswer {

@@ -5,8 +5,8 @@ use std::cmp::Ordering;
 use super::Grade;
 use crate::analysis::advice::{Assessed, assess};
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
-use crate::analysis::proof::{Proof, prove};
-use crate::analysis::runs::{Confirmation, Failure, FailureKind};
+use crate::analysis::proof::{Blame, Proof, prove_among};
+use crate::analysis::runs::{Confirmation, Failure};
 use crate::analysis::{MetricDef, Series, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
@@ -38,13 +38,14 @@ impl<'a> Candidate<'a> {
         failures: &[Failure<'a>],
     ) -> Vec<Candidate<'a>> {
         let further = sweep.further();
+        let incidents = sweep.incidents();
         let judge = Judge::new(failures);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
-            let proof = prove(sweep, &runs[0].run, limits);
+            let proof = prove_among(&incidents, sweep, &runs[0].run, limits);
             let has_bug = proof.shows_bug();
             let confirmation = if has_bug {
                 None
@@ -57,7 +58,16 @@ impl<'a> Candidate<'a> {
                 assessed.verdict.into()
             };
             let mut judgement = judge.judge(limits, &runs, next_run);
-            let mut failure = first_failure(&runs, failures, &judge);
+            let mut failure = runs.iter().copied().find(|run| run.has_failed());
+            if failure.is_none() && judge.of_failures(&runs[0].run).is_some() {
+                failure = failures
+                    .iter()
+                    .find(|other| {
+                        other.blame != Blame::Machine
+                            && other.run().configuration() == runs[0].run.configuration()
+                    })
+                    .map(|other| other.attempt.record);
+            }
             if let Proof::Rejected(failed) = proof {
                 judgement = ConfigurationVerdict::Failed;
                 failure.get_or_insert(failed);
@@ -160,22 +170,4 @@ fn find_confirmation<'a>(
                 .iter()
                 .any(|fresh| fresh.run.configuration() == run.configuration())
     })
-}
-
-fn first_failure<'a>(
-    runs: &[&'a RunRecord],
-    failures: &[Failure<'a>],
-    judge: &Judge,
-) -> Option<&'a RunRecord> {
-    if let Some(failed) = runs.iter().find(|run| run.is_result() && !run.is_ok()) {
-        return Some(failed);
-    }
-    judge.of_failures(&runs[0].run)?;
-    let results = failures
-        .iter()
-        .filter(|failure| failure.kind != FailureKind::NoResult);
-    let configuration = runs[0].run.configuration();
-    results
-        .map(|failure| failure.attempt.record)
-        .find(|failed| failed.run.configuration() == configuration)
 }

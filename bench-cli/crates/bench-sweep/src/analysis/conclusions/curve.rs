@@ -6,8 +6,8 @@ use super::{ChallengeOutcome, Doubt};
 use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
 use crate::analysis::passing::ConfigurationVerdict;
-use crate::analysis::proof::Proof;
-use crate::analysis::runs::{Failure, FailureKind, Purpose};
+use crate::analysis::proof::{Blame, Proof};
+use crate::analysis::runs::{Failure, Purpose};
 use crate::analysis::series::Point;
 use crate::analysis::{Fit, FitError, FitRange, MetricDef, Series, SweepRuns, breakdown};
 use crate::record::{Quantile, RunRecord};
@@ -174,7 +174,7 @@ impl<'a> Curve<'a> {
     ) {
         let hidden: Vec<&Failure<'a>> = failures
             .iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult)
+            .filter(|failure| failure.blame != Blame::Machine)
             .filter(|failure| {
                 !failure.attempt.is_row() && failure.attempt.purpose != Purpose::Partitions
             })

@@ -53,8 +53,9 @@ pub use super::lateness::Trouble;
 use super::pareto::{self, Standing};
 use super::plan::Missing;
 
-use super::runs::{Design, Failure, FailureKind};
+use super::runs::{Design, Failure};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
+use crate::analysis::proof::Blame;
 use crate::record::RunRecord;
 
 use crate::spec::{Limits, Parameter};
@@ -333,7 +334,7 @@ impl<'a> Conclusions<'a> {
         let failures = self
             .failures
             .iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult && !failure.attempt.is_row());
+            .filter(|failure| failure.blame != Blame::Machine && !failure.attempt.is_row());
         let mut failed: Vec<&RunRecord> = failures.map(|failure| failure.attempt.record).collect();
         failed.retain(|failed| {
             let configuration = failed.run.configuration();

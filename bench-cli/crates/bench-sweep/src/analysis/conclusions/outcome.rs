@@ -9,7 +9,7 @@ use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::Abridged;
 use crate::analysis::proof::Proof;
-use crate::analysis::runs::{Cuts, Design, Failure, FailureKind, Purpose};
+use crate::analysis::runs::{Cuts, Design};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -115,12 +115,12 @@ impl<'a> ChallengeOutcome<'a> {
                 };
             }
         }
-        if let Some(failure) = decisive_failure(decision, sweep) {
-            return ChallengeOutcome::Incorrect {
-                failure,
-                cuts: None,
-                once_fixed: None,
-            };
+        // The subject has only failed if it is the unmodified code, or if every configuration has.
+        if let Some(subject) = decision.subject(sweep)
+            && subject.judgement == ConfigurationVerdict::Failed
+            && let Some(failure) = subject.failure
+        {
+            return ChallengeOutcome::without_alternative(failure);
         }
 
         match Doubt::new(decision, sweep) {
@@ -135,30 +135,33 @@ impl<'a> ChallengeOutcome<'a> {
             return storm;
         }
 
-        if let Some(failure) = sweep.faults().first() {
+        if let Some(fault) = sweep.convictions().first() {
             return ChallengeOutcome::Incorrect {
-                failure,
-                cuts: None,
+                failure: fault.attempt.record,
+                cuts: fault.cuts(),
                 once_fixed: None,
             };
         }
-        if let Some(failed) = sweep.failed_with_partitions().next() {
-            let cuts = Some(Cuts::of(&failed.record.run));
-            return ChallengeOutcome::Incorrect {
-                failure: failed.record,
-                cuts,
-                once_fixed: None,
-            };
+        match sweep
+            .failures()
+            .iter()
+            .find(|failure| failure.fails_sweep())
+        {
+            Some(failure) => ChallengeOutcome::without_alternative(failure.attempt.record),
+            None => ChallengeOutcome::Undecided(Doubt::of_unfinished(sweep, limits)),
         }
-        if let Some(failed) = sweep.failures().into_iter().find(is_of_unmodified_node) {
-            return ChallengeOutcome::Incorrect {
-                failure: failed.attempt.record,
-                cuts: None,
-                once_fixed: None,
-            };
-        }
+    }
 
-        ChallengeOutcome::Undecided(Doubt::of_unfinished(sweep, limits))
+    /// Judges a node for which the sweep has found no other value than that of `failure`.
+    fn without_alternative(failure: &'a RunRecord) -> ChallengeOutcome<'a> {
+        if failure.has_fallen_behind() {
+            return ChallengeOutcome::Undecided(Doubt::Unexplained(failure));
+        }
+        ChallengeOutcome::Incorrect {
+            failure,
+            cuts: None,
+            once_fixed: None,
+        }
     }
 
     /// Returns `None` unless a storm has ended the sweep.
@@ -241,38 +244,6 @@ impl<'a> Doubt<'a> {
         sweep
             .trouble(limits)
             .map_or(Doubt::Unfinished, Doubt::Machine)
-    }
-}
-
-/// Finds a failure of the unmodified node. One at another value counts only if every configuration has failed.
-fn decisive_failure<'a>(decision: &Decision<'a>, sweep: &SweepRuns) -> Option<&'a RunRecord> {
-    let mut failed = decision
-        .candidates()
-        .iter()
-        .filter(|candidate| candidate.judgement == ConfigurationVerdict::Failed);
-    if let Some(unmodified) = failed
-        .clone()
-        .find(|candidate| sweep.is_as_written(candidate.run()))
-    {
-        return unmodified.failure;
-    }
-
-    if failed.clone().count() < decision.candidates().len() {
-        return None;
-    }
-    failed.next()?.failure
-}
-
-fn is_of_unmodified_node(failure: &Failure<'_>) -> bool {
-    let attempt = failure.attempt;
-    match failure.kind {
-        FailureKind::AsWritten => true,
-        FailureKind::Explored => {
-            attempt.purpose == Purpose::Probe
-                && attempt.record.run.batch_timeout.is_none()
-                && !failure.did_not_repeat
-        }
-        FailureKind::Grid | FailureKind::Flaky | FailureKind::NoResult => false,
     }
 }
 

@@ -7,6 +7,7 @@ use super::{Conclusions, Scenario, decision};
 use crate::analysis::advice::Verdict;
 use crate::analysis::compare::answers::{NoAnswer, lack_of_answer};
 use crate::analysis::passing::Judge;
+use crate::analysis::proof::Proof;
 use crate::analysis::series::{NO_BATCHING, has_idle_timer};
 use crate::analysis::{MetricDef, Series};
 use crate::record::RunRecord;
@@ -162,10 +163,13 @@ fn answer_entry<'a>(
     let decision = &competitor.scenario.decisions()[index];
     let recommendation = decision.recommendation();
     let candidate = decision.subject(competitor.conclusions.runs())?;
-    let failed = competitor
-        .conclusions
-        .runs()
-        .failure_of_design(candidate.run());
+    let failed = match candidate.proof {
+        Proof::Faulty {
+            failure,
+            cuts: Some(_),
+        } => Some(failure),
+        _ => None,
+    };
     let is_unbatched = decision.as_it_is().is_some() || has_idle_timer(&candidate.runs);
     let configuration = if is_unbatched {
         NO_BATCHING.to_owned()

@@ -1,10 +1,9 @@
 //! The result of a challenge in stable words, which `answer.json` has and from which headlines are worded.
 
-use bench_runner::causes::Habit;
-
 use super::{Candidate, ChallengeOutcome, ChallengeResult, Doubt, Miss, Obstacle};
 use crate::analysis::MetricDef;
-use crate::record::{RunRecord, Status};
+use crate::analysis::proof::Symptom;
+use crate::record::RunRecord;
 
 /// A verdict without its evidence, best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,12 +54,11 @@ pub enum Reason {
 
 impl Reason {
     pub fn from_failure(failure: &RunRecord) -> Reason {
-        match failure.causes().fatal().map(|cause| cause.habit) {
-            Some(Habit::Hangs) => Reason::Hangs,
-            Some(_) => Reason::Crashes,
-            None if failure.has_lost_values() => Reason::LosesValues,
-            None if failure.measured.status == Status::Crashed => Reason::Crashes,
-            None => Reason::Incorrect,
+        match Symptom::of(failure) {
+            Symptom::Hang => Reason::Hangs,
+            Symptom::Crash => Reason::Crashes,
+            Symptom::Loss => Reason::LosesValues,
+            _ => Reason::Incorrect,
         }
     }
 
@@ -125,6 +123,27 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
                 .iter()
                 .filter(|candidate| sweep.is_as_written(candidate.run()))
                 .min_by_key(|candidate| candidate.grade()),
+        }
+    }
+
+    /// Like [`ChallengeResult::current`], but follows an edit of the varied constants since the sweep.
+    pub fn unpatched(&self) -> Option<&'c Candidate<'a>> {
+        let Some(values) = &self.conclusions.runs().edited_values else {
+            return self.current();
+        };
+        let candidates = self.decision?.candidates().iter();
+        candidates
+            .filter(|candidate| candidate.run().has_values(values))
+            .min_by_key(|candidate| candidate.grade())
+    }
+
+    /// Judges the code with the values that it has today.
+    pub fn unpatched_grade(&self) -> Grade {
+        match (&self.conclusions.runs().edited_values, &self.outcome) {
+            (None, _) | (_, ChallengeOutcome::Undecided(Doubt::FarTooSlow(_))) => {
+                self.current_grade()
+            }
+            (Some(_), _) => self.unpatched().map_or(Grade::Undecided, Candidate::grade),
         }
     }
 

@@ -43,8 +43,12 @@ impl<'a> Planner<'a> {
         }
         self.as_written()?;
 
-        let faults = self.sweep.faults();
-        runs.retain(|run| !faults.iter().any(|fault| fault.run.is_on_line_of(run)));
+        for part in [self.sweep]
+            .into_iter()
+            .chain(self.sweep.simulated.as_deref())
+        {
+            runs.retain(|run| !part.has_broken_line(run));
+        }
         // Other settings, such as another topology, are another question. Only the node's parameters compete.
         while let Some(settings) = runs.first().map(|run| run.settings.clone()) {
             let rivals: Vec<RunSpec> = runs

@@ -79,7 +79,7 @@ impl Planner<'_> {
         }
         let spec = &self.question.spec;
         halt(missing::control(self.sweep, spec)?)?;
-        if !self.question.can_search || self.has_fault() {
+        if self.has_fault() || !self.question.can_search && !self.sweep.written.is_empty() {
             return Ok(());
         }
 

@@ -17,12 +17,12 @@ use super::{Batch, Halt, Revision, Wave, proposal};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::passing::{Judge, NextRun};
-use crate::analysis::proof::{Proof, prove};
-use crate::analysis::runs::{Check, Design, Failure, FailureKind, Purpose};
+use crate::analysis::proof::{Blame, Proof, prove};
+use crate::analysis::runs::{Check, Design, Failure, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
-/// A node that has failed so many checks has a bug, which no timeout mends.
+/// After so many failed checks, only the source's own timeout is left to try.
 const MAX_FAILED_CHECKS: usize = 2;
 const MAX_PROBE_WAVES: usize = 3;
 
@@ -349,7 +349,7 @@ impl<'a> Search<'a> {
         });
         self.ensure_stored(&checks, &confirmed)?;
         let best = confirmed.last().map(|check| check.timeout_ms());
-        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS
+        let may_go_on = failed_checks.len() < MAX_FAILED_CHECKS + usize::from(best.is_none())
             && checks.len() < MAX_CHECKS
             && !self.is_starving();
         let next = match (best, last_chance(&checks, &line)) {
@@ -361,6 +361,10 @@ impl<'a> Search<'a> {
                 self.proposed_ms
             }
             (Some(_), _) if best == self.proposed_ms => None,
+            // The failed checks have only shown that a patch is unsafe.
+            (None, _) if failed_checks.len() == MAX_FAILED_CHECKS => self
+                .written_ms
+                .filter(|ms| self.may_pass(*ms, &line, &known)),
             (None, Some(cautious_ms)) => Some(cautious_ms),
             _ => self.next_to_check(aim, &line, &known, best),
         };
@@ -429,7 +433,7 @@ impl<'a> Search<'a> {
         let mut line = Line::new(known, &self.limits);
         let failed = failures
             .iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult);
+            .filter(|failure| failure.blame != Blame::Machine);
         let failed = failed
             .map(|failure| &failure.attempt.record.run)
             .filter(|run| self.has(run));
@@ -447,7 +451,7 @@ impl<'a> Search<'a> {
                 line.ceiling_ms = line.ceiling_ms.min(((written.max(1) * ms) as f64).sqrt());
             }
         }
-        for failed in self.sweep.failures_of_patches(&self.run) {
+        for failed in self.sweep.rejected_with_partitions(&self.run) {
             let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
             line.failed_ms.push(ms);
             match self.sweep.ceiling_below_ms(&failed.run) {

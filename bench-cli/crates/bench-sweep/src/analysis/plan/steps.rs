@@ -403,6 +403,9 @@ impl<'a> Planner<'a> {
                 continue;
             }
             lines.push(run);
+            if self.sweep.has_broken_line(run) {
+                continue;
+            }
             let Some(of_line) = SweepSpec::like(Some(spec), &[run]) else {
                 continue;
             };

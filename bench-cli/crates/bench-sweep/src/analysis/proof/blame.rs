@@ -1,253 +1,270 @@
-//! A failure on a healthy network counts against the node, unless a control run shows that the tried timeout explains it.
+//! Decides what has caused a failure. It is the node, unless the runs show that a tried value or the machine explains it.
 
-use std::time::Duration;
-
-use bench_harness::settings::Settings;
 use bench_runner::causes::Habit;
-use bench_runner::options::engine::EngineKind;
+use bench_runner::judge::has_healthy_network;
 
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::runs::{Attempt, Design, Purpose};
+use crate::analysis::runs::{Attempt, Cuts, Design, Failure, Purpose};
 use crate::record::attempts::RetryReason;
-use crate::record::{Quantile, RunRecord, Status};
-use crate::spec::RunSpec;
+use crate::record::{RunRecord, Status, Validity};
+use crate::spec::{Node, RunSpec};
 
-/// A control run waits for at least this many further timeouts, since a node may repair only on every tenth tick.
-const MIN_FURTHER_TICKS: usize = 30;
-/// The operations of the control run for a crash. They are too few for a race or a full buffer.
-const IDLE_OPERATIONS: f64 = 2.0;
-
-/// What has caused a failure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Blame {
+/// What has caused a failure, the most decisive first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Blame {
+    /// No other value can clear the node.
     Node,
-    /// The tried timeout, so that another one may pass.
-    Timeout,
-    /// Its control run has not been made.
-    Untested,
-    /// The machine or other runs may have.
-    Unknown,
+    /// The tried configuration, so that another timeout may pass.
+    Configuration,
+    /// The tried values of `--param`, at any timeout.
+    Parameters,
+    /// The attempt says nothing about this build of the node.
+    Machine,
+    /// The run that would tell is missing, or there can be none.
+    Unexplained,
 }
 
+impl Blame {
+    pub fn is_value(self) -> bool {
+        matches!(self, Blame::Configuration | Blame::Parameters)
+    }
+}
+
+/// How a run has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Symptom {
+pub enum Symptom {
     Hang,
     Crash,
     Loss,
+    /// Operations were refused or ignored.
+    Refusal,
+    /// A node was still working through its input at the end.
+    Backlog,
+    /// The run was killed at its deadline.
+    Overrun,
+    /// The engine has left nothing to judge.
+    NoResults,
+    /// Anything else, such as a value that nobody sent, or a data race.
+    Other,
 }
 
 impl Symptom {
-    fn of(record: &RunRecord) -> Option<Symptom> {
+    pub fn of(record: &RunRecord) -> Symptom {
         match record.causes().fatal().map(|cause| cause.habit) {
-            Some(Habit::Hangs) => Some(Symptom::Hang),
-            Some(_) => Some(Symptom::Crash),
-            None if record.measured.status == Status::Crashed => Some(Symptom::Crash),
-            None if record.has_failed() && record.has_lost_values() => Some(Symptom::Loss),
-            None => None,
+            Some(Habit::Hangs) => return Symptom::Hang,
+            Some(_) => return Symptom::Crash,
+            None => {}
+        }
+
+        let passes_maelstrom = record
+            .metrics()
+            .is_some_and(|metrics| metrics.validity == Validity::Valid);
+        match record.measured.status {
+            Status::Crashed => Symptom::Crash,
+            Status::TimedOut => Symptom::Overrun,
+            Status::BadArguments | Status::Unreadable | Status::RunnerFailed => Symptom::NoResults,
+            _ if record.has_fallen_behind() => Symptom::Backlog,
+            Status::LostValues => Symptom::Loss,
+            _ if record.has_lost_values() => Symptom::Loss,
+            // Only a wrong reply or a race makes such a run invalid.
+            Status::Invalid if passes_maelstrom => Symptom::Other,
+            Status::Invalid | Status::Unknown if record.failed_share() > Some(0.0) => {
+                Symptom::Refusal
+            }
+            Status::Invalid | Status::Unknown | Status::Ok => Symptom::Other,
+        }
+    }
+}
+
+impl Failure<'_> {
+    /// Returns whether the failure speaks against the configuration of `run`, which has no added partitions.
+    pub(crate) fn concerns(&self, run: &RunSpec) -> bool {
+        let failed = self.run();
+        let partitioned = self.cuts().and_then(|cuts| cuts.apply(run));
+        let run = partitioned.as_ref().unwrap_or(run);
+        // All values meet the same partitions, so other parameters can prove that they survive them.
+        let may_be_cured = self.cuts().is_some() && !is_never_excused(self.attempt.record);
+
+        match self.blame {
+            Blame::Node | Blame::Unexplained if !may_be_cured => {
+                failed.settings == run.settings && failed.has_batcher() == run.has_batcher()
+            }
+            Blame::Node | Blame::Unexplained | Blame::Parameters => failed.is_on_line_of(run),
+            Blame::Configuration => {
+                failed.batch_timeout == run.batch_timeout && failed.is_on_line_of(run)
+            }
+            Blame::Machine => false,
         }
     }
 }
 
 impl SweepRuns {
-    /// Lists the runs on a healthy network that prove a bug of the node, those of the unmodified code first.
-    pub fn faults(&self) -> Vec<&RunRecord> {
-        let mut faults: Vec<&RunRecord> = self
-            .blamed_on(&[Blame::Node])
-            .map(|attempt| attempt.record)
-            .collect();
-        faults.sort_by_key(|record| !self.is_as_written(&record.run));
-        faults
+    /// Blames `attempt`. `last` is the last attempt of the same run, if that has failed too.
+    pub(crate) fn blame(&self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
+        let deciding = last.unwrap_or(attempt);
+        let record = deciding.record;
+        let symptom = Symptom::of(record);
+
+        match symptom {
+            _ if !attempt.is_result() => Blame::Machine,
+            _ if attempt.design != self.design => Blame::Configuration,
+            _ if attempt.purpose == Purpose::Partitions => {
+                self.blame_with_partitions(attempt.record)
+            }
+            _ if !self.can_convict(record) => Blame::Configuration,
+
+            // Whoever gives `--retry-failed` has seen the failure, and asks about the new attempt.
+            _ if deciding.retried == Some(RetryReason::Requested) => Blame::Configuration,
+            _ if deciding.retried.is_some() => Blame::Unexplained,
+            Symptom::NoResults => Blame::Unexplained,
+            // In real time, a slow node cannot be told from one that hangs.
+            Symptom::Hang | Symptom::Refusal
+                if !record.is_simulated() && (record.is_ok() || record.is_late()) =>
+            {
+                Blame::Unexplained
+            }
+
+            // A longer timeout means fewer messages.
+            Symptom::Backlog | Symptom::Overrun
+                if self
+                    .correct_on_line(&record.run)
+                    .any(|run| run.batch_timeout > record.run.batch_timeout) =>
+            {
+                Blame::Configuration
+            }
+            Symptom::Backlog => Blame::Unexplained,
+            Symptom::Loss if record.run.batch_timeout >= Some(record.settings().recovery) => {
+                Blame::Configuration
+            }
+            Symptom::Loss | Symptom::Crash | Symptom::Refusal if self.may_be_timeout(record) => {
+                self.blame_by_control(deciding)
+                    .unwrap_or(Blame::Unexplained)
+            }
+
+            Symptom::Hang
+            | Symptom::Crash
+            | Symptom::Loss
+            | Symptom::Refusal
+            | Symptom::Overrun
+            | Symptom::Other => Blame::Node,
+        }
     }
 
-    /// Lists the runs on a healthy network that may show a bug of the node.
-    pub(crate) fn unexplained(&self) -> Vec<&RunRecord> {
-        self.blamed_on(&[Blame::Untested, Blame::Unknown])
-            .map(|attempt| attempt.record)
+    /// Returns whether the sweep makes the runs that can clear its node.
+    pub(crate) fn has_control_runs(&self) -> bool {
+        self.design == Design::OWN && self.spec.as_ref().is_some_and(is_tried_with_partitions)
+    }
+
+    /// Returns whether `failed` can count against more than its own configuration. That takes the user's node, on a
+    /// healthy network. A plain grid has no control runs, and so convicts only for what none could excuse.
+    fn can_convict(&self, failed: &RunRecord) -> bool {
+        let is_users_node = self.design == Design::OWN
+            && self
+                .spec
+                .as_ref()
+                .is_some_and(|spec| spec.node != Node::Bundled)
+            && !failed.run.has_batcher();
+        let needs_no_control = failed.measured.status == Status::Invalid
+            && matches!(Symptom::of(failed), Symptom::Hang | Symptom::Other);
+        is_users_node
+            && has_healthy_network(failed.settings())
+            && (self.has_control_runs() || needs_no_control)
+    }
+
+    /// Blames the tried values if a reference has survived the same partitions.
+    fn blame_with_partitions(&self, failed: &RunRecord) -> Blame {
+        let run = &failed.run;
+        // Without a seed, a run has met other partitions.
+        let survivors = if run.seed.is_none() || is_never_excused(failed) {
+            Vec::new()
+        } else {
+            self.survivors_of(run)
+        };
+        let has_shorter = survivors
+            .iter()
+            .any(|other| other.is_on_line_of(run) && other.batch_timeout < run.batch_timeout);
+
+        if survivors.iter().any(|other| self.is_as_written(other))
+            || has_shorter && self.compares_with_shorter_timeout()
+        {
+            Blame::Configuration
+        } else if self.written.is_empty()
+            && survivors
+                .iter()
+                .any(|other| other.parameters != run.parameters)
+        {
+            Blame::Parameters
+        } else if self.has_lost_reference(failed) {
+            Blame::Unexplained
+        } else {
+            Blame::Node
+        }
+    }
+
+    /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
+    pub(crate) fn convictions(&self) -> Vec<Failure<'_>> {
+        let mut convictions = self.incidents();
+        convictions.retain(|failure| failure.blame == Blame::Node);
+        convictions.sort_by_key(|failure| self.precedence(failure));
+        convictions
+    }
+
+    /// Orders failures by how well they stand for the node.
+    pub(super) fn precedence(&self, failure: &Failure<'_>) -> impl Ord + use<> {
+        (
+            failure.cuts().is_some(),
+            !self.is_as_written(failure.run()),
+            failure.attempt.retried.is_some(),
+        )
+    }
+
+    /// Returns whether the line of `run` fails on a healthy network in a way that no timeout cures.
+    pub(crate) fn has_broken_line(&self, run: &RunSpec) -> bool {
+        self.incidents().iter().any(|incident| {
+            matches!(incident.blame, Blame::Node | Blame::Parameters)
+                && incident.cuts().is_none()
+                && incident.concerns(run)
+        })
+    }
+
+    /// Lists the runs on a healthy network that prove a bug of the node.
+    pub fn faults(&self) -> Vec<&RunRecord> {
+        let healthy = self
+            .convictions()
+            .into_iter()
+            .filter(|failure| failure.cuts().is_none());
+        healthy.map(|failure| failure.attempt.record).collect()
+    }
+
+    /// Iterates over the failures with partitions that no tried value explains.
+    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
+        self.failures()
+            .into_iter()
+            .filter(|failure| {
+                failure.cuts().is_some()
+                    && matches!(failure.blame, Blame::Node | Blame::Unexplained)
+            })
+            .map(|failure| failure.attempt)
+    }
+
+    /// Lists the failures with partitions on the line of `run` that are blamed on their values.
+    pub fn rejected_with_partitions(&self, run: &RunSpec) -> Vec<&RunRecord> {
+        self.failures()
+            .into_iter()
+            .filter(|failure| {
+                failure.cuts().is_some()
+                    && failure.blame.is_value()
+                    && failure.attempt.design == self.design
+            })
+            .map(|failure| failure.attempt.record)
+            .filter(|failed| Cuts::tries_line(&failed.run, run))
             .collect()
     }
-
-    /// Returns the next control run. It is at the shortest untested timeout, which may explain the longer ones too.
-    pub(super) fn next_control(&self) -> Option<RunSpec> {
-        let faults = self.faults();
-        let failed = self
-            .blamed_on(&[Blame::Untested])
-            .filter(|attempt| {
-                !faults
-                    .iter()
-                    .any(|fault| fault.run.is_on_line_of(&attempt.record.run))
-            })
-            .min_by_key(|attempt| {
-                (
-                    attempt.record.run.batch_timeout,
-                    attempt.record.run.repetition,
-                )
-            })?;
-        Some(control_run(failed))
-    }
-
-    fn blamed_on(&self, wanted: &[Blame]) -> impl Iterator<Item = Attempt<'_>> {
-        let needs_proof =
-            self.design == Design::OWN && self.spec.as_ref().is_some_and(is_tried_with_partitions);
-        let attempts = if needs_proof {
-            self.attempts()
-        } else {
-            Vec::new()
-        };
-        attempts.into_iter().filter(|attempt| {
-            self.blame(*attempt)
-                .is_some_and(|blame| wanted.contains(&blame))
-        })
-    }
-
-    /// Returns `None` unless the node itself has lost values, hung or crashed on a healthy network.
-    fn blame(&self, attempt: Attempt<'_>) -> Option<Blame> {
-        let record = attempt.record;
-        let symptom = Symptom::of(record)?;
-        let is_of_node = attempt.design == Design::OWN
-            && attempt.purpose != Purpose::Control
-            && !record.run.has_batcher();
-        if !is_of_node || !attempt.is_result() || !is_healthy(record.settings()) {
-            return None;
-        }
-
-        match attempt.retried {
-            // Whoever gives `--retry-failed` has seen the failure, and asks about the new attempt.
-            Some(RetryReason::Requested) => return None,
-            // The last attempt speaks for both.
-            Some(_) if record.is_ok() || self.has_failed_again(attempt) => return None,
-            Some(_) => return Some(Blame::Unknown),
-            None => {}
-        }
-        Some(match symptom {
-            // In real time, a slow node cannot be told from one that hangs.
-            Symptom::Hang if !record.is_simulated() && (record.is_ok() || record.is_late()) => {
-                Blame::Unknown
-            }
-            Symptom::Hang => Blame::Node,
-            Symptom::Crash if self.is_as_written(&record.run) => Blame::Node,
-            _ if record.run.batch_timeout.is_none() => Blame::Node,
-            Symptom::Loss if record.run.batch_timeout >= Some(record.settings().recovery) => {
-                Blame::Timeout
-            }
-            Symptom::Crash | Symptom::Loss => self.blame_by_control(attempt, symptom),
-        })
-    }
-
-    fn has_failed_again(&self, earlier: Attempt<'_>) -> bool {
-        self.attempts()
-            .iter()
-            .any(|last| !last.record.is_ok() && last.is_failed_repetition_of(earlier))
-    }
-
-    fn blame_by_control(&self, attempt: Attempt<'_>, symptom: Symptom) -> Blame {
-        let failed = attempt.record;
-        let controls: Vec<&RunRecord> = self
-            .controls()
-            .filter(|control| is_control_for(&control.run, &failed.run, symptom))
-            .collect();
-
-        match controls
-            .iter()
-            .find(|control| control.run.batch_timeout == failed.run.batch_timeout)
-        {
-            Some(control) if !control.is_result() => Blame::Unknown,
-            // The node refuses the timeout, as by an assertion.
-            Some(control) if symptom == Symptom::Crash && Symptom::of(control) == Some(symptom) => {
-                Blame::Timeout
-            }
-            Some(control) if symptom == Symptom::Loss && shows_slow_spreading(control, failed) => {
-                Blame::Timeout
-            }
-            Some(_) => Blame::Node,
-            None => {
-                let mut shorter = controls
-                    .iter()
-                    .filter(|control| control.run.batch_timeout < failed.run.batch_timeout);
-                if symptom == Symptom::Loss && shorter.any(|control| control.is_ok()) {
-                    Blame::Timeout
-                } else if attempt.purpose == Purpose::Confirm
-                    || attempt.purpose == Purpose::Inherited && self.is_confirmed(&failed.run)
-                {
-                    // The runs that have confirmed this timeout are its control.
-                    Blame::Node
-                } else {
-                    Blame::Untested
-                }
-            }
-        }
-    }
-
-    fn is_confirmed(&self, run: &RunSpec) -> bool {
-        let correct = self
-            .grid()
-            .iter()
-            .chain(self.further())
-            .filter(|record| record.is_ok());
-        correct
-            .filter(|record| record.run.configuration() == run.configuration())
-            .count()
-            > 1
-    }
 }
 
-fn is_healthy(settings: &Settings) -> bool {
-    settings.nemesis.faults.is_empty() && settings.message_faults.loss == 0.0
-}
-
-/// Repeats a loss with a longer recovery, and a crash with hardly any operations.
-fn control_run(failed: Attempt<'_>) -> RunSpec {
-    let mut run = failed.record.run.clone();
-    let settings = &mut run.settings;
-    if Symptom::of(failed.record) == Some(Symptom::Loss) {
-        let ticks = MIN_FURTHER_TICKS.max(2 * settings.node_count) as u32;
-        settings.recovery += ticks
-            * (run.batch_timeout.unwrap_or_default() + settings.latency.mean)
-            + Duration::from_secs(1);
-        settings.time_limit = failed
-            .length
-            .map_or(settings.time_limit, |short| short.operations);
-    } else {
-        settings.time_limit = Duration::from_secs(1);
-        settings.rate = IDLE_OPERATIONS;
-    }
-
-    // Maelstrom's recovery is fixed.
-    if run.engine == EngineKind::Maelstrom {
-        run.engine = EngineKind::Simulated;
-        run.seed = Some(run.seed_from(0));
-    }
-    run
-}
-
-/// Returns whether `control` examines this `symptom` on the line of `failed`.
-fn is_control_for(control: &RunSpec, failed: &RunSpec, symptom: Symptom) -> bool {
-    let mut of_full_length = control.clone();
-    of_full_length.settings.time_limit = failed.settings.time_limit;
-    of_full_length.settings.recovery = failed.settings.recovery;
-    if symptom == Symptom::Crash {
-        of_full_length.settings.rate = failed.settings.rate;
-    }
-    let examines_loss = control.settings.recovery > failed.settings.recovery;
-    of_full_length.is_on_line_of(failed) && examines_loss == (symptom == Symptom::Loss)
-}
-
-/// Returns whether the values that `failed` has lost were still on their way.
-fn shows_slow_spreading(control: &RunRecord, failed: &RunRecord) -> bool {
-    if control.is_simulated() && failed.is_simulated() {
-        // A backlog may outlast even the longer recovery, but it shrinks.
-        let [remaining, lost] =
-            [control, failed].map(|run| run.metrics().map_or(0, |metrics| metrics.lost_count));
-        return control.is_ok()
-            || control.run.seed == failed.run.seed && (1..lost).contains(&remaining);
-    }
-
-    // A run in real time cannot be repeated exactly, so a rare bug need not strike again. The latency must show the cause.
-    let observable = failed
-        .settings()
-        .recovery
-        .min(control.settings().time_limit);
-    control
-        .latency(Quantile::Max)
-        .is_some_and(|max| max >= observable / 2)
+/// Returns whether another run that survives the same partitions does not explain this failure.
+fn is_never_excused(failed: &RunRecord) -> bool {
+    failed.is_simulated() && failed.causes().fatal().is_some()
+        || Symptom::of(failed) == Symptom::Other
 }

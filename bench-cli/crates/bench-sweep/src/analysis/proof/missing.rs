@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 
 use super::{Proof, prove};
@@ -13,19 +14,23 @@ use crate::analysis::runs::{Cuts, Design, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
-/// If the source's own timeout is too long to compare with, a failed timeout is compared with one that is shorter by
+/// If the node has no timeout of its own to compare with, a failed timeout is compared with one that is shorter by
 /// this factor.
 const MUCH_SHORTER: u64 = 4;
 
 /// Returns the control run for a failure on a healthy network.
 pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Option<Wave>> {
-    let Some(run) = sweep.next_control() else {
+    let Some((failed, run)) = sweep.next_control(spec)? else {
         return Ok(None);
     };
-    let note = format!(
-        "Checking whether the timeout explains the failure at {} ms",
-        run.batch_timeout_ms().unwrap_or(0)
-    );
+    let note = if run.parameters == failed.parameters {
+        format!(
+            "Checking whether the timeout explains the failure at {} ms",
+            failed.batch_timeout_ms().unwrap_or(0)
+        )
+    } else {
+        "Checking whether a value of --param explains a failure".to_owned()
+    };
     let spec = SweepSpec {
         engine: run.engine,
         ..spec.clone()
@@ -36,79 +41,109 @@ pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Opt
     )))
 }
 
-/// Gives the unmodified code the partitions in which another value has failed. With `doubts_luck`, it also gets those
+/// Gives a reference the partitions in which a value has failed. With `doubts_luck`, the unmodified code also gets those
 /// that were too short to hit a batch of that value.
 pub(crate) fn reference(
     sweep: &SweepRuns,
     spec: &SweepSpec,
     doubts_luck: bool,
 ) -> anyhow::Result<Option<Wave>> {
-    let lucky = if doubts_luck {
+    let lucky = if doubts_luck && !sweep.written.is_empty() {
         sweep.slower_than_partitions()
     } else {
         None
     };
     for doubtful in sweep.failed_with_partitions().chain(lucky) {
-        let Some(run) = reference_for(&doubtful.record.run, sweep, spec)? else {
-            continue;
-        };
-        match sweep.partitioned(&run) {
-            // One failure of the reference settles it.
-            Some(record) if !record.is_ok() => break,
-            Some(_) => {}
-            None => {
-                return wave(
-                    format!("Testing your node with {}", Cuts::describe(&run)),
-                    Design::OWN,
-                    spec,
-                    &[run],
-                );
-            }
+        let mut has_failed = false;
+        for run in references_for(&doubtful.record.run, sweep, spec)? {
+            let Some(record) = sweep.partitioned(&run) else {
+                let note = format!("Testing your node with {}", Cuts::describe(&run));
+                return wave(note, Design::OWN, spec, &[run]);
+            };
+            has_failed |= !record.is_ok();
+        }
+        // One failure of a reference settles it.
+        if has_failed {
+            break;
         }
     }
     Ok(None)
 }
 
-/// Returns the run that meets the same partitions as `doubtful`, with a timeout that is not under suspicion.
-fn reference_for(
+/// Lists the runs that meet the same partitions as `doubtful`, with values that are not under suspicion.
+fn references_for(
     doubtful: &RunSpec,
     sweep: &SweepRuns,
     spec: &SweepSpec,
-) -> anyhow::Result<Option<RunSpec>> {
-    let attempts = sweep.attempts();
+) -> anyhow::Result<Vec<RunSpec>> {
+    if doubtful.seed.is_none() {
+        return Ok(Vec::new());
+    }
+
+    let mut attempts = sweep.attempts();
+    attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Control);
+    if sweep.written.is_empty() {
+        attempts.retain(|attempt| attempt.record.is_ok() && !attempt.record.run.has_batcher());
+    }
+    // The parameters with the most messages are the likeliest to survive.
+    attempts.sort_by(|a, b| {
+        b.record
+            .msgs_per_op()
+            .unwrap_or(0.0)
+            .total_cmp(&a.record.msgs_per_op().unwrap_or(0.0))
+    });
     let mut healthy: Vec<RunSpec> = attempts
         .iter()
-        .filter(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Control)
         .map(|attempt| attempt.record.run.clone())
         .collect();
     if sweep.as_written().is_empty() && !sweep.written.is_empty() {
         healthy.extend(spec.runs()?);
     }
-    let reference = healthy
+    let mut known = healthy
         .iter()
-        .filter(|run| sweep.is_as_written(run))
         .filter_map(|run| Cuts::of(doubtful).apply(run))
-        .find(|run| run.settings == doubtful.settings);
-    let Some(mut reference) = reference else {
-        return Ok(None);
-    };
+        .filter(|run| run.settings == doubtful.settings);
 
-    if sweep.is_too_slow_as_written() {
-        // All doubtful runs of a line share one reference, so that a failed reference does not ask for another.
-        let shorter = sweep.longest_with_partitions_ms(doubtful) / MUCH_SHORTER;
-        let Some(mut at_shorter) = SweepSpec::like(Some(spec), &[doubtful]) else {
-            return Ok(None);
-        };
-        at_shorter
-            .grid
-            .set_timeouts([Duration::from_millis(shorter.max(1))]);
-        reference = at_shorter.first_run()?;
+    // All doubtful runs of a line share one reference, so that a failed reference does not ask for another.
+    let shorter_ms = (sweep.longest_with_partitions_ms(doubtful) / MUCH_SHORTER).max(1);
+    let mut references = Vec::new();
+    if sweep.written.is_empty() {
+        let shorter = known.clone().filter(|run| {
+            run.is_on_line_of(doubtful) && run.batch_timeout < doubtful.batch_timeout
+        });
+        references.extend(shorter.min_by_key(|run| {
+            run.batch_timeout_ms()
+                .map(|ms| (ms > shorter_ms, ms.abs_diff(shorter_ms)))
+        }));
+        references.extend(known.find(|run| run.parameters != doubtful.parameters));
+    } else if sweep.is_too_slow_as_written() {
+        references.push(at_timeout(
+            spec,
+            doubtful,
+            Some(Duration::from_millis(shorter_ms)),
+        )?);
+    } else {
+        references.extend(known.find(|run| sweep.is_as_written(run)));
     }
-    Ok(doubtful.seed.map(|seed| RunSpec {
-        seed: Some(seed),
-        engine: doubtful.engine,
-        ..reference
-    }))
+
+    for reference in &mut references {
+        reference.seed = doubtful.seed;
+        reference.engine = doubtful.engine;
+    }
+    Ok(references)
+}
+
+/// Returns the first run of `spec` on the line of `run`, at `timeout`. The node's arguments may depend on that.
+pub(super) fn at_timeout(
+    spec: &SweepSpec,
+    run: &RunSpec,
+    timeout: Option<Duration>,
+) -> anyhow::Result<RunSpec> {
+    let mut line = SweepSpec::like(Some(spec), &[run]).context("a sweep has no run")?;
+    if timeout.is_some() {
+        line.grid.set_timeouts(timeout);
+    }
+    line.first_run()
 }
 
 /// Returns the runs with partitions of the unmodified code, if it meets `limits` and the node has not failed yet.

@@ -8,17 +8,21 @@
 //!
 //! | module | what it decides |
 //! |---|---|
-//! | `blame` | whether the tried value explains a failure on a healthy network |
+//! | `blame` | whether the node, a tried value or the machine has caused a failure |
+//! | `controls` | what the control runs for a failure on a healthy network show |
 //! | `missing` | the runs that a proof still needs |
 //!
 //! Whether the figures of a configuration meet the limits is up to [`Judge`](super::passing::Judge).
 
 mod blame;
+mod controls;
 pub(crate) mod missing;
+#[cfg(test)]
+pub(crate) mod tests;
 
+pub use self::blame::{Blame, Symptom};
 use super::SweepRuns;
-use super::conclusions::is_tried_with_partitions;
-use super::runs::{Cuts, Design};
+use super::runs::{Cuts, Failure};
 use crate::compat::has_ended_before_long_cuts;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
@@ -32,7 +36,7 @@ pub enum Proof<'a> {
         failure: &'a RunRecord,
         cuts: Option<Cuts>,
     },
-    /// This run with partitions has failed because of the configuration's values.
+    /// This run has failed because of the configuration's values.
     Rejected(&'a RunRecord),
     /// Something went wrong in this run, and it is not known whether the node is to blame.
     Unexplained(&'a RunRecord),
@@ -48,30 +52,33 @@ impl Proof<'_> {
 
 /// Says what `sweep` proves about the configuration of `run`. `limits` tell whether it needs runs with partitions.
 pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<'a> {
-    let is_on_line = |failure: &&RunRecord| failure.run.is_on_line_of(run);
-    if let Some(failure) = sweep.faults().into_iter().find(is_on_line) {
-        return Proof::Faulty {
-            failure,
-            cuts: None,
-        };
-    }
-    if let Some(failure) = sweep.failure_of_design(run) {
-        if sweep.has_lost_reference(failure) {
-            return Proof::Unexplained(failure);
-        }
-        return Proof::Faulty {
-            failure,
-            cuts: Some(Cuts::of(&failure.run)),
-        };
-    }
+    prove_among(&sweep.incidents(), sweep, run, limits)
+}
 
-    let mut of_values = sweep.failures_of_patches(run).into_iter();
-    if let Some(failure) = of_values.find(|failure| failure.run.batch_timeout == run.batch_timeout)
-    {
-        return Proof::Rejected(failure);
-    }
-    if let Some(failure) = sweep.unexplained().into_iter().find(is_on_line) {
-        return Proof::Unexplained(failure);
+/// Like [`prove`], for a caller that proves many configurations with the same [`SweepRuns::incidents`].
+pub(crate) fn prove_among<'a>(
+    incidents: &[Failure<'a>],
+    sweep: &SweepRuns,
+    run: &RunSpec,
+    limits: &Limits,
+) -> Proof<'a> {
+    let mut relevant: Vec<&Failure<'a>> = incidents
+        .iter()
+        .filter(|incident| incident.attempt.design == sweep.design && incident.concerns(run))
+        .collect();
+    relevant.sort_by_key(|incident| (incident.blame, sweep.precedence(incident)));
+
+    for incident in relevant {
+        let failure = incident.attempt.record;
+        let cuts = incident.cuts();
+        match incident.blame {
+            Blame::Node => return Proof::Faulty { failure, cuts },
+            // The `Judge` counts such a failure among the runs of its configuration.
+            Blame::Configuration if cuts.is_none() => {}
+            Blame::Configuration | Blame::Parameters => return Proof::Rejected(failure),
+            Blame::Unexplained => return Proof::Unexplained(failure),
+            Blame::Machine => {}
+        }
     }
 
     let required = required_partitions(run, limits, sweep);
@@ -87,9 +94,7 @@ pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<
 
 /// Lists the runs with partitions that the configuration of `run` must pass, since 3d and 3e build on 3c.
 fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec<RunSpec> {
-    let applies = !limits.challenge().is_empty()
-        && sweep.design == Design::OWN
-        && sweep.spec.as_ref().is_some_and(is_tried_with_partitions);
+    let applies = !limits.challenge().is_empty() && sweep.has_control_runs();
     if !applies || sweep.has_only_record_of_partitions() {
         return Vec::new();
     }

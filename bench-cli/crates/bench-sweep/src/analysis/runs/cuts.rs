@@ -54,7 +54,7 @@ impl Cuts {
     }
 
     /// Returns whether `partitioned` tries the line of `run`, at any timeout.
-    pub(super) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
+    pub(crate) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
         Cuts::of(partitioned)
             .apply(run)
             .is_some_and(|run| partitioned.is_on_line_of(&run))

@@ -1,100 +1,152 @@
-//! Which attempts count as failures, and what each means for the sweep.
+//! The attempts that were not correct. Each has one [`Blame`], which results, tables, gates and exit statuses read.
 
 use std::collections::HashSet;
 
-use super::{Attempt, Purpose, SweepRuns};
-
+use super::{Attempt, Cuts, Purpose, SweepRuns};
+use crate::analysis::proof::Blame;
+use crate::spec::RunSpec;
 use crate::spec::run::ConfigurationId;
 
 /// An attempt that was not correct.
 #[derive(Clone, Copy, Debug)]
 pub struct Failure<'a> {
-    pub kind: FailureKind,
     pub attempt: Attempt<'a>,
+    pub blame: Blame,
+    pub chooser: Chooser,
     /// Whether the same run was attempted again, and did not fail then.
     pub did_not_repeat: bool,
 }
 
-/// What a failure means for the sweep. That depends on its configuration, and not on the purpose of its run.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FailureKind {
-    /// The node failed at a value of the grid.
-    Grid,
-    /// The node failed with the values that its source has.
-    AsWritten,
-    /// One of those two, but the failure did not repeat.
-    Flaky,
-    /// The node failed at a value that only the search tried, with partitions, or in a forecast.
-    Explored,
-    /// The attempt says nothing about this build of the node.
-    NoResult,
+/// Who has chosen the configuration of a run. The exit status covers the user's, whatever is to blame for a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Chooser {
+    /// The user has listed it.
+    User,
+    /// The node's source has these values.
+    Source,
+    /// It was only tried: by a search, with partitions, or in a forecast.
+    Sweep,
+}
+
+impl Failure<'_> {
+    /// Returns whether the user has asked about this configuration, and the attempt says something about it.
+    pub fn is_requested(&self) -> bool {
+        self.chooser != Chooser::Sweep && self.blame != Blame::Machine
+    }
+
+    pub fn is_only_tried(&self) -> bool {
+        self.chooser == Chooser::Sweep && self.blame != Blame::Machine
+    }
+
+    pub fn is_flaky(&self) -> bool {
+        self.is_requested() && self.did_not_repeat
+    }
+
+    /// Returns whether a sweep has the exit status 1 because of this attempt, whatever its result.
+    pub fn fails_sweep(&self) -> bool {
+        self.is_requested() && !self.did_not_repeat
+    }
+
+    /// Returns the partitions that the sweep has added to the run.
+    pub(crate) fn cuts(&self) -> Option<Cuts> {
+        (self.attempt.purpose == Purpose::Partitions).then(|| Cuts::of(self.run()))
+    }
+
+    pub(crate) fn run(&self) -> &RunSpec {
+        &self.attempt.record.run
+    }
 }
 
 impl SweepRuns {
     /// Lists every attempt that was not correct.
     pub fn failures(&self) -> Vec<Failure<'_>> {
-        let attempts = self.attempts();
-        // A short run that was stopped for its messages has checked nothing.
-        let checked = attempts
-            .iter()
-            .filter(|attempt| attempt.length.is_none() || attempt.record.storm().is_none());
-        let failed = checked
-            .filter(|attempt| !attempt.record.is_ok() && attempt.purpose != Purpose::Control);
-        let failed: Vec<Attempt<'_>> = failed.copied().collect();
-        if failed.is_empty() {
+        let mut failures = self.incidents();
+        failures.retain(|failure| !failure.attempt.record.is_ok());
+        failures
+    }
+
+    /// Lists the failures, and the runs that have the status `ok` although a node may have hung.
+    pub(crate) fn incidents(&self) -> Vec<Failure<'_>> {
+        let mut attempts = self.attempts();
+        attempts.retain(|attempt| attempt.has_incident());
+        if attempts.is_empty() {
             return Vec::new();
         }
+
         let listed: HashSet<ConfigurationId> = self
             .grid
             .iter()
             .map(|row| row.run.configuration())
             .collect();
-        let mut failures = Vec::new();
-        for &attempt in &failed {
-            let did_not_repeat = attempt.retried.is_some()
-                && !failed
+        let mut incidents = Vec::new();
+        for &attempt in &attempts {
+            let last = match attempt.retried {
+                Some(_) => attempts
                     .iter()
-                    .any(|last| last.is_failed_repetition_of(attempt));
-            let kind = match self.failure_kind(attempt, &listed) {
-                FailureKind::Grid | FailureKind::AsWritten if did_not_repeat => FailureKind::Flaky,
-                kind => kind,
+                    .copied()
+                    .find(|last| last.is_failed_repetition_of(attempt)),
+                None => Some(attempt),
             };
-            failures.push(Failure {
-                kind,
+            incidents.push(Failure {
                 attempt,
-                did_not_repeat,
+                blame: self.blame(attempt, last),
+                chooser: self.chooser(attempt, &listed),
+                did_not_repeat: last.is_none(),
             });
         }
-        failures
+        self.blame_parameters(&mut incidents);
+
+        // With `--answer-only`, the listed values are only candidates for the search.
+        if self.is_only_answer() || self.freedom.is_some_and(|freedom| freedom.skips_rest) {
+            for incident in &mut incidents {
+                if incident.chooser == Chooser::User
+                    && incident.blame.is_value()
+                    && self.has_control_runs()
+                {
+                    incident.chooser = Chooser::Sweep;
+                }
+            }
+        }
+        incidents
     }
 
-    fn failure_kind(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> FailureKind {
+    fn chooser(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
         let run = &attempt.record.run;
-        if !attempt.is_result() {
-            FailureKind::NoResult
-        } else if attempt.design != self.design || attempt.purpose == Purpose::Partitions {
-            FailureKind::Explored
+        if attempt.design != self.design || attempt.purpose == Purpose::Partitions {
+            Chooser::Sweep
         } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
-            FailureKind::AsWritten
+            Chooser::Source
         } else if run
             .batch_timeout_ms()
             .is_some_and(|ms| self.former_timeouts_ms.contains(&ms))
         {
-            FailureKind::Explored
+            Chooser::Sweep
         } else if attempt.purpose == Purpose::Grid || listed.contains(&run.configuration()) {
-            FailureKind::Grid
+            Chooser::User
         } else {
-            FailureKind::Explored
+            Chooser::Sweep
         }
     }
 }
 
 impl Attempt<'_> {
-    pub(crate) fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
+    fn has_incident(self) -> bool {
+        match self.purpose {
+            Purpose::Control => false,
+            // A short run that was stopped for its messages has checked nothing.
+            _ if self.length.is_some() && self.record.storm().is_some() => false,
+            Purpose::Partitions => !self.record.is_ok(),
+            _ => {
+                !self.record.is_ok()
+                    || self.retried.is_none() && self.record.causes().fatal().is_some()
+            }
+        }
+    }
+
+    fn is_failed_repetition_of(self, earlier: Attempt<'_>) -> bool {
         self.retried.is_none()
             && self.purpose == earlier.purpose
-            && self.is_result()
-            && self.record.run.repetition == earlier.record.run.repetition
+            && self.record.has_failed()
             && self.record.run.identity() == earlier.record.run.identity()
     }
 }

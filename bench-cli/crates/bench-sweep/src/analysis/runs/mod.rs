@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
 pub use self::cuts::Cuts;
-pub use self::failure::{Failure, FailureKind};
+pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 use super::Goal;
 use super::conclusions::routes;
@@ -109,6 +109,8 @@ pub enum Searcher {
 pub struct Gaps {
     /// Why some attempts could not be read. Any of them may have failed.
     pub unreadable: Vec<String>,
+    /// Why the source beside the sweep could not be compared with the measured one.
+    pub unchecked_source: Option<String>,
     /// Files that the sweep has written, and that are gone. Their failed attempts are known all the same.
     pub missing_files: Vec<PathBuf>,
     /// The number of attempts that rows count, but that no file describes.
@@ -167,6 +169,8 @@ pub struct SweepRuns {
     pub former_timeouts_ms: BTreeSet<u64>,
     /// The node's files that have changed since. No command can then add runs to this sweep, or repeat one.
     pub changed_files: Vec<String>,
+    /// The values that the source has today, if a gate has looked and they differ from `written`.
+    pub edited_values: Option<Vec<(String, Value)>>,
     /// The timeouts with which the source has not built during this command. The search avoids them.
     pub unbuildable_ms: Vec<u64>,
     /// Whether `sweep.toml` is from a release that stores the runs which clear the node of a failure.

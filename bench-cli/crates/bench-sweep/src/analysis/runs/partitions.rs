@@ -1,4 +1,4 @@
-//! The runs with partitions, and whether a failure in one is the fault of the node or of a patch.
+//! The runs with partitions that a sweep has made.
 
 use std::path::PathBuf;
 
@@ -125,50 +125,18 @@ impl SweepRuns {
         })
     }
 
-    /// Iterates over the failures with partitions that count against the design, and not just against one value.
-    pub fn failed_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
-        self.failed_attempts_with_partitions()
-            .filter(|attempt| !self.is_explained_by_value(attempt.record))
-    }
-
-    /// Finds such a failure for the design that `run` measures without faults. One of the source as it is written comes first.
-    pub(crate) fn failure_of_design(&self, run: &RunSpec) -> Option<&RunRecord> {
-        let failed = self.failed_with_partitions().map(|attempt| attempt.record);
-        let of_design = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
-        of_design.min_by_key(|failed| !self.is_as_written(&failed.run))
-    }
-
-    /// Lists the failures with partitions on the line of `run` that the source, as it is written, does not have.
-    pub fn failures_of_patches(&self, run: &RunSpec) -> Vec<&RunRecord> {
-        let failed = self
-            .failed_attempts_with_partitions()
-            .map(|attempt| attempt.record);
-        let on_line = failed.filter(|failed| Cuts::tries_line(&failed.run, run));
-        on_line
-            .filter(|failed| self.is_explained_by_value(failed))
-            .collect()
-    }
-
-    /// Returns whether a reference has survived the partitions in which `failed` has lost values. That is the source as it
-    /// is written, or a shorter timeout if the source's own is too long. Without a seed, a run has met other partitions.
-    fn is_explained_by_value(&self, failed: &RunRecord) -> bool {
-        let run = &failed.run;
-        // That another run was spared does not explain a deadlock or a crash.
-        if run.seed.is_none() || failed.is_simulated() && failed.causes().fatal().is_some() {
-            return false;
-        }
-
-        let is_too_slow = self.is_too_slow_as_written();
+    /// Lists the configurations that were correct in the partitions of `run`.
+    pub(crate) fn survivors_of(&self, run: &RunSpec) -> Vec<&RunSpec> {
         self.attempts_with_partitions()
             .map(|attempt| &attempt.record.run)
             .filter(|other| other.settings == run.settings && other.seed.is_some())
-            .filter(|other| {
-                self.is_as_written(other)
-                    || is_too_slow
-                        && other.is_on_line_of(run)
-                        && other.batch_timeout < run.batch_timeout
-            })
-            .any(|reference| self.partitioned(reference).is_some_and(RunRecord::is_ok))
+            .filter(|other| self.partitioned(other).is_some_and(RunRecord::is_ok))
+            .collect()
+    }
+
+    /// Returns whether the node has no timeout of its own that could serve as a reference.
+    pub(crate) fn compares_with_shorter_timeout(&self) -> bool {
+        self.design == Design::OWN && self.written.is_empty() || self.is_too_slow_as_written()
     }
 
     /// Returns whether the source's own timeout is so long that it misses every limit on latency, even without faults.
@@ -206,7 +174,7 @@ impl SweepRuns {
     /// the failures begin, so that is halfway down to its reference. Returns `None` if the reference is longer.
     pub(crate) fn ceiling_below_ms(&self, run: &RunSpec) -> Option<f64> {
         let failed_ms = run.batch_timeout_ms()? as f64;
-        if self.is_too_slow_as_written() {
+        if self.compares_with_shorter_timeout() {
             return Some(failed_ms / 2.0);
         }
         let (_, written) = self

@@ -15,7 +15,8 @@ use super::store::{Index, SweepFolder};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::Abridged;
-use crate::analysis::runs::{Attempt, Design, FailureKind, Purpose, Searcher, StoredAttempt};
+use crate::analysis::proof::Blame;
+use crate::analysis::runs::{Attempt, Design, Purpose, Searcher, StoredAttempt};
 use crate::campaign::answer::manifest;
 use crate::campaign::merge::relocate_log;
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
@@ -124,7 +125,7 @@ impl Ledger {
         let failures = runs.failures();
         let rows = failures
             .iter()
-            .filter(|failure| failure.attempt.is_row() && failure.kind != FailureKind::NoResult);
+            .filter(|failure| failure.attempt.is_row() && failure.blame != Blame::Machine);
         let failed_in_grid: HashSet<_> = rows
             .map(|failure| failure.attempt.record.run.configuration())
             .collect();
@@ -132,7 +133,7 @@ impl Ledger {
         let mut failed = Vec::new();
         for failure in failures
             .iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult)
+            .filter(|failure| failure.blame != Blame::Machine)
         {
             let Attempt {
                 record,
@@ -212,7 +213,7 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
         let failures = earlier
             .failures()
             .into_iter()
-            .filter(|failure| failure.kind != FailureKind::NoResult);
+            .filter(|failure| failure.blame != Blame::Machine);
         for attempt in failures
             .map(|failure| failure.attempt)
             .chain(earlier.exculpations())

@@ -26,6 +26,7 @@ mod space;
 mod stopping;
 #[doc(hidden)]
 pub mod store;
+mod todays_code;
 mod trial;
 #[doc(hidden)]
 pub mod versions;

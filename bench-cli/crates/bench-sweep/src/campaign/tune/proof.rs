@@ -29,6 +29,7 @@ impl Tuner<'_> {
         let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
         let timeouts_ms = match prove(&self.attempts, &run, &self.spec.limits) {
             Proof::Proven => return Ok(Checked::Confirmed),
+            Proof::Rejected(_) if self.attempts.has_broken_line(&run) => 0.0..=f64::INFINITY,
             Proof::Rejected(_) => self
                 .attempts
                 .ceiling_below_ms(&run)
@@ -49,13 +50,12 @@ impl Tuner<'_> {
 
     /// Returns whether the race has only one line, with a bug that no timeout cures.
     pub(super) fn is_incurable(&self) -> bool {
-        let faults = self.attempts.faults();
         varies_only_timeout(&self.spec.sweep)
-            && self.race.records().any(|record| {
-                faults
-                    .iter()
-                    .any(|fault| fault.run.is_on_line_of(&record.run))
-            })
+            && self
+                .race
+                .records()
+                .next()
+                .is_some_and(|record| self.attempts.has_broken_line(&record.run))
     }
 
     /// Takes the candidates out of the race that a proof has ruled out.

@@ -1,0 +1,223 @@
+//! The blame for rows of each status and purpose, and what it proves.
+
+use std::time::Duration;
+
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::value::Value;
+
+use super::*;
+use crate::analysis::runs::{Purpose, Searcher};
+use crate::examples::of_program;
+use crate::record::Status;
+use crate::spec::{Node, SweepSpec};
+
+pub(crate) const LIMITS: Limits = Limits::CHALLENGES[1];
+pub(crate) const OWN_MS: u64 = 200;
+const OWN_FANOUT: u64 = 4;
+
+fn with_fanout(fanout: u64, ms: u64, status: Status) -> RunRecord {
+    of_program("node", ms).with(|record| {
+        record.run.engine = EngineKind::Simulated;
+        record.run.parameters = vec![("fanout".to_owned(), Value::number(fanout as f64))];
+        record.run.seed = Some(ms + fanout);
+        record.measured.status = status;
+    })
+}
+
+pub(crate) fn row(ms: u64, status: Status) -> RunRecord {
+    with_fanout(OWN_FANOUT, ms, status)
+}
+
+fn partitioned(cuts: Cuts, mut record: RunRecord) -> RunRecord {
+    record.run = cuts.apply(&record.run).unwrap();
+    record.run.seed = Some(1);
+    record
+}
+
+fn with_long_recovery(record: RunRecord) -> RunRecord {
+    record.with(|record| record.run.settings.recovery *= 4)
+}
+
+/// Returns the sweep of a source that is proven correct with its own values.
+pub(crate) fn proven() -> SweepRuns {
+    let own = row(OWN_MS, Status::Ok);
+    let mut sweep = SweepRuns::from_rows(
+        &[1, 2, 3].map(|number| own.clone().with(|record| record.run.repetition = number)),
+    );
+    sweep.written = own.run.values();
+    sweep.spec = Some(SweepSpec {
+        node: Node::Program("node".into()),
+        limits: vec![LIMITS],
+        ..SweepSpec::bundled(EngineKind::Simulated, &[], &[Duration::from_millis(OWN_MS)])
+    });
+    sweep.add(
+        Purpose::Partitions,
+        Cuts::ALL.map(|cuts| partitioned(cuts, own.clone())),
+    );
+    sweep
+}
+
+fn proof_at<'a>(sweep: &'a SweepRuns, record: &RunRecord) -> Proof<'a> {
+    prove(sweep, &record.run, &LIMITS)
+}
+
+fn blame(purpose: Purpose, failed: RunRecord, control: Option<RunRecord>) -> Blame {
+    let mut sweep = proven();
+    sweep.gaps.search = Some(Searcher::Sweep);
+    sweep.add(purpose, [failed]);
+    sweep.add(Purpose::Control, control);
+
+    let blame = sweep.failures()[0].blame;
+    match (blame, proof_at(&sweep, &row(OWN_MS, Status::Ok))) {
+        (Blame::Node, Proof::Faulty { .. })
+        | (Blame::Unexplained, Proof::Unexplained(_))
+        | (Blame::Configuration | Blame::Parameters | Blame::Machine, Proof::Proven) => blame,
+        (_, proof) => panic!("{blame:?} gives {proof:?}"),
+    }
+}
+
+#[test]
+fn a_proof_needs_both_kinds_of_partitions() {
+    let mut sweep = proven();
+    let other = row(500, Status::Ok);
+    for cuts in Cuts::ALL {
+        assert!(matches!(proof_at(&sweep, &other), Proof::LacksPartitions));
+        sweep.add(Purpose::Partitions, [partitioned(cuts, other.clone())]);
+    }
+    assert!(matches!(proof_at(&sweep, &other), Proof::Proven));
+}
+
+#[test]
+fn without_a_control_run_no_failure_is_blamed_on_its_timeout() {
+    for purpose in [
+        Purpose::Grid,
+        Purpose::Probe,
+        Purpose::Search,
+        Purpose::Check,
+        Purpose::Inherited,
+    ] {
+        for (status, expected) in [
+            (Status::Invalid, Blame::Node),
+            (Status::Unknown, Blame::Node),
+            (Status::LostValues, Blame::Unexplained),
+            (Status::Crashed, Blame::Unexplained),
+            (Status::BadArguments, Blame::Unexplained),
+            (Status::Unreadable, Blame::Unexplained),
+            (Status::TimedOut, Blame::Machine),
+            (Status::RunnerFailed, Blame::Machine),
+        ] {
+            assert_eq!(
+                blame(purpose, row(900, status), None),
+                expected,
+                "{status} in {purpose:?}"
+            );
+        }
+        for status in [Status::Invalid, Status::Unknown, Status::Crashed] {
+            assert_eq!(blame(purpose, row(OWN_MS, status), None), Blame::Node);
+        }
+    }
+}
+
+#[test]
+fn a_control_run_chooses_between_the_node_and_the_timeout() {
+    let longer = |status| with_long_recovery(row(900, status));
+    let idle = |status| {
+        row(900, status).with(|record| {
+            record.run.settings.rate = 2.0;
+            record.run.settings.time_limit = Duration::from_secs(1);
+        })
+    };
+    let refusing =
+        |ms, count| row(ms, Status::Unknown).with(|record| record.metrics_mut().fail_count = count);
+
+    for (failed, control, expected) in [
+        (
+            row(900, Status::LostValues),
+            longer(Status::Ok),
+            Blame::Configuration,
+        ),
+        (
+            row(900, Status::LostValues),
+            longer(Status::LostValues),
+            Blame::Node,
+        ),
+        (
+            row(900, Status::LostValues),
+            longer(Status::RunnerFailed),
+            Blame::Unexplained,
+        ),
+        (row(900, Status::Invalid), longer(Status::Ok), Blame::Node),
+        (
+            row(900, Status::Crashed),
+            idle(Status::Crashed),
+            Blame::Configuration,
+        ),
+        (row(900, Status::Crashed), idle(Status::Ok), Blame::Node),
+        (refusing(900, 50), refusing(1800, 400), Blame::Configuration),
+        (refusing(900, 50), row(1800, Status::Ok), Blame::Node),
+        (refusing(OWN_MS, 50), refusing(2 * OWN_MS, 400), Blame::Node),
+    ] {
+        assert_eq!(blame(Purpose::Search, failed, Some(control)), expected);
+    }
+}
+
+#[test]
+fn a_run_that_a_short_timeout_overloads_rejects_only_that_timeout() {
+    let killed =
+        |ms| row(ms, Status::TimedOut).with(|record| record.run.engine = EngineKind::Embedded);
+    assert_eq!(blame(Purpose::Grid, killed(1), None), Blame::Configuration);
+    assert_eq!(blame(Purpose::Grid, killed(900), None), Blame::Node);
+}
+
+#[test]
+fn a_parameter_is_blamed_only_if_the_same_seed_is_correct_without_it() {
+    let failed = with_fanout(1, OWN_MS, Status::Invalid);
+    for (status, expected) in [
+        (None, Blame::Unexplained),
+        (Some(Status::Ok), Blame::Parameters),
+        (Some(Status::Invalid), Blame::Node),
+    ] {
+        let control = status.map(|status| {
+            with_long_recovery(row(OWN_MS, status)).with(|record| record.run.seed = failed.run.seed)
+        });
+        assert_eq!(blame(Purpose::Grid, failed.clone(), control), expected);
+    }
+}
+
+#[test]
+fn a_broken_parameter_is_rejected_at_every_timeout_and_a_broken_node_with_every_parameter() {
+    let mut sweep = proven();
+    sweep.add_row(with_fanout(1, OWN_MS, Status::Invalid));
+    assert!(matches!(
+        proof_at(&sweep, &with_fanout(1, 900, Status::Ok)),
+        Proof::Rejected(_)
+    ));
+
+    let lucky = with_fanout(8, OWN_MS, Status::Ok);
+    sweep.add_row(lucky.clone());
+    sweep.add_row(row(900, Status::Invalid));
+    assert!(proof_at(&sweep, &lucky).shows_bug());
+}
+
+#[test]
+fn surviving_the_same_partitions_explains_a_loss_but_no_wrong_value() {
+    for (failed, has_source, expected) in [
+        (row(900, Status::LostValues), true, Blame::Configuration),
+        (row(900, Status::LostValues), false, Blame::Configuration),
+        (row(50, Status::LostValues), false, Blame::Node),
+        (
+            with_fanout(1, OWN_MS, Status::LostValues),
+            false,
+            Blame::Parameters,
+        ),
+        (row(OWN_MS, Status::LostValues), true, Blame::Node),
+        (row(900, Status::Invalid), true, Blame::Node),
+    ] {
+        let mut sweep = proven();
+        if !has_source {
+            sweep.written.clear();
+        }
+        sweep.add(Purpose::Partitions, [partitioned(Cuts::Long, failed)]);
+        assert_eq!(sweep.failures()[0].blame, expected);
+    }
+}

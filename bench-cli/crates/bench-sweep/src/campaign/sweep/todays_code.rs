@@ -1,0 +1,135 @@
+//! Compares the code beside a stored sweep with what the sweep has measured, for a gate that judges that code.
+//!
+//! Other readers only compare the digests in `source.toml`, which leave out the varied constants, and which a clone may lack.
+
+use std::path::{Path, PathBuf};
+
+use bench_source::{Profile, Provenance, Purpose, Recipe, Source};
+
+use super::folder::build_in;
+use super::integrity::has_files_of_other_sweep;
+use super::origin::{Origin, digest, digest_in_spec, source_places, stored_provenance};
+use crate::analysis::SweepRuns;
+use crate::spec::description::Build;
+use crate::spec::{Node, SweepSpec};
+
+/// The node's source, as it is on this machine.
+enum Today {
+    Absent,
+    /// It is in this folder, and the provenance lists its files.
+    Found(PathBuf, Box<Provenance>),
+    Edited,
+    Unreadable(anyhow::Error),
+}
+
+impl SweepRuns {
+    /// Notes how the node differs from the one that the sweep in `folder` has measured. This builds nothing.
+    pub fn compare_with_todays_code(&mut self, folder: &Path) {
+        let Some(spec) = self.spec.clone() else {
+            return;
+        };
+        let Node::Program(program) = &spec.node else {
+            return;
+        };
+        if !self.changed_files.is_empty() {
+            return;
+        }
+
+        let build = build_in(folder);
+        let Some(table) = &build.source else {
+            return self.set_changed_files(&replaced_programs(folder, &spec, program));
+        };
+        match self.find_source(folder, &spec, program, &build) {
+            Today::Absent => {}
+            Today::Edited => self.set_changed_files(&["its source".to_owned()]),
+            Today::Unreadable(error) => self.gaps.unchecked_source = Some(format!("{error:#}")),
+            Today::Found(place, provenance) => {
+                // No run has an empty list of values.
+                let values = provenance
+                    .values_in(&place, &table.vary, &self.written)
+                    .unwrap_or_default();
+                if values != self.written {
+                    if let Some(simulated) = &mut self.simulated {
+                        simulated.edited_values = Some(values.clone());
+                    }
+                    self.edited_values = Some(values);
+                }
+            }
+        }
+    }
+
+    fn find_source(&self, folder: &Path, spec: &SweepSpec, program: &Path, build: &Build) -> Today {
+        if !has_files_of_other_sweep(folder)
+            && let Some(stored) = stored_provenance(folder)
+            && let Some(place) = source_places(folder, program, &stored)
+                .into_iter()
+                .find(|place| stored.has_code_in(place))
+        {
+            return Today::Found(place, Box::new(stored));
+        }
+
+        let Some((measured, table)) = digest_in_spec(folder).zip(build.source.as_ref()) else {
+            return Today::Absent;
+        };
+        let patch_base = self.patch_base.as_ref().map(|base| base.source.clone());
+        let with_constants = patch_base
+            .into_iter()
+            .chain(spec.start(folder))
+            .find(|start| {
+                let path = start.join(program);
+                path.is_file() || table.vary.iter().any(|anchor| anchor.has_file_in(&path))
+            });
+        let start = with_constants
+            .clone()
+            .or_else(|| spec.start(folder))
+            .unwrap_or_default();
+
+        let bin = table.bin.as_ref().map(|bin| start.join(bin));
+        let recipe = Recipe {
+            path: &start.join(program),
+            command: build.command(),
+            bin: bin.as_deref(),
+        };
+        let purpose = Purpose {
+            challenge: spec
+                .limits
+                .last()
+                .and_then(|limits| limits.goal().challenge),
+            workload: self.grid().first().map(|row| row.settings().workload),
+        };
+        let mut source = match Source::open(recipe, purpose, Profile::Release, true) {
+            Ok(source) => source,
+            Err(error) if with_constants.is_some() => return Today::Unreadable(error),
+            Err(_) => return Today::Absent,
+        };
+        if source.select(&[], &table.vary).is_err() || !source.has_digest(&measured) {
+            return Today::Edited;
+        }
+
+        let provenance = source.provenance();
+        Today::Found(
+            provenance.folder().unwrap_or(&start).to_owned(),
+            Box::new(provenance),
+        )
+    }
+}
+
+/// Names the program of `--bin`, or the script that it interprets, if that is here and has another digest.
+fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
+    let Ok(Some(origin)) = Origin::claimed(folder) else {
+        return Vec::new();
+    };
+    let start = spec.start(folder).unwrap_or_default();
+    let (measured, files) = match (origin.script, spec.first_run()) {
+        (Some(script), Ok(run)) => (Some(script), run.args),
+        _ => (origin.node, vec![program.display().to_string()]),
+    };
+
+    let first = files
+        .into_iter()
+        .find_map(|file| Some((digest(&[&start.join(&file)]).ok()?, file)));
+    match (measured, first) {
+        (Some(measured), Some((now, file))) if now != measured => vec![file],
+        _ => Vec::new(),
+    }
+}
