@@ -18,7 +18,7 @@ use bench_sweep::analysis::{FitRange, SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::folder::{csv_of, files_in};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
-use bench_sweep::record::{RunRecord, Status, typed};
+use bench_sweep::record::{RunRecord, Status, Validity, typed};
 use bench_sweep::spec::{Limits, Parameter};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
@@ -186,7 +186,11 @@ impl Found {
     /// Names and drops the runs that say nothing about their node.
     fn keep_verdicts(&mut self) -> anyhow::Result<()> {
         let has_verdict = |record: &RunRecord| {
-            !matches!(record.measured.status, Status::Unreadable | Status::Unknown)
+            // If Maelstrom has accepted the run, its status is unknown because a node withheld answers. That is a failure.
+            record
+                .metrics()
+                .is_some_and(|metrics| metrics.validity == Validity::Valid)
+                || !matches!(record.measured.status, Status::Unreadable | Status::Unknown)
         };
         for (run, record) in self
             .runs

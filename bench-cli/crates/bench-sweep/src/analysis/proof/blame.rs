@@ -109,9 +109,7 @@ impl SweepRuns {
         match symptom {
             _ if !attempt.is_result() => Blame::Machine,
             _ if attempt.design != self.design => Blame::Configuration,
-            _ if attempt.purpose == Purpose::Partitions => {
-                self.blame_with_partitions(attempt.record)
-            }
+            _ if attempt.purpose == Purpose::Partitions => self.blame_with_partitions(attempt),
             _ if !self.can_convict(record) => Blame::Configuration,
 
             // Whoever gives `--retry-failed` has seen the failure, and asks about the new attempt.
@@ -173,7 +171,8 @@ impl SweepRuns {
     }
 
     /// Blames the tried values if a reference has survived the same partitions.
-    fn blame_with_partitions(&self, failed: &RunRecord) -> Blame {
+    fn blame_with_partitions(&self, attempt: Attempt<'_>) -> Blame {
+        let failed = attempt.record;
         let run = &failed.run;
         // Without a seed, a run has met other partitions.
         let survivors = if run.seed.is_none() || is_never_excused(failed) {
@@ -188,7 +187,9 @@ impl SweepRuns {
         if survivors.iter().any(|other| self.is_as_written(other))
             || has_shorter && self.compares_with_shorter_timeout()
         {
-            Blame::Configuration
+            // The reference may have been lucky, so a control run has the last word, where there is one.
+            self.blame_by_control(attempt)
+                .unwrap_or(Blame::Configuration)
         } else if self.written.is_empty()
             && survivors
                 .iter()

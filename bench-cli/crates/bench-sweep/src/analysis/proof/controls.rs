@@ -1,4 +1,4 @@
-//! Control runs, which repeat a failure on a healthy network with one change.
+//! Control runs, which repeat a failure with one change.
 //!
 //! | the suspect | the change | the suspect is to blame if |
 //! |---|---|---|
@@ -77,7 +77,35 @@ impl SweepRuns {
                 return Ok(Some((failed, timeout_control(attempt, spec)?)));
             }
         }
-        Ok(None)
+        match self.unproven_slow_repair() {
+            Some(attempt) => Ok(Some((&attempt.record.run, timeout_control(attempt, spec)?))),
+            None => Ok(None),
+        }
+    }
+
+    /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
+    fn unproven_slow_repair(&self) -> Option<Attempt<'_>> {
+        // A finished sweep stays finished.
+        if self.gaps.search.is_none() || !self.convictions().is_empty() {
+            return None;
+        }
+        self.failures()
+            .into_iter()
+            .filter(|failure| {
+                failure.cuts().is_some()
+                    && failure.blame == Blame::Configuration
+                    && failure.attempt.design == self.design
+            })
+            .map(|failure| failure.attempt)
+            .filter(|attempt| {
+                attempt.record.is_simulated() && Symptom::of(attempt.record) == Symptom::Loss
+            })
+            .find(|attempt| {
+                let failed = &attempt.record.run;
+                self.correct_on_line(failed)
+                    .any(|correct| correct.batch_timeout < failed.batch_timeout)
+                    && self.blame_by_control(*attempt).is_none()
+            })
     }
 
     /// Returns whether a control run could show that the timeout has caused the failure.
@@ -194,7 +222,7 @@ impl SweepRuns {
     /// Returns whether `control` examines a failure with other parameters, and so says nothing about one with its own.
     fn has_borrowed_seed(&self, control: &RunSpec) -> bool {
         self.attempts().iter().any(|attempt| {
-            attempt.purpose != Purpose::Control
+            !matches!(attempt.purpose, Purpose::Control | Purpose::Partitions)
                 && has_seed_of_other_line(control, &attempt.record.run)
         })
     }

@@ -18,7 +18,7 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 /// this factor.
 const MUCH_SHORTER: u64 = 4;
 
-/// Returns the control run for a failure on a healthy network.
+/// Returns the next control run for a failure.
 pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Option<Wave>> {
     let Some((failed, run)) = sweep.next_control(spec)? else {
         return Ok(None);
@@ -35,10 +35,12 @@ pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Opt
         engine: run.engine,
         ..spec.clone()
     };
-    Ok(Some(Wave::new(
-        note,
-        Batch::like(Design::OWN, Purpose::Control, &spec, vec![run])?,
-    )))
+    let has_partitions = !run.settings.nemesis.faults.is_empty();
+    let batch = Batch {
+        cuts: has_partitions.then(|| Cuts::of(&run)),
+        ..Batch::like(Design::OWN, Purpose::Control, &spec, vec![run])?
+    };
+    Ok(Some(Wave::new(note, batch)))
 }
 
 /// Gives a reference the partitions in which a value has failed. With `doubts_luck`, the unmodified code also gets those

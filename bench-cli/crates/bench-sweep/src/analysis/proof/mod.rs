@@ -9,7 +9,7 @@
 //! | module | what it decides |
 //! |---|---|
 //! | `blame` | whether the node, a tried value or the machine has caused a failure |
-//! | `controls` | what the control runs for a failure on a healthy network show |
+//! | `controls` | what the control runs for a failure show |
 //! | `missing` | the runs that a proof still needs |
 //!
 //! Whether the figures of a configuration meet the limits is up to [`Judge`](super::passing::Judge).

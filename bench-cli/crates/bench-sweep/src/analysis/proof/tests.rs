@@ -221,3 +221,15 @@ fn surviving_the_same_partitions_explains_a_loss_but_no_wrong_value() {
         assert_eq!(sweep.failures()[0].blame, expected);
     }
 }
+
+#[test]
+fn a_lucky_reference_does_not_explain_values_that_never_arrive() {
+    for (status, expected) in [
+        (Status::Ok, Blame::Configuration),
+        (Status::LostValues, Blame::Node),
+    ] {
+        let failed = partitioned(Cuts::Long, row(900, Status::LostValues));
+        let control = with_long_recovery(partitioned(Cuts::Long, row(900, status)));
+        assert_eq!(blame(Purpose::Partitions, failed, Some(control)), expected);
+    }
+}
