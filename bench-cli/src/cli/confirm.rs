@@ -13,11 +13,11 @@ use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::conclusions::Grade;
 use bench_sweep::analysis::{Series, SweepRuns, View, Warning, conclude};
 use bench_sweep::campaign::confirm;
-use bench_sweep::campaign::sweep::store::{Session, SweepFolder};
-use bench_sweep::campaign::sweep::{CSV_FILE, folder};
+use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
+use bench_sweep::store::{Session, SweepFolder, folder};
 use clap::Args;
 
 use super::flags::description::{ensure_same_working_directory, seed_in};

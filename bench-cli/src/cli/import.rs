@@ -16,10 +16,10 @@ use bench_runner::output::wrap::wrapped;
 use bench_runner::{errln, outln};
 use bench_sweep::analysis::{FitRange, SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
-use bench_sweep::campaign::sweep::folder::{csv_of, files_in};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::{RunRecord, Status, Validity, typed};
 use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::store::folder::{csv_of, files_in};
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 

@@ -9,11 +9,10 @@ use bench_runner::{errln, outln};
 use bench_sweep::analysis::{View, conclude};
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::merge::Missing;
-use bench_sweep::campaign::sweep::folder;
-use bench_sweep::campaign::sweep::store::Session;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::names::first_names;
+use bench_sweep::store::{Session, folder};
 use clap::Args;
 
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};

@@ -11,10 +11,10 @@ use bench_sweep::analysis::SweepRuns;
 use bench_sweep::analysis::parity::Parity;
 use bench_sweep::campaign::parity::{RecordedNodes, Reference};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::gate::{Gate, GatedSweep};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::description::Build;
+use bench_sweep::store::folder::csv_of;
 use clap::Args;
 
 use super::flags::description::seed_in;

@@ -7,9 +7,9 @@ use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::combined::{Combined, Part};
 use bench_sweep::analysis::{Conditions, SweepRuns, View};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::csv_of;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Parameter};
+use bench_sweep::store::folder::csv_of;
 
 pub(super) struct Sweeps {
     pub stored: Vec<StoredSweep>,

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
-use bench_sweep::campaign::sweep::versions::{Lock, Version};
+use bench_sweep::store::versions::{Lock, Version};
 
 use crate::common::scripts::write_shell_node;
 use crate::common::tool::{Tool, has};

@@ -27,10 +27,10 @@ use bench_sweep::analysis::conclusions::combined::Combined;
 use bench_sweep::analysis::{
     Conclusions, FitRange, MetricDef, Series, SweepRuns, View, Warning, conclude, names,
 };
-use bench_sweep::campaign::sweep::origin::have_same_node;
 use bench_sweep::gate::{Gate, GatedSweep, regression};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, Names, Parameter};
+use bench_sweep::store::origin::have_same_node;
 use clap::{Args, ValueEnum};
 
 use self::screen::Screen;

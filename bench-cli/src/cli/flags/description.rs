@@ -10,8 +10,7 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, outln};
 use bench_source::Source;
 use bench_sweep::analysis::plan::Freedom;
-use bench_sweep::campaign::sweep::versions::{History, Version};
-use bench_sweep::campaign::sweep::{Existing, KeptNode, folder};
+use bench_sweep::campaign::sweep::{Existing, KeptNode};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{
     DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
@@ -19,6 +18,8 @@ use bench_sweep::spec::file::{
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_sweep::store::folder;
+use bench_sweep::store::versions::{History, Version};
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
 use clap::builder::NonEmptyStringValueParser;

@@ -15,11 +15,11 @@ use bench_source::{
 };
 use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::campaign::sweep::versions::History;
 use bench_sweep::spec::description::{Build, Description};
 use bench_sweep::spec::file::{DEFAULT_BATCH_TIMEOUTS, SpecFile};
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_sweep::store::versions::History;
 
 use super::limits::LimitArgs;
 use crate::cli::output::provisional;

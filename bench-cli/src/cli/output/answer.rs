@@ -10,8 +10,8 @@ use bench_runner::options::shell;
 use bench_runner::output::terminal;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::campaign::answer::{PatchState, patch_file};
-use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::spec::RunSpec;
+use bench_sweep::store::SweepFolder;
 use console::Color;
 
 use super::status_area::{self, EarlyResult};

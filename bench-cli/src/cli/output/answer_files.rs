@@ -8,9 +8,9 @@ use bench_report::formats::data;
 use bench_runner::errln;
 use bench_sweep::analysis::conclusions::ChallengeResult;
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_sweep::campaign::sweep::folder::replace_file;
-use bench_sweep::campaign::sweep::store::SweepFolder;
 use bench_sweep::spec::Limits;
+use bench_sweep::store::SweepFolder;
+use bench_sweep::store::folder::replace_file;
 
 use super::artifacts::{self, ANSWER};
 use super::files::Outputs;

@@ -9,10 +9,10 @@ use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
 use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
-use bench_sweep::campaign::sweep::folder::files_in;
-use bench_sweep::campaign::sweep::store::is_hidden_from_git;
-use bench_sweep::campaign::sweep::versions::Version;
 use bench_sweep::spec::file::SPEC_FILE;
+use bench_sweep::store::folder::files_in;
+use bench_sweep::store::is_hidden_from_git;
+use bench_sweep::store::versions::Version;
 
 /// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";

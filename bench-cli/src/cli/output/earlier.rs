@@ -8,8 +8,9 @@ use bench_runner::options::shell;
 use bench_report::block::{Ending, Part, Step};
 use bench_sweep::analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
-use bench_sweep::campaign::sweep::versions::{Flaw, History, Member, Request};
+use bench_sweep::campaign::sweep::succession::Request;
 use bench_sweep::spec::Limits;
+use bench_sweep::store::versions::{Flaw, History, Member};
 
 use super::invocation;
 use super::progress::Screen;

@@ -13,13 +13,13 @@ use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::runs::Attempt;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
-use bench_sweep::campaign::sweep::folder::replace_file;
-use bench_sweep::campaign::sweep::store::{SweepFolder, hide_from_git};
-use bench_sweep::campaign::sweep::versions::{History, read_named};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
 use bench_sweep::spec::Node;
+use bench_sweep::store::folder::replace_file;
+use bench_sweep::store::versions::{History, read_named};
+use bench_sweep::store::{SweepFolder, hide_from_git};
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,

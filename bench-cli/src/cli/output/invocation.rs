@@ -7,8 +7,8 @@ use std::sync::OnceLock;
 use bench_runner::options::command_line::{end_of_flags, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
-use bench_sweep::campaign::sweep::folder::free_folder_beside;
 use bench_sweep::spec::command;
+use bench_sweep::store::folder::free_folder_beside;
 
 /// The flags that name the output folder.
 pub(super) const FOLDER_FLAGS: [&str; 4] = ["--out", "--output", "-o", "--name"];

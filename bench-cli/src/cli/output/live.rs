@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use bench_report::formats::html;
 use bench_report::{RunsDone, Sweep, SweepReport};
 use bench_sweep::analysis::{FitRange, SweepRuns, conclude};
-use bench_sweep::campaign::sweep::folder::replace_file;
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
+use bench_sweep::store::folder::replace_file;
 
 use super::artifacts::REPORT;
 use super::files::Outputs;

@@ -16,11 +16,10 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::csv_of;
-use bench_sweep::campaign::sweep::folder::has_rows;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
+use bench_sweep::store::folder::{csv_of, has_rows};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 

@@ -9,10 +9,10 @@ use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::compare::versions::NamedVersion;
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::folder::{csv_of, has_rows};
-use bench_sweep::campaign::sweep::versions::{Flaw, History, read_named_with_paths};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::first_names;
+use bench_sweep::store::folder::{csv_of, has_rows};
+use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::PlotArgs;
 use crate::cli::sweeps::{Sweeps, labels};

@@ -4,12 +4,12 @@ use std::fs;
 use std::path::Path;
 
 use bench_report::formats::html::index::Listed;
-use bench_sweep::campaign::sweep::extension;
-use bench_sweep::campaign::sweep::folder::spec_in;
 use bench_sweep::campaign::sweep::{CSV_FILE, RUNS_FOLDER, StoredSweep};
 use bench_sweep::record::csv_file;
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
+use bench_sweep::store::extension;
+use bench_sweep::store::folder::spec_in;
 
 use crate::cli::output::artifacts::{REPORT, SUMMARY};
 

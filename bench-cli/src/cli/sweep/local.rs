@@ -6,16 +6,16 @@ use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
-use bench_sweep::campaign::sweep::store::SweepFolder;
+use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult};
 use bench_sweep::spec::description::Description;
 use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
+use bench_sweep::store::versions::{History, Lock, Version};
+use bench_sweep::store::{SweepFolder, folder};
 
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
 
-use bench_sweep::campaign::sweep::versions::{History, Lock, Version};
-use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult, folder};
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 

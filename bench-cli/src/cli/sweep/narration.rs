@@ -10,9 +10,10 @@ use bench_sweep::analysis::plan::{Agenda, Question, plan};
 use bench_sweep::analysis::runs::{Design, Length, Purpose};
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
-use bench_sweep::campaign::sweep::{Event, Existing, Observer, folder};
+use bench_sweep::campaign::sweep::{Event, Existing, Observer};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::{Limits, RunSpec};
+use bench_sweep::store::folder;
 
 use super::SweepArgs;
 use super::local::LocalSweep;

@@ -12,15 +12,13 @@ use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::SweepRuns;
 use bench_sweep::campaign::slurm::script::Scripts;
 use bench_sweep::campaign::slurm::{ClusterSweep, SlurmPaths, active_jobs, client, script};
-use bench_sweep::campaign::sweep::folder::ORIGIN_FILE;
-use bench_sweep::campaign::sweep::store::Session;
-use bench_sweep::campaign::sweep::{
-    CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult, folder,
-};
+use bench_sweep::campaign::sweep::{CSV_FILE, Existing, Options, SHARDS_FOLDER, SweepResult};
 use bench_sweep::campaign::{answer, merge, sweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{CAUSES_FILE, ROUTES_FILE, TALLIES_FILE};
 use bench_sweep::spec::file::SPEC_FILE;
+use bench_sweep::store::Session;
+use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use clap::Args;
 
 use super::{SweepArgs, finish};

@@ -5,10 +5,12 @@ use std::path::Path;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
-use bench_sweep::campaign::sweep::versions::{History, Reason, Request, Succession, Version};
-use bench_sweep::campaign::sweep::{Existing, Options, folder};
+use bench_sweep::campaign::sweep::succession::{Reason, Request, Succession};
+use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::names::first_names;
+use bench_sweep::store::folder;
+use bench_sweep::store::versions::{History, Version};
 
 use super::SweepArgs;
 use crate::cli::output::{artifacts, files};

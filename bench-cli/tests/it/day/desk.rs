@@ -9,7 +9,7 @@ use std::process::Command;
 
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
-use bench_sweep::campaign::sweep::versions::{Flaw, History, read_named_with_paths};
+use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
 use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};

@@ -283,7 +283,7 @@ impl answer::Narrator for Strict {}
 
 /// Repeats the recommended configurations in the subfolder `confirm`.
 fn confirm(options: &Options) {
-    let session = bench_sweep::campaign::sweep::store::Session::begin(&options.directory).unwrap();
+    let session = bench_sweep::store::Session::begin(&options.directory).unwrap();
     let recorded = StoredSweep::read(&options.directory).unwrap();
     let runs = SweepRuns::read(&recorded);
     let conclusions = conclude(&runs, View::new(&LIMITS));

@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use bench_sweep::campaign::sweep::Existing;
-use bench_sweep::campaign::sweep::versions::{History, Relocation, Request, Succession};
+use bench_sweep::campaign::sweep::succession::{Request, Succession};
+use bench_sweep::store::versions::{History, Relocation};
 
 use super::cluster::{Cluster, Mishap, Node};
 use super::commands::{Command, Project};

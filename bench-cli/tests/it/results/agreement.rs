@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use bench_sweep::campaign::sweep::folder::has_rows;
+use bench_sweep::store::folder::has_rows;
 use serde_json::Value;
 
 use super::unpack;

@@ -1,6 +1,5 @@
 //! Builds a sweep that reruns the recommended configurations of an earlier sweep.
 
-use std::collections::HashSet;
 use std::path::Path;
 
 use anyhow::{Context as _, ensure};
@@ -8,20 +7,19 @@ use bench_harness::plural::{are, count};
 use bench_runner::options::shell;
 use bench_runner::options::usage::UsageError;
 
-use super::merge::relocate_log;
-use super::sweep::code::{Code, Sameness};
-use super::sweep::origin::Origin;
-use super::sweep::store::SweepFolder;
-use super::sweep::{KeptNode, StoredSweep, folder, ledger};
+use super::sweep::{KeptNode, StoredSweep};
 use crate::analysis::advice::{AIMS, BestConfiguration};
-use crate::analysis::runs::{Purpose, RunCount, StoredAttempt};
+use crate::analysis::runs::{Purpose, StoredAttempt};
 use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::store::code::{Code, Sameness};
+use crate::store::folder::{self, relocate_log};
+use crate::store::ledger;
+use crate::store::origin::Origin;
 
-/// The subfolder of a sweep into which `confirm` writes by default.
 #[doc(hidden)]
-pub const CONFIRM_FOLDER: &str = "confirm";
+pub use crate::store::folder::CONFIRM_FOLDER;
 
 /// Returns, for each set of limits, the passing configurations with the fewest messages and the lowest
 /// latency.
@@ -173,46 +171,6 @@ pub fn ensure_no_older_runs(sweep: &StoredSweep, confirming: &StoredSweep) -> an
         sweep.csv.display()
     );
     Ok(())
-}
-
-/// Returns whether the runs in `part` have measured the same node as the `rows` of `sweep`.
-pub(crate) fn belongs_to(part: &SweepFolder, rows: &[RunRecord], sweep: &SweepFolder) -> bool {
-    if !part.reads_working_material() {
-        return part.has_rows();
-    }
-    let fresh = part.rows().unwrap_or_default();
-    let (Some(first_fresh), Some(first_row)) = (fresh.first(), rows.first()) else {
-        return false;
-    };
-    let began = rows.iter().filter_map(|row| row.measured.started_at).min();
-    first_fresh.run.node == first_row.run.node
-        && first_fresh.measured.started_at.map(|at| at.as_second())
-            >= began.map(|at| at.as_second())
-        && match Code::read(&sweep.path()).compare(&Code::read(&part.path())) {
-            Sameness::Same => true,
-            Sameness::Other => false,
-            Sameness::Unknown => first_row.run.source_flags().is_none(),
-        }
-}
-
-/// Counts the `fresh` runs of `spec`, if some are missing. Not all combinations of its values need be recommended.
-pub(super) fn unfinished(spec: &SweepSpec, fresh: &[RunRecord]) -> Option<RunCount> {
-    let begun = fresh
-        .iter()
-        .map(|record| record.run.configuration())
-        .collect::<HashSet<_>>()
-        .len();
-    let configurations = spec
-        .grid
-        .axes
-        .iter()
-        .map(|(_, values)| values.len())
-        .fold(begun, usize::max);
-    let planned = configurations * spec.grid.repetitions as usize;
-    (fresh.len() < planned).then_some(RunCount {
-        done: fresh.len(),
-        planned,
-    })
 }
 
 /// Stores the failures and the misses of the fresh runs in `directory` with `sweep`, where later commands count them.

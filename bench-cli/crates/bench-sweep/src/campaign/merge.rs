@@ -9,13 +9,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::start_date::StartDate;
 use bench_runner::text;
 
-use super::sweep::folder::{add_distributions, build_in, files_in, label, spec_in, write_spec};
-use super::sweep::ledger::{self, Ledger};
-use super::sweep::origin::Origin;
-use super::sweep::{
-    CSV_FILE, SHARDS_FOLDER, SweepResult, differences, ensure_not_rebuilt, ensure_records_match,
-    recorded,
-};
+use super::sweep::{CSV_FILE, SHARDS_FOLDER, SweepResult};
 use crate::analysis::SweepRuns;
 use crate::record::attempts::{self, Replaced, RetryReason, is_same_attempt};
 use crate::record::csv_file::{CsvFile, Rows};
@@ -26,6 +20,13 @@ use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
+use crate::store::folder::{
+    add_distributions, build_in, files_in, label, relocate_log, spec_in, write_spec,
+};
+use crate::store::ledger::{self, Ledger};
+use crate::store::origin::Origin;
+use crate::store::replaced;
+use crate::store::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
 
 /// The result of merging shards.
 #[derive(Clone, Debug)]
@@ -160,9 +161,9 @@ pub fn merge_reporting(
         reason: RetryReason::Duplicate,
     }));
     if replace {
-        super::sweep::replaced::remove(out)?;
+        replaced::remove(out)?;
     }
-    super::sweep::replaced::store(out, replaced)?;
+    replaced::store(out, replaced)?;
     let mut latencies = LatencyFile::open(out, parameters, replace)?;
     let damaged = parts.iter().filter(|part| part.has_unread_lines);
     let of_shards: Vec<String> = damaged
@@ -407,21 +408,6 @@ fn shard_count(parts: &[SweepPart]) -> Option<u32> {
         .map(|part| part.origin.as_ref()?.shard.map(Shard::count));
     let first = counts.next()??;
     counts.all(|count| count == Some(first)).then_some(first)
-}
-
-/// Makes a record's log path relative to `out`, or absolute if the log is outside `out`.
-pub(super) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
-    if record.measured.log.is_empty() {
-        return;
-    }
-    let log = folder.join(&record.measured.log);
-    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-    let log = absolute(&log);
-    record.measured.log = log
-        .strip_prefix(absolute(out))
-        .unwrap_or(&log)
-        .display()
-        .to_string();
 }
 
 /// Removes duplicate records of the same run. A successful record is preferred to a failed one, then a

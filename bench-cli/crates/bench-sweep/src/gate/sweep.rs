@@ -12,9 +12,6 @@ use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
-use crate::campaign::sweep::folder::{build_in, free_folder_beside};
-use crate::campaign::sweep::origin::Origin;
-use crate::campaign::sweep::{SHARDS_FOLDER, StoredSweep, extension};
 use crate::campaign::tune;
 use crate::engine::Backend;
 use crate::record::RunRecord;
@@ -22,6 +19,9 @@ use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{Parameter, RunSpec, SweepSpec};
+use crate::store::extension;
+use crate::store::folder::{SHARDS_FOLDER, StoredSweep, build_in, free_folder_beside};
+use crate::store::origin::Origin;
 
 /// The input of a gate.
 #[derive(Clone, Debug)]

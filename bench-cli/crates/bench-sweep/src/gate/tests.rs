@@ -7,10 +7,10 @@ use proptest::prelude::*;
 use super::*;
 use crate::analysis::compare::CompareOptions;
 use crate::analysis::{SweepRuns, View, conclude};
-use crate::campaign::sweep::StoredSweep;
 use crate::examples::example;
 use crate::record::{RunRecord, Status};
 use crate::spec::{Limits, SweepSpec};
+use crate::store::folder::StoredSweep;
 
 mod purposes;
 

@@ -9,11 +9,10 @@ use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Cuts, Design, Purpose};
 use crate::campaign::sweep::Event;
 use crate::campaign::sweep::parts::{Part, Parts, Preflight, Role};
-use crate::campaign::sweep::store::SweepFolder;
-use crate::campaign::sweep::{
-    Ended, Existing, Keep, Observer, Options, Runs, folder, runs_to_repeat,
-};
+use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
 use crate::spec::{RunSpec, SweepSpec};
+use crate::store::resume::runs_to_repeat;
+use crate::store::{SweepFolder, folder};
 
 /// A wave of a sweep. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
 pub(super) struct SweepWave<'a> {

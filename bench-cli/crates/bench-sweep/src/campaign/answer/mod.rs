@@ -3,12 +3,9 @@
 //! The runs that lead to the answer lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid.
 
 pub(crate) mod batches;
-pub(crate) mod manifest;
 mod patches;
-pub(crate) mod removal;
 
 pub mod simulation;
-mod stored;
 mod waves;
 
 use std::time::Duration;
@@ -16,17 +13,18 @@ use std::time::Duration;
 use bench_runner::options::engine::EngineKind;
 use bench_source::relative;
 
-use self::manifest::{Confirmed, Manifest};
 pub use self::patches::PatchState;
 use self::simulation::Simulation;
-use super::sweep::store::{Session, SweepFolder};
-use super::sweep::{Ended, Existing, Observer, Options, SweepResult, ledger};
+use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Agenda, Freedom, Question};
 use crate::analysis::runs::Searcher;
 pub use crate::analysis::runs::patch_file;
+use crate::campaign::sweep::in_session;
 use crate::spec::{Limits, SweepSpec};
+use crate::store::manifest::{self, Confirmed, Manifest};
+use crate::store::{Session, SweepFolder, ledger, reader};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
@@ -124,7 +122,7 @@ pub fn run(
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
-    Session::during(options, || run_on_engines(question, options, narrator))
+    in_session(options, || run_on_engines(question, options, narrator))
 }
 
 fn run_on_engines(
@@ -178,7 +176,7 @@ fn store(
     store_patches(attempts, options)?;
     attempts.patch_base = Manifest::read(directory)?
         .and_then(|manifest| manifest.source)
-        .map(|source| stored::patch_base(&SweepFolder::on_disk(directory), &source));
+        .map(|source| reader::patch_base(&SweepFolder::on_disk(directory), &source));
 
     if !question.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())

@@ -7,20 +7,19 @@ use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::probe;
 
-use super::manifest::{self, Manifest};
 use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
-use crate::campaign::sweep::copy::copy_atomically;
 use crate::campaign::sweep::parts::Preflight;
-use crate::campaign::sweep::{
-    End, Ended, Existing, MeasuredJobs, Options, expected_duration, folder,
-};
+use crate::campaign::sweep::{End, Ended, Existing, MeasuredJobs, Options, expected_duration};
 use crate::engine::Engine;
 use crate::spec::{Node, SweepSpec};
+use crate::store::copy::copy_atomically;
+use crate::store::folder;
+use crate::store::manifest::{self, Manifest};
 use crate::supervise::stop::Stop;
 
 pub struct Simulation {

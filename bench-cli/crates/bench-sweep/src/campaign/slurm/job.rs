@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::client::{self, Task};
-use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
+use crate::store::folder::{files_in, read_toml, replace_file};
 
 /// The Slurm jobs submitted for a sweep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

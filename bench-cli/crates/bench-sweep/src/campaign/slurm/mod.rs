@@ -28,14 +28,14 @@ pub use self::job::{SlurmJobs, SlurmPaths};
 use self::rows::ShardRows;
 use self::script::Scripts;
 use super::sweep;
-use super::sweep::folder::replace_file;
-use super::sweep::ledger::Ledger;
-use super::sweep::origin::Origin;
-use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs, folder};
+use super::sweep::{CSV_FILE, Event, Existing, Observer, Options, Plan, ended_runs};
 use crate::engine::Engine;
 use crate::spec::description::Build;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
+use crate::store::folder::{self, replace_file};
+use crate::store::ledger::Ledger;
+use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
 
 /// The interval between polls of the shards' CSV files, as `(base interval, extra time per shard)`.

@@ -5,10 +5,10 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use crate::campaign::sweep::CSV_FILE;
-use crate::campaign::sweep::folder::{files_in, shard_folder};
 use crate::record::{RunRecord, csv_file};
 use crate::spec::RunSpec;
 use crate::spec::shard::Shard;
+use crate::store::folder::{files_in, shard_folder};
 
 /// A poller for the shards' CSV files. Rereads a file only if its length has changed.
 #[derive(Debug)]

@@ -21,14 +21,14 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::program::on_path;
 use bench_source::{Profile, Purpose, Source};
 
-use super::folder::COPY_FOLDER;
-use super::origin::digest;
 use crate::analysis::plan::TIMER;
 use crate::engine::programs::Programs;
 use crate::spec::description::Build;
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Node, RunSpec, SweepSpec};
+use crate::store::folder::COPY_FOLDER;
+use crate::store::origin::digest;
 
 /// The build of the user's node that a sweep began with. Clones share their state, so that all sweeps of one
 /// `tune` search use the same build.

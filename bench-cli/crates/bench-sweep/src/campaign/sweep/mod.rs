@@ -6,30 +6,17 @@
 //! ```
 
 mod checks;
-pub(crate) mod code;
-pub(crate) mod copy;
-pub mod extension;
-pub mod folder;
-pub(crate) mod integrity;
 mod kept_node;
-pub(crate) mod ledger;
 mod options;
-pub mod origin;
 pub(crate) mod parts;
 mod prepared;
-pub(crate) mod receipts;
 mod recorder;
-pub(crate) mod replaced;
-mod resume;
 mod scheduler;
 mod space;
 mod stopping;
 #[doc(hidden)]
-pub mod store;
-mod todays_code;
+pub mod succession;
 mod trial;
-#[doc(hidden)]
-pub mod versions;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -39,15 +26,10 @@ use anyhow::{Context as _, bail};
 use bench_runner::options::engine::EngineKind;
 
 pub use self::checks::ensure_runnable;
-pub use self::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 use self::parts::{Part, Parts, Preflight, Role};
 pub use self::prepared::pending_runs;
-pub use self::resume::ended_runs;
-pub(super) use self::resume::{
-    differences, ensure_not_rebuilt, ensure_records_match, recorded, runs_to_repeat,
-};
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
@@ -56,6 +38,11 @@ use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
+pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
+pub use crate::store::resume::ended_runs;
+use crate::store::{MAX_RUNS, Session, SweepFolder, ledger, resume};
+#[doc(inline)]
+pub use crate::store::{extension, folder, origin};
 
 /// The work that a sweep is about to do.
 #[derive(Clone, Copy, Debug)]
@@ -164,11 +151,29 @@ pub(crate) enum Runs {
 #[error("{} cannot be resumed", .0.display())]
 pub struct CannotResume(pub PathBuf);
 
-/// The version of bench-cli, recorded in each row of `sweep.csv`.
-const VERSION: &str = env!("CARGO_PKG_VERSION");
+/// Calls `measure` in a session, and saves that even if it fails.
+pub(crate) fn in_session<T>(
+    options: &Options,
+    measure: impl FnOnce() -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let root = &options.directory;
+    let had_record = !SweepFolder::open(root).reads_working_material();
+    // With `--force` too, so that the sweep stays whole if the new one cannot start.
+    let session = Session::begin(root)?;
 
-/// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
-pub(crate) const MAX_RUNS: usize = 1_000_000;
+    match measure() {
+        Ok(result) => session.save().map(|()| result),
+        Err(error) => {
+            let is_refused = error.is::<CannotResume>() || options.existing == Existing::Replace;
+            if (had_record || !is_refused)
+                && let Err(unsaved) = session.save()
+            {
+                log::debug!("the record was not saved: {unsaved:#}");
+            }
+            Err(error)
+        }
+    }
+}
 
 /// Checks that a sweep can be executed, without starting anything.
 ///

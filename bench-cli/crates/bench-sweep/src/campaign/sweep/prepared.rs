@@ -8,16 +8,7 @@ use anyhow::{Context as _, bail, ensure};
 use bench_runner::process::orphans;
 use bench_source::Source;
 
-use super::integrity::Flaw;
-use super::ledger::Ledger;
-use super::origin::{Origin, store_provenance, stored_provenance};
-use super::resume::Remaining;
-use super::store::{SweepFolder, hide_from_git};
-use super::{
-    CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, extension, folder,
-    kept_node, receipts, resume,
-};
-use crate::campaign::answer::removal;
+use super::{CSV_FILE, CannotResume, Existing, Options, RUNS_FOLDER, SHARDS_FOLDER, kept_node};
 use crate::record::csv_file::{CsvFile, Rows};
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
@@ -25,6 +16,12 @@ use crate::record::{RunRecord, csv_file};
 use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::{Node, RunSpec, SweepSpec};
+use crate::store::folder::{self, has_runs_of_answer};
+use crate::store::integrity::Flaw;
+use crate::store::ledger::Ledger;
+use crate::store::origin::{Origin, store_provenance, stored_provenance};
+use crate::store::resume::{self, Remaining};
+use crate::store::{extension, hide_from_git, receipts, removal, replaced};
 
 /// A sweep whose folder is prepared, and locked against other writers.
 pub(super) struct Prepared {
@@ -287,7 +284,7 @@ impl Prepared {
         let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
         if replace {
             removal::remove(directory)?;
-            super::replaced::remove(directory)?;
+            replaced::remove(directory)?;
         }
         if replace && runs.exists() {
             fs::remove_dir_all(&runs)
@@ -408,21 +405,9 @@ fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Opt
     }
 }
 
-/// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
-pub(super) fn has_runs(directory: &Path) -> bool {
-    folder::has_rows(directory) || has_runs_of_answer(directory)
-}
-
 /// Like [`has_runs`], for a folder whose `rows` have been read.
 fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
     !rows.is_empty() || has_runs_of_answer(directory)
-}
-
-fn has_runs_of_answer(directory: &Path) -> bool {
-    SweepFolder::open(directory)
-        .parts_of_answer()
-        .iter()
-        .any(SweepFolder::has_rows)
 }
 
 /// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.

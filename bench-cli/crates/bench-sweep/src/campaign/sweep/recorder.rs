@@ -13,9 +13,7 @@ use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};
 use super::stopping::{Futility, StoppingRule};
-use super::{
-    Event, Observer, Options, VERSION, ensure_not_rebuilt, kept_node, receipts, replaced, space,
-};
+use super::{Event, Observer, Options, kept_node, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::{Replaced, RetryReason};
@@ -23,6 +21,8 @@ use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::{Measured, Outcome, RunRecord, Status};
 use crate::spec::Node;
+use crate::store::resume::ensure_not_rebuilt;
+use crate::store::{VERSION, receipts, replaced};
 
 /// Writes records, and reports them to the observer.
 pub(super) struct Recorder<'a, O> {

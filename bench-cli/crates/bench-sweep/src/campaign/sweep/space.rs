@@ -5,12 +5,12 @@ use std::path::Path;
 
 use bench_harness::plural::count;
 
-use super::versions::History;
 use super::{Keep, Options};
 use crate::engine::Backend;
 use crate::preflight::machine;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
+use crate::store::versions::History;
 
 /// Returns the size of the files below `directory`, without following links.
 pub(super) fn size_of(directory: &Path) -> u64 {

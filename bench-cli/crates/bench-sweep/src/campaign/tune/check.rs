@@ -1,7 +1,7 @@
 //! Checks the best configuration found so far (the leader) by running it again with new seeds. Each check
 //! writes to its own `check-N` folder.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::{Ending, Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
@@ -10,11 +10,11 @@ use crate::analysis::passing::{ConfigurationVerdict, NextRun};
 use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
 use crate::analysis::runs::{Check, Design, Purpose};
-use crate::analysis::{Advice, Series, Warning};
+use crate::analysis::{Series, Warning};
 use crate::campaign::sweep::Event;
-use crate::campaign::sweep::store::SweepFolder;
 use crate::record::RunRecord;
-use crate::spec::{Limits, Names, SweepSpec};
+use crate::spec::{Limits, SweepSpec};
+use crate::store::checks::assess;
 
 /// How a check has ended.
 pub(super) enum Checked {
@@ -197,66 +197,4 @@ fn largest_miss(limits: &Limits, records: &[RunRecord]) -> f64 {
         }
     }
     largest
-}
-
-/// Assesses a configuration, and names it by the parameters that varied among the `searched` runs. Only the `fresh` runs
-/// of its check count: those of the search made it the winner, and so are luckier than the next run.
-pub(super) fn assess<'a>(
-    fresh: &'a [RunRecord],
-    searched: impl Iterator<Item = &'a RunRecord>,
-    limits: Limits,
-) -> Option<Assessed> {
-    let assessed = Advice::on(&Series::group(fresh), limits)
-        .assessed
-        .into_iter()
-        .next()?;
-    let run = &fresh[0].run;
-    let searched = searched
-        .map(|record| &record.run)
-        .filter(|other| other.engine == run.engine);
-    let names = Names::among(searched.chain([run]).collect::<Vec<_>>());
-    let x = names.axis.number(run).unwrap_or(assessed.x);
-    Some(Assessed {
-        series: names.series(run),
-        x,
-        label: names.axis.label(run),
-        ..assessed
-    })
-}
-
-/// A check that is stored in the folder of a search.
-#[derive(Clone, Debug)]
-pub struct StoredCheck {
-    /// The name of the check's folder.
-    pub folder: String,
-    /// The configuration, with the predictions from the runs of the check.
-    pub configuration: Assessed,
-    pub is_confirmed: bool,
-}
-
-/// Reads the checks of the search in `directory`, whose own runs are `searched`, and assesses them as the
-/// search did. A folder that holds no search has none.
-pub fn stored_checks(directory: &Path, searched: &[RunRecord], limits: Limits) -> Vec<StoredCheck> {
-    let sweep = SweepFolder::open(directory);
-    let manifest = sweep.manifest().ok().flatten();
-    let read = |folder: String| {
-        let checked = sweep.part(&folder).rows().ok()?;
-        let configuration = assess(&checked, searched.iter(), limits)?;
-        let is_confirmed = match manifest
-            .as_ref()
-            .filter(|manifest| manifest.tuned == Some(limits))
-        {
-            Some(manifest) => manifest
-                .confirmed
-                .iter()
-                .any(|confirmed| confirmed.check == Path::new(&folder)),
-            None => configuration.verdict == Verdict::Pass,
-        };
-        Some(StoredCheck {
-            folder,
-            configuration,
-            is_confirmed,
-        })
-    };
-    sweep.checks().into_iter().filter_map(read).collect()
 }

@@ -5,13 +5,13 @@
 
 use std::path::Path;
 
-use super::check::{assess, stored_checks};
 use super::{Recommendation, Tuner};
 use crate::analysis::advice::Assessed;
 use crate::analysis::passing::NextRun;
 use crate::analysis::runs::Check;
 use crate::record::RunRecord;
 use crate::spec::SweepSpec;
+use crate::store::checks::{assess, stored_checks};
 
 impl Tuner<'_> {
     /// Finds the last stored check that has confirmed a configuration which this search could recommend.

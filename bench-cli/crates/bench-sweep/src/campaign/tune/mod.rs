@@ -48,7 +48,6 @@ use bench_runner::parallel::cores;
 
 pub use self::budget::Budget;
 pub(super) use self::check::check_folder;
-pub use self::check::{StoredCheck, stored_checks};
 #[doc(hidden)]
 pub use self::edge::Edge;
 use self::progress::Relay;
@@ -57,17 +56,19 @@ use self::race::{Cost, Race};
 pub use self::scenarios::{Scenario, Searches, run_each};
 use self::space::Space;
 use super::answer::batches;
-use super::sweep::store::{Session, SweepFolder};
-use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult, folder, ledger};
+use super::sweep::{self, Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::analysis::advice::{Assessed, PROOF};
 use crate::analysis::passing::Judge;
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
+use crate::campaign::sweep::in_session;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
+pub use crate::store::checks::{StoredCheck, stored_checks};
+use crate::store::{SweepFolder, folder, ledger};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -236,7 +237,7 @@ pub fn run_from(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<TuneResult> {
-    Session::during(options, || {
+    in_session(options, || {
         search(spec, &spec.sweep.grid, given, options, observer)
     })
 }

@@ -8,15 +8,16 @@ use bench_harness::plural::count;
 use super::Tuner;
 use super::space::Configuration;
 use crate::analysis::SweepRuns;
-use crate::campaign::merge::relocate_log;
-use crate::campaign::sweep::integrity::Flaw;
-use crate::campaign::sweep::origin::Origin;
 use crate::campaign::sweep::{self, CSV_FILE, Event, StoredSweep};
 use crate::record::RunRecord;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::{Node, RunSpec};
+use crate::store::folder::relocate_log;
+use crate::store::integrity::Flaw;
+use crate::store::origin::Origin;
+use crate::store::{ledger, receipts};
 
 impl Tuner<'_> {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
@@ -45,9 +46,9 @@ impl Tuner<'_> {
         for record in &mut records {
             relocate_log(record, &folder, &self.options.directory);
         }
-        sweep::receipts::add_rows(&self.options.directory, &records)?;
+        receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
-        sweep::ledger::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
+        ledger::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
         self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();

@@ -2,7 +2,7 @@
 //! so the easiest of them must not answer for the others.
 
 use super::{Budget, Ending, TuneResult, TuneSpec, search};
-use crate::campaign::sweep::store::Session;
+use crate::campaign::sweep::in_session;
 use crate::campaign::sweep::{Existing, Observer, Options, StoredSweep, SweepResult};
 use crate::spec::{Parameter, RunSpec};
 
@@ -116,7 +116,7 @@ pub fn run_each(
     };
     let mut found = Vec::new();
     for scenario in spec.scenarios() {
-        let mut result = Session::during(&options, || {
+        let mut result = in_session(&options, || {
             search(&scenario.spec, &spec.sweep.grid, given, &options, observer)
         })?;
         searched.clone_from(&result.searched);

@@ -16,10 +16,11 @@ use tokio::runtime::Runtime;
 
 use self::open::OpenParts;
 pub(crate) use self::part::{Part, Role};
-use super::{Ended, Event, Observer, Options, checks, folder};
+use super::{Ended, Event, Observer, Options, checks};
 use crate::engine::{Backend, Engine};
 use crate::preflight::Finding;
 use crate::spec::RunSpec;
+use crate::store::folder;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
 

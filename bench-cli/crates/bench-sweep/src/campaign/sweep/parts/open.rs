@@ -9,7 +9,6 @@ use bench_runner::options::engine::ClockKind;
 
 use super::recorders::{Owner, PartRecorder, Recorders, Shared};
 use super::{Part, Parts};
-use crate::campaign::answer::manifest;
 use crate::campaign::sweep::prepared::Prepared;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
@@ -21,6 +20,7 @@ use crate::campaign::sweep::{
 use crate::engine::{Engine, Execute as _};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
+use crate::store::manifest;
 use crate::supervise::stop::Stop;
 
 pub(super) struct OpenParts<'p> {

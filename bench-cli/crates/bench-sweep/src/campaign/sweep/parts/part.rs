@@ -9,10 +9,11 @@ use crate::analysis::runs::Cuts;
 use crate::campaign::sweep::prepared::{Prepared, Work};
 use crate::campaign::sweep::scheduler::Job;
 use crate::campaign::sweep::{
-    End, Ended, Existing, Options, Runs, SweepResult, folder, list_jobs, resume, validate_node,
+    End, Ended, Existing, Options, Runs, SweepResult, list_jobs, validate_node,
     validate_without_engine,
 };
 use crate::spec::{Limits, RunSpec, SweepSpec};
+use crate::store::{folder, resume};
 
 pub(crate) struct Part {
     pub spec: SweepSpec,

@@ -16,12 +16,11 @@ use serde::{Deserialize, Serialize};
 
 use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
-use super::store::{SESSION_FILE, SweepFolder, add_recorded_figures};
 use super::versions::{IsReport, VERSION_FILE};
+use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{Check, Design};
-use crate::campaign::answer;
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
@@ -44,20 +43,24 @@ fn remove_extension(directory: &Path) -> anyhow::Result<()> {
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
 /// The file that records which runs were asked for when a sweep was extended.
-pub(super) const EXTENSION_FILE: &str = "extension.toml";
+pub(crate) const EXTENSION_FILE: &str = "extension.toml";
 /// The file that has a digest of each file of the node's source.
-pub(super) const SOURCE_FILE: &str = "source.toml";
+pub(crate) const SOURCE_FILE: &str = "source.toml";
 
 /// The file that has the path of `--maelstrom`, for later commands on the sweep.
-pub(super) const MAELSTROM_FILE: &str = "maelstrom.toml";
+pub(crate) const MAELSTROM_FILE: &str = "maelstrom.toml";
 
 /// The file that keeps the files of runs out of the user's repository.
-pub(super) const IGNORE_FILE: &str = ".gitignore";
+pub(crate) const IGNORE_FILE: &str = ".gitignore";
 
 /// The file that holds a sweep's records.
 pub const CSV_FILE: &str = "sweep.csv";
 /// The subfolder that holds one directory per run.
 pub const RUNS_FOLDER: &str = "runs";
+
+/// The subfolder of a sweep into which `confirm` writes by default.
+#[doc(hidden)]
+pub const CONFIRM_FOLDER: &str = "confirm";
 
 /// The subfolder that holds one directory per shard.
 pub const SHARDS_FOLDER: &str = "shards";
@@ -229,13 +232,13 @@ pub fn ensure_owned_by_sweep(folder: &Path, parts: &[PathBuf]) -> anyhow::Result
 }
 
 /// Like [`ensure_owned_by_sweep`], but accepts the reports that `plot` has written for a part of the answer.
-pub(super) fn ensure_owned_with_reports(
+pub(crate) fn ensure_owned_with_reports(
     folder: &Path,
     parts: &[PathBuf],
     is_report: IsReport,
 ) -> anyhow::Result<()> {
     let mut others = foreign_files(folder);
-    others.extend(answer::removal::foreign_files(folder));
+    others.extend(removal::foreign_files(folder));
     others.retain(|file| !(is_report(file) && file.with_file_name(CSV_FILE).exists()));
 
     for part in parts {
@@ -279,7 +282,7 @@ pub(crate) fn foreign_files_of_part(part: &Path) -> Vec<PathBuf> {
     others
 }
 
-pub(super) fn is_named_like_ours(file: &Path) -> bool {
+pub(crate) fn is_named_like_ours(file: &Path) -> bool {
     const NAMES: [&str; 18] = [
         ALL_RUNS_FILE,
         SESSION_FILE,
@@ -314,7 +317,7 @@ pub fn files_in(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns whether `folder` has one of the files that describe a sweep.
-pub(super) fn is_described(folder: &Path) -> bool {
+pub(crate) fn is_described(folder: &Path) -> bool {
     [SPEC_FILE, ORIGIN_FILE, RECEIPTS_FILE]
         .iter()
         .any(|name| folder.join(name).exists())
@@ -396,6 +399,33 @@ pub fn has_rows(folder: &Path) -> bool {
         .join(CSV_FILE)
         .metadata()
         .is_ok_and(|csv| csv.len() > 0)
+}
+
+/// Returns whether anything has been measured in `directory`. The runs for the answer may precede the first row.
+pub(crate) fn has_runs(directory: &Path) -> bool {
+    has_rows(directory) || has_runs_of_answer(directory)
+}
+
+pub(crate) fn has_runs_of_answer(directory: &Path) -> bool {
+    SweepFolder::open(directory)
+        .parts_of_answer()
+        .iter()
+        .any(SweepFolder::has_rows)
+}
+
+/// Makes a record's log path relative to `out`, or absolute if the log is outside `out`.
+pub(crate) fn relocate_log(record: &mut RunRecord, folder: &Path, out: &Path) {
+    if record.measured.log.is_empty() {
+        return;
+    }
+    let log = folder.join(&record.measured.log);
+    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let log = absolute(&log);
+    record.measured.log = log
+        .strip_prefix(absolute(out))
+        .unwrap_or(&log)
+        .display()
+        .to_string();
 }
 
 /// Returns the first of `NAME-2`, `NAME-3` and so on that does not exist beside `folder`.
@@ -504,7 +534,7 @@ pub fn maelstrom_in(folder: &Path) -> Option<PathBuf> {
     path.exists().then_some(path)
 }
 
-pub(super) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
+pub(crate) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
     let path = std::path::absolute(given)?;
     if maelstrom_in(folder).as_ref() == Some(&path) {
         return Ok(());
@@ -516,7 +546,7 @@ pub(super) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()>
 }
 
 /// Reads a spec that a sweep has stored. Returns `None` if the file does not exist.
-pub(super) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
+pub(crate) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
     if !path.exists() {
         return Ok(None);
     }

@@ -7,13 +7,11 @@ use anyhow::ensure;
 use bench_harness::settings::Topology;
 
 use super::document::Table;
+use super::folder::{CONFIRM_FOLDER, CSV_FILE, replace_file};
 use super::index::spec_table;
-use super::{Index, SweepFolder};
+use super::{Index, SweepFolder, checks, ledger, receipts};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
-use crate::campaign::confirm::{self, CONFIRM_FOLDER};
-use crate::campaign::sweep::folder::{CSV_FILE, replace_file};
-use crate::campaign::sweep::{ledger, receipts};
 use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
 use crate::record::attempts::is_same_attempt;
 use crate::record::distribution::LATENCIES_FILE;
@@ -133,7 +131,7 @@ pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
 pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()> {
     let mut parts = root.parts();
     parts.retain(|part| {
-        part.part != Path::new(CONFIRM_FOLDER) || confirm::belongs_to(part, sweep.grid(), root)
+        part.part != Path::new(CONFIRM_FOLDER) || checks::belongs_to(part, sweep.grid(), root)
     });
 
     let mut entries = entries_of(root, sweep.grid().to_vec(), sweep)?;

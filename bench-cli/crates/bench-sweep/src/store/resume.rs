@@ -23,7 +23,7 @@ const INCOMPATIBLE_ADVICE: &str =
 
 /// The pending runs of a sweep.
 #[derive(Debug)]
-pub(super) struct Remaining {
+pub(crate) struct Remaining {
     /// The runs to execute, in grid order.
     pub runs: Vec<RunSpec>,
     /// The number of earlier attempts at each of `runs`.
@@ -82,7 +82,7 @@ pub fn ended_runs(records: &[RunRecord], retry_failed: bool) -> HashMap<RunSpec,
 }
 
 /// Returns the runs of `plan` that still need to be executed.
-pub(super) fn remaining(
+pub(crate) fn remaining(
     plan: Vec<RunSpec>,
     records: &[RunRecord],
     retry_failed: bool,
@@ -145,7 +145,7 @@ pub(crate) fn ensure_records_match(
 ///
 /// # Errors
 /// If the two specs are incompatible. The message lists the differences.
-pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
+pub(crate) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<SweepSpec> {
     ensure_extends(existing, wanted)?;
     let mut spec = wanted.clone();
     for (parameter, values) in &mut spec.grid.axes {
@@ -169,7 +169,7 @@ pub(super) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
 
 /// Widens `now` to include the values and repetitions of `before`, so that the spec covers every run in the
 /// folder. A sampled grid is left alone, since widening it would change the sample.
-pub(super) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
+pub(crate) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
     if before.grid.sample.or(now.grid.sample).is_none() {
         now.grid.include(&before.grid);
         now.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
@@ -294,7 +294,7 @@ pub(crate) fn ensure_not_rebuilt(
 
 /// Returns a warning if bench-cli, and thus the bundled node, was modified after the first recorded run
 /// started. This is not an error, because an upgrade should not cost the user a sweep.
-pub(super) fn upgraded(
+pub(crate) fn upgraded(
     program: &Path,
     records: &[RunRecord],
     retry_failed: bool,

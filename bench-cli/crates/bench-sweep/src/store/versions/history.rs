@@ -6,12 +6,12 @@ use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
 use super::{Flaw, Version};
-use crate::campaign::sweep::code::{Code, Sameness};
-use crate::campaign::sweep::prepared::has_runs;
-use crate::campaign::sweep::{differences, folder};
 use crate::compat::versions as released;
 use crate::spec::SweepSpec;
 use crate::spec::description::SourceTable;
+use crate::store::code::{Code, Sameness};
+use crate::store::folder::{self, has_runs};
+use crate::store::resume::differences;
 
 /// A sweep's folder, and the versions before it.
 #[derive(Clone, Debug)]
@@ -194,14 +194,14 @@ impl History {
         (self.folder_with(number) == sibling).then_some(number)
     }
 
-    pub(super) fn folder_with(&self, number: u64) -> PathBuf {
+    pub(crate) fn folder_with(&self, number: u64) -> PathBuf {
         let mut name = self.latest.file_name().unwrap_or_default().to_owned();
         name.push(format!(".v{number}"));
         self.latest.with_file_name(name)
     }
 
     /// Returns a number above all whose names are taken, by a version or by anything else.
-    pub(super) fn next_number(&self) -> u64 {
+    pub(crate) fn next_number(&self) -> u64 {
         self.siblings()
             .iter()
             .filter_map(|sibling| self.number_of(sibling))
@@ -210,7 +210,7 @@ impl History {
     }
 
     /// Iterates over the versions that may become the latest again, the most recent first.
-    pub(super) fn moved_aside(&self) -> impl Iterator<Item = &Member> {
+    pub(crate) fn moved_aside(&self) -> impl Iterator<Item = &Member> {
         self.earlier
             .iter()
             .rev()
@@ -318,7 +318,7 @@ fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
 }
 
 /// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
-pub(super) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
+pub(crate) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
     let other_kind = (stored.has_source() != wanted.has_source()).then(|| "--source".to_owned());
     let [stored, wanted] = [stored, wanted].map(|spec| {
         let mut spec = SweepSpec {

@@ -1,20 +1,4 @@
-//! [`SweepFolder`] owns the folder of a sweep.
-//!
-//! Three files are the sweep's *record*: `sweep.toml`, `sweep.csv` and `all-runs.csv`. The runs beyond the grid are made
-//! in subfolders, the *parts*, each of which is a small sweep. The parts are working material:
-//!
-//! ```text
-//! the record ── Session::begin ──► the parts ── runs ──► the parts ── Session::save ──► the record
-//! ```
-//!
-//! The parts are read only during a [`Session`], after one was killed, and in folders that have no record. So it changes
-//! no result if they are missing, or left over from another branch.
-
-mod document;
-mod ignore;
-mod index;
-mod record;
-mod session;
+//! Reads the parts of a sweep, from its record or else from its working material.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,19 +8,14 @@ use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 use serde::de::DeserializeOwned;
 
-pub(crate) use self::ignore::is_own_ignore_file;
-pub use self::ignore::{hide_from_git, is_hidden_from_git};
-pub(crate) use self::index::Index;
-use self::record::Record;
-pub(crate) use self::record::add_recorded_figures;
-pub use self::session::Session;
-use super::folder::{self, CSV_FILE, EXTENSION_FILE, RUNS_FOLDER, files_in};
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, EXTENSION_FILE, RUNS_FOLDER, files_in};
 use super::integrity::has_foreign_parts;
 use super::ledger::{InSpecFile, Ledger};
+use super::manifest::{self, Manifest};
+use super::record::Record;
 use super::versions::{Lock, Relocation};
+use super::{Index, document, session};
 use crate::analysis::runs::{Check, patch_file};
-use crate::campaign::answer::manifest::{self, Manifest};
-use crate::campaign::confirm::CONFIRM_FOLDER;
 use crate::recent;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced};
@@ -44,17 +23,12 @@ use crate::spec::description::{Build, Description};
 use crate::spec::file::SPEC_FILE;
 use crate::spec::{RunSpec, SweepSpec};
 
-/// Exists during a [`Session`], and names the record from which that has started.
-pub(super) const SESSION_FILE: &str = ".measuring";
-/// Takes the working material of other sweeps, since no measurement is ever deleted.
-const LEFTOVERS_FOLDER: &str = ".leftovers";
-
 /// The folder of a sweep, or one of its parts. An absent file reads as empty, and a damaged one is an error.
 #[derive(Clone, Debug)]
 pub struct SweepFolder {
-    root: PathBuf,
+    pub(super) root: PathBuf,
     /// Relative to `root`.
-    part: PathBuf,
+    pub(super) part: PathBuf,
     source: Source,
 }
 
@@ -147,11 +121,11 @@ impl SweepFolder {
         &self.part
     }
 
-    fn is_root(&self) -> bool {
+    pub(super) fn is_root(&self) -> bool {
         self.part == Path::new("")
     }
 
-    fn record(&self) -> Option<&Record> {
+    pub(super) fn record(&self) -> Option<&Record> {
         match &self.source {
             Source::Record(record) | Source::ForeignParts(record) => Some(record),
             Source::WorkingMaterial | Source::DamagedRecord(_) => None,
@@ -351,7 +325,7 @@ impl SweepFolder {
         }
     }
 
-    fn toml<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
+    pub(super) fn toml<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<Option<T>> {
         let file = self.part.join(name);
         match self.record_with(name) {
             Some(record) => {

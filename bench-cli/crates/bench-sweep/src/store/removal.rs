@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 
-use super::manifest::is_claimed;
-use super::manifest::{FILE, FOLDER};
+use super::folder::{self, files_in};
+use super::manifest::{FILE, FOLDER, is_claimed};
 use crate::analysis::runs::Design;
-use crate::campaign::sweep::folder::{self, files_in};
 
 const PARTS: [&str; 7] = [
     Design::CONTROLS_FOLDER,

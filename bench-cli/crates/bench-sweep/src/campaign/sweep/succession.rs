@@ -7,17 +7,17 @@ use std::time::SystemTime;
 
 use anyhow::ensure;
 
-use super::history::settings_that_differ;
-use super::relocation::discard;
-use super::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
+use super::{CSV_FILE, Options, kept_node};
 use crate::campaign::confirm::CONFIRM_FOLDER;
-use crate::campaign::sweep::code::{Code, Sameness};
-use crate::campaign::sweep::integrity::entries_that_complete;
-use crate::campaign::sweep::origin::{Origin, stored_provenance};
-use crate::campaign::sweep::prepared::has_runs;
-use crate::campaign::sweep::{CSV_FILE, Options, folder, kept_node};
 use crate::record::csv_file;
 use crate::spec::{Node, SweepSpec};
+use crate::store::code::{Code, Sameness};
+use crate::store::folder::{self, has_runs};
+use crate::store::integrity::entries_that_complete;
+use crate::store::origin::{Origin, stored_provenance};
+use crate::store::versions::history::settings_that_differ;
+use crate::store::versions::relocation::discard;
+use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 
 /// What a command wants of its folder.
 #[derive(Clone, Copy, Debug)]

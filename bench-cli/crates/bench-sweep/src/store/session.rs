@@ -6,19 +6,17 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::document::Table;
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, files_in, replace_file};
 use super::index::DESCRIPTIONS;
+use super::integrity::{Flaw, has_files_of_other_sweep};
+use super::origin::digest_in_spec;
 use super::record::{self, Record, fingerprint};
 use super::{
     Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, hide_from_git, is_hidden_from_git,
+    manifest, replaced,
 };
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::Design;
-use crate::campaign::answer::manifest;
-use crate::campaign::confirm::CONFIRM_FOLDER;
-use crate::campaign::sweep::folder::{self, CSV_FILE, IGNORE_FILE, files_in, replace_file};
-use crate::campaign::sweep::integrity::{Flaw, has_files_of_other_sweep};
-use crate::campaign::sweep::origin::digest_in_spec;
-use crate::campaign::sweep::{CannotResume, Existing, Options, replaced};
 use crate::record::all_runs::{self, ALL_RUNS_FILE};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
@@ -34,31 +32,6 @@ pub struct Session {
 }
 
 impl Session {
-    /// Calls `measure` in a session, and saves that even if it fails.
-    pub(crate) fn during<T>(
-        options: &Options,
-        measure: impl FnOnce() -> anyhow::Result<T>,
-    ) -> anyhow::Result<T> {
-        let root = &options.directory;
-        let had_record = !SweepFolder::open(root).reads_working_material();
-        // With `--force` too, so that the sweep stays whole if the new one cannot start.
-        let session = Session::begin(root)?;
-
-        match measure() {
-            Ok(result) => session.save().map(|()| result),
-            Err(error) => {
-                let is_refused =
-                    error.is::<CannotResume>() || options.existing == Existing::Replace;
-                if (had_record || !is_refused)
-                    && let Err(unsaved) = session.save()
-                {
-                    log::debug!("the record was not saved: {unsaved:#}");
-                }
-                Err(error)
-            }
-        }
-    }
-
     /// Makes the working material in `root` that of the record. The caller holds the lock.
     ///
     /// # Errors

@@ -13,12 +13,12 @@ use anyhow::Context as _;
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
-use crate::campaign::answer::manifest;
-use crate::campaign::confirm::CONFIRM_FOLDER;
-use crate::campaign::sweep::copy::{STAGING_FOLDER, copy_atomically};
-use crate::campaign::sweep::folder::{self, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file};
-use crate::campaign::sweep::store::is_own_ignore_file;
 use crate::spec::file::SPEC_FILE;
+use crate::store::copy::{STAGING_FOLDER, copy_atomically};
+use crate::store::folder::{
+    self, CONFIRM_FOLDER, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
+};
+use crate::store::{is_own_ignore_file, manifest};
 
 const JOURNAL_FILE: &str = ".moving";
 
@@ -38,7 +38,7 @@ pub struct Relocation {
 }
 
 impl Relocation {
-    pub(super) fn new(from: &Path, to: &Path, version: Version, is_report: IsReport) -> Relocation {
+    pub(crate) fn new(from: &Path, to: &Path, version: Version, is_report: IsReport) -> Relocation {
         let name = |path: &Path| PathBuf::from(path.file_name().unwrap_or_default());
         let entries = own_entries(from, is_report)
             .iter()
@@ -53,11 +53,11 @@ impl Relocation {
         }
     }
 
-    pub(super) fn with_entries(self, entries: Vec<PathBuf>) -> Relocation {
+    pub(crate) fn with_entries(self, entries: Vec<PathBuf>) -> Relocation {
         Relocation { entries, ..self }
     }
 
-    pub(super) fn into_copy(self) -> Relocation {
+    pub(crate) fn into_copy(self) -> Relocation {
         Relocation {
             is_copy: true,
             ..self
@@ -73,7 +73,7 @@ impl Relocation {
             .map_or(Ok(()), |begun| begun.execute(locked))
     }
 
-    pub(super) fn execute(&self, locked: &Path) -> anyhow::Result<()> {
+    pub(crate) fn execute(&self, locked: &Path) -> anyhow::Result<()> {
         let [from, to] = self.folders(locked)?;
         let moved = self
             .begin(locked, self.entries.len())
@@ -133,7 +133,7 @@ impl Relocation {
 }
 
 /// Removes the files of a sweep that has no finished run.
-pub(super) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
+pub(crate) fn discard(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
     for entry in own_entries(directory, is_report) {
         let removed = if entry.is_dir() {
             fs::remove_dir_all(&entry)

@@ -5,13 +5,11 @@ use std::path::{Path, PathBuf};
 
 use super::code::{Code, Sameness};
 use super::folder::{
-    self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in,
+    self, CSV_FILE, ORIGIN_FILE, RUNS_FOLDER, SHARDS_FOLDER, SOURCE_FILE, files_in, has_runs,
 };
 use super::origin::{Origin, digest_in_spec, stored_provenance};
-use super::prepared::has_runs;
 use super::receipts::{self, RECEIPTS_FILE};
-use super::store::SweepFolder;
-use crate::campaign::answer::manifest;
+use super::{SweepFolder, manifest};
 use crate::engine::child::LOG_FILE;
 use crate::record::csv_file;
 use crate::spec::file::SPEC_FILE;
@@ -39,7 +37,7 @@ impl std::fmt::Display for Flaw {
 
 impl Flaw {
     /// Examines the folder `sweep` before its runs are reused.
-    pub(super) fn find(sweep: &Path) -> Option<Flaw> {
+    pub(crate) fn find(sweep: &Path) -> Option<Flaw> {
         if SweepFolder::open(sweep).is_self_contained() {
             return None;
         }
@@ -66,7 +64,7 @@ impl Flaw {
 
 /// Lists the entries of `committed` that make the sweep in `rest` whole again, after git has taken them from it.
 /// Returns `None` unless the receipts in `rest` vouch for them.
-pub(super) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec<PathBuf>> {
+pub(crate) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec<PathBuf>> {
     let is_vouched_for = rest.join(RECEIPTS_FILE).exists()
         && digest_in_spec(committed).is_some()
         && folder::has_rows(committed)
@@ -91,12 +89,12 @@ pub(super) fn entries_that_complete(rest: &Path, committed: &Path) -> Option<Vec
 }
 
 /// Returns whether the files that identify the code in `folder` are not those of its `sweep.toml` and its rows.
-pub(super) fn has_files_of_other_sweep(folder: &Path) -> bool {
+pub(crate) fn has_files_of_other_sweep(folder: &Path) -> bool {
     replaced_file(folder, folder).is_some()
 }
 
 /// Returns whether git has left only `sweep.toml` to identify the code, and the parts are of other code.
-pub(super) fn has_foreign_parts(sweep: &Path) -> bool {
+pub(crate) fn has_foreign_parts(sweep: &Path) -> bool {
     let own = digest_in_spec(sweep).filter(|_| !sweep.join(ORIGIN_FILE).exists());
     own.is_some_and(|own| {
         parts(sweep)

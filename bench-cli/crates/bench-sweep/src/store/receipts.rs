@@ -16,10 +16,10 @@ use siphasher::sip::SipHasher13;
 use super::origin::Origin;
 use crate::record::{RunRecord, attempts};
 
-pub(super) const RECEIPTS_FILE: &str = ".measured";
+pub(crate) const RECEIPTS_FILE: &str = ".measured";
 
 /// Returns the fingerprints that `folder` has for `node_digest`, or `None` if it has no receipts at all.
-pub(super) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> {
+pub(crate) fn read(folder: &Path, node_digest: &str) -> Option<HashSet<String>> {
     let text = text::read(&folder.join(RECEIPTS_FILE)).ok()?;
     let fingerprints = text
         .lines()
@@ -33,7 +33,7 @@ pub(crate) fn add_rows(folder: &Path, rows: &[RunRecord]) -> anyhow::Result<()> 
 }
 
 /// Appends the receipts that are missing. Shards and sweeps of the bundled node get none.
-pub(super) fn add(folder: &Path, fingerprints: impl Iterator<Item = String>) -> anyhow::Result<()> {
+pub(crate) fn add(folder: &Path, fingerprints: impl Iterator<Item = String>) -> anyhow::Result<()> {
     let Some(node_digest) = Origin::claimed(folder)?.and_then(|origin| origin.node_digest()) else {
         return Ok(());
     };
@@ -58,7 +58,7 @@ pub(super) fn add(folder: &Path, fingerprints: impl Iterator<Item = String>) -> 
 }
 
 /// Hashes the main figures of `row`. They are rounded, so that a spreadsheet may save the table.
-pub(super) fn fingerprint(row: &RunRecord) -> String {
+pub(crate) fn fingerprint(row: &RunRecord) -> String {
     const COLUMNS: [&str; 7] = [
         "batch_timeout_ms",
         "repetition",

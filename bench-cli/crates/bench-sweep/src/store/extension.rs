@@ -53,7 +53,7 @@ pub(crate) fn unfinished(
 
 /// Returns the extension after a command that asks for `wanted`. It includes the previous request if that is
 /// unfinished. `whole` is the new content of `sweep.toml`; call this before it is written.
-pub(super) fn after(
+pub(crate) fn after(
     directory: &Path,
     (wanted, whole): (SweepSpec, &SweepSpec),
     records: &[RunRecord],
@@ -71,7 +71,7 @@ pub(super) fn after(
     Ok(Some(asked).filter(is_part))
 }
 
-pub(super) fn write(directory: &Path, extension: &SweepSpec) -> anyhow::Result<()> {
+pub(crate) fn write(directory: &Path, extension: &SweepSpec) -> anyhow::Result<()> {
     let heading =
         "# The runs with which this sweep was last extended; sweep.toml has all its values.";
     let text = format!("{heading}\n{}", SpecFile::from(extension).to_toml()?);

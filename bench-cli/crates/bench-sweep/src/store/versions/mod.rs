@@ -8,21 +8,18 @@
 //! | `version` | `version.toml`, which says that a folder is a version, and of what |
 //! | `history` | finds the earlier versions of a sweep |
 //! | `names` | reads the versions for a figure, and names each after its code |
-//! | `succession` | decides which version a command's folder must hold |
 //! | `relocation` | moves or copies a sweep's own files, and no others |
 //! | `lock` | keeps other commands out of the folder meanwhile |
 
-mod history;
+pub(crate) mod history;
 mod lock;
 mod names;
-mod relocation;
-mod succession;
+pub(crate) mod relocation;
 mod version;
 
 pub use self::history::{History, Member};
 pub use self::lock::Lock;
 pub use self::names::{read_named, read_named_with_paths};
 pub use self::relocation::{IsReport, Relocation};
-pub use self::succession::{Reason, Request, Succession};
 pub use self::version::{VERSION_FILE, Version};
 pub use super::integrity::Flaw;

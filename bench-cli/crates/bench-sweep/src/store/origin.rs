@@ -12,13 +12,13 @@ use bench_source::{Provenance, Source};
 use serde::{Deserialize, Serialize};
 use siphasher::sip::SipHasher13;
 
+use super::SweepFolder;
 use super::code::{Code, Sameness};
 use super::folder::{
     CSV_FILE, ORIGIN_FILE, SHARDS_FOLDER, SOURCE_FILE, StoredSweep, files_in, read_toml,
     replace_file,
 };
 use super::integrity::has_files_of_other_sweep;
-use super::store::SweepFolder;
 use super::versions::Version;
 use crate::record::csv_file;
 use crate::spec::file::SPEC_FILE;
@@ -49,7 +49,7 @@ pub struct Origin {
 }
 
 /// Hashes the contents of `programs`. Digests are stored, so the hash must be stable across Rust versions.
-pub(super) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
+pub(crate) fn digest(programs: &[&Path]) -> anyhow::Result<String> {
     let mut digest = SipHasher13::new();
     for program in programs {
         let bytes =
@@ -86,7 +86,7 @@ impl Origin {
         })
     }
 
-    pub(super) fn of_digest(build: String) -> Origin {
+    pub(crate) fn of_digest(build: String) -> Origin {
         Origin {
             node: Some(build.clone()),
             script: None,
@@ -122,12 +122,12 @@ impl Origin {
     }
 
     /// Like [`Origin::read`], but falls back on `sweep.toml`, which users commit without `origin.toml`.
-    pub(super) fn claimed(folder: &Path) -> anyhow::Result<Option<Origin>> {
+    pub(crate) fn claimed(folder: &Path) -> anyhow::Result<Option<Origin>> {
         Ok(Origin::read(folder)?.or_else(|| digest_in_spec(folder).map(Origin::from_node_digest)))
     }
 
     /// Identifies the node and its script in one word. Returns `None` for shards and merged sweeps.
-    pub(super) fn node_digest(&self) -> Option<String> {
+    pub(crate) fn node_digest(&self) -> Option<String> {
         let node = self.node.as_ref().unwrap_or(&self.build);
         self.is_whole.then(|| match &self.script {
             Some(script) => format!("{node}+{script}"),
@@ -206,7 +206,7 @@ impl Origin {
 
     /// Checks that runs with the origin `now` may be added to this folder. Fails if they belong to a
     /// different shard or use a different build of the user's node.
-    pub(super) fn ensure_compatible(&self, now: &Origin) -> anyhow::Result<()> {
+    pub(crate) fn ensure_compatible(&self, now: &Origin) -> anyhow::Result<()> {
         let shown = |shard: Option<Shard>| match shard {
             Some(shard) => format!("shard {shard}"),
             None => "a whole sweep".to_owned(),
@@ -229,7 +229,7 @@ impl Origin {
 }
 
 /// Reads the [`Origin::node_digest`] in the `sweep.toml` of `folder`. Earlier releases stored none.
-pub(super) fn digest_in_spec(folder: &Path) -> Option<String> {
+pub(crate) fn digest_in_spec(folder: &Path) -> Option<String> {
     #[derive(Clone, Deserialize)]
     struct Keys {
         node_digest: Option<String>,
@@ -241,7 +241,7 @@ pub(super) fn digest_in_spec(folder: &Path) -> Option<String> {
 }
 
 /// Reads the `source.toml` of `folder`. A merged sweep has that of its shards.
-pub(super) fn stored_provenance(folder: &Path) -> Option<Provenance> {
+pub(crate) fn stored_provenance(folder: &Path) -> Option<Provenance> {
     let read = |folder: &Path| read_toml(&folder.join(SOURCE_FILE)).ok().flatten();
     read(folder).or_else(|| {
         let node = Origin::read(folder).ok()??.node;
@@ -257,7 +257,7 @@ pub(super) fn stored_provenance(folder: &Path) -> Option<Provenance> {
 }
 
 /// Writes the `source.toml` of `folder`. Files that its runs may never have seen are not recorded as measured.
-pub(super) fn store_provenance(
+pub(crate) fn store_provenance(
     source: &Source,
     folder: &Path,
     has_runs: bool,
@@ -276,7 +276,7 @@ pub(super) fn store_provenance(
 }
 
 /// Lists the places where the source of the sweep in `folder` may be, the most likely first.
-pub(super) fn source_places(folder: &Path, program: &Path, stored: &Provenance) -> Vec<PathBuf> {
+pub(crate) fn source_places(folder: &Path, program: &Path, stored: &Provenance) -> Vec<PathBuf> {
     let absolute = std::path::absolute(folder).unwrap_or_default();
     let paths = match stored.folder() {
         Some(path) => vec![path],

@@ -23,18 +23,16 @@ use bench_harness::settings::Topology;
 use bench_runner::options::value_list::ValueList;
 use bench_source::relative;
 
+use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, StoredSweep};
+use super::integrity::Flaw;
 use super::manifest::{self, Confirmed, Manifest};
+use super::origin::{self, Origin};
+use super::{SweepFolder, checks, extension};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::runs::{
     Check, Confirmation, Design, Length, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
-use crate::campaign::confirm::{self, CONFIRM_FOLDER};
-use crate::campaign::sweep::integrity::Flaw;
-use crate::campaign::sweep::origin::Origin;
-use crate::campaign::sweep::store::SweepFolder;
-use crate::campaign::sweep::{CSV_FILE, StoredSweep, extension, folder, origin};
-use crate::campaign::tune;
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced, is_same_attempt};
 use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
@@ -271,11 +269,11 @@ impl Reader<'_> {
         let subfolder = Path::new(CONFIRM_FOLDER);
         let part = self.folder.part(subfolder);
         let mut records = self.records_in(subfolder);
-        if !confirm::belongs_to(&part, self.runs.grid(), self.folder) {
+        if !checks::belongs_to(&part, self.runs.grid(), self.folder) {
             return;
         }
         let spec = self.or_note(part.spec());
-        self.runs.gaps.confirm = spec.and_then(|spec| confirm::unfinished(&spec, &records));
+        self.runs.gaps.confirm = spec.and_then(|spec| checks::unfinished(&spec, &records));
         self.add_replaced(subfolder, &records, Purpose::Confirm);
         records.retain(RunRecord::is_result);
         self.runs.add(Purpose::Confirm, records);
@@ -338,7 +336,7 @@ impl Reader<'_> {
             .is_some_and(|origin| origin.shard.is_some());
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
-            || spec.run_count() > crate::campaign::sweep::MAX_RUNS
+            || spec.run_count() > crate::store::MAX_RUNS
             || runs.gaps.search == Some(Searcher::Tune)
             || runs
                 .grid()
@@ -473,7 +471,7 @@ fn derive_from_checks(
     let Some(&limits) = spec.limits.first() else {
         return;
     };
-    for check in tune::stored_checks(directory, searched, limits) {
+    for check in checks::stored_checks(directory, searched, limits) {
         manifest.tuned = Some(limits);
         if check.is_confirmed {
             manifest.confirm(Confirmed {
@@ -486,7 +484,7 @@ fn derive_from_checks(
 }
 
 /// Resolves `source`, which is relative to `folder`. If the source has moved, patches apply in the sweep's folder.
-pub(super) fn patch_base(folder: &SweepFolder, source: &Path) -> PatchBase {
+pub(crate) fn patch_base(folder: &SweepFolder, source: &Path) -> PatchBase {
     let sweep = folder.canonical_path().unwrap_or_default();
     // A part of the record need not exist on the disk, so the way up is not left to the file system.
     let mut resolved = sweep.clone();

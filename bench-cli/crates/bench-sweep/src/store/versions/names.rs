@@ -8,9 +8,9 @@ use bench_source::{GitLog, Provenance};
 use super::Version;
 use crate::analysis::SweepRuns;
 use crate::analysis::compare::versions::NamedVersion;
-use crate::campaign::sweep::folder::build_in;
-use crate::campaign::sweep::origin::{source_places, stored_provenance};
 use crate::spec::Node;
+use crate::store::folder::build_in;
+use crate::store::origin::{source_places, stored_provenance};
 
 /// The names that a version could have, the best first.
 struct Choices {

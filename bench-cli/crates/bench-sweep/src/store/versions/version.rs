@@ -5,8 +5,8 @@ use std::path::Path;
 use bench_source::Commit;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::sweep::folder::{self, read_toml, replace_file};
-use crate::campaign::sweep::origin::Origin;
+use crate::store::folder::{self, read_toml, replace_file};
+use crate::store::origin::Origin;
 
 pub const VERSION_FILE: &str = "version.toml";
 
@@ -51,7 +51,7 @@ impl Version {
     }
 
     /// Writes nothing if the user has a file of that name. The sweep can do without.
-    pub(super) fn write(&self, folder: &Path) -> anyhow::Result<()> {
+    pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
         if folder.join(VERSION_FILE).exists() && !Version::is_stored_in(folder) {
             return Ok(());
         }

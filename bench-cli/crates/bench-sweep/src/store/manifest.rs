@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
+use super::folder::{files_in, read_toml, replace_file};
+use super::integrity::has_run_logs_in_answer;
 use crate::analysis::plan::{Freedom, Revision};
 use crate::analysis::runs::Design;
-use crate::campaign::sweep::folder::{files_in, read_toml, replace_file};
-use crate::campaign::sweep::integrity::has_run_logs_in_answer;
 use crate::spec::Limits;
 use crate::spec::file::SPEC_FILE;
 

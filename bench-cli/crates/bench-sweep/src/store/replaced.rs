@@ -42,12 +42,12 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
 }
 
 /// Returns whether `file` has the columns of a sweep.
-pub(super) fn is_ours(file: &Path) -> bool {
+pub(crate) fn is_ours(file: &Path) -> bool {
     crate::record::csv_file::may_be_one(file)
 }
 
 /// Renames the directory of a failed attempt to `NAME-failed`, or `NAME-failed-2` and so on. Returns the new path.
-pub(super) fn set_aside(directory: &Path) -> anyhow::Result<PathBuf> {
+pub(crate) fn set_aside(directory: &Path) -> anyhow::Result<PathBuf> {
     let mut aside = with_suffix(directory, "-failed");
     for number in 2.. {
         if !aside.exists() {

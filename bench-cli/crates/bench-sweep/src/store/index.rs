@@ -6,12 +6,11 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::SweepFolder;
 use super::document::{Table, Value, quote_seed, unquote_seed};
+use super::folder::{EXTENSION_FILE, files_in, read_toml_cached};
+use super::ledger::InSpecFile;
+use super::{SweepFolder, manifest};
 use crate::analysis::runs::Design;
-use crate::campaign::answer::manifest;
-use crate::campaign::sweep::folder::{EXTENSION_FILE, files_in, read_toml_cached};
-use crate::campaign::sweep::ledger::InSpecFile;
 use crate::spec::file::SPEC_FILE;
 
 /// The files that describe a part.

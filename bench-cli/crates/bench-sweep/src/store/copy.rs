@@ -6,7 +6,7 @@ use std::{fs, io};
 use super::folder::RUNS_FOLDER;
 
 /// Holds an entry until its copy is complete.
-pub(super) const STAGING_FOLDER: &str = ".copying";
+pub(crate) const STAGING_FOLDER: &str = ".copying";
 
 /// Copies `from` to `to`, which is below the folder `sweep`.
 pub(crate) fn copy_atomically(from: &Path, to: &Path, sweep: &Path) -> io::Result<()> {

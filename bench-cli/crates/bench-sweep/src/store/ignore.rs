@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_runner::text;
 use bench_source::SWEEP_IGNORE_HEADING;
 
-use crate::campaign::sweep::folder::{IGNORE_FILE, replace_file};
+use super::folder::{IGNORE_FILE, replace_file};
 
 const WORKING_MATERIAL: &str = "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n";
 

@@ -10,15 +10,13 @@ use anyhow::Context as _;
 use bench_runner::text;
 use serde::{Deserialize, Serialize};
 
-use super::folder::{CSV_FILE, read_toml, replace_file};
-use super::store::{Index, SweepFolder};
+use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
+use super::{Index, SweepFolder, manifest};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::Abridged;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{Attempt, Design, Purpose, Searcher, StoredAttempt};
-use crate::campaign::answer::manifest;
-use crate::campaign::merge::relocate_log;
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use crate::spec::file::SPEC_FILE;
 
@@ -63,7 +61,7 @@ struct Entry {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct InSpecFile<T> {
+pub(crate) struct InSpecFile<T> {
     pub attempts: Option<T>,
 }
 
@@ -111,7 +109,7 @@ impl Ledger {
     }
 
     /// Formats the table, to be appended to the rest of `sweep.toml`.
-    pub(super) fn to_toml(&self) -> anyhow::Result<String> {
+    pub(crate) fn to_toml(&self) -> anyhow::Result<String> {
         Ok(format!(
             "\n{HEADING}{}",
             toml::to_string(&InSpecFile {
@@ -187,7 +185,7 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
 }
 
 /// Stores the index of the sweep's record.
-pub(super) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result<()> {
+pub(crate) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result<()> {
     match Ledger::read(folder)? {
         None if record.is_none() => Ok(()),
         stored => replace(

@@ -1,0 +1,73 @@
+//! Reads and writes the folder of a sweep. Nothing here executes a run.
+//!
+//! Three files are the sweep's *record*: `sweep.toml`, `sweep.csv` and `all-runs.csv`. The runs beyond the grid are made
+//! in subfolders, the *parts*, each of which is a small sweep. The parts are working material:
+//!
+//! ```text
+//! the record ── Session::begin ──► the parts ── runs ──► the parts ── Session::save ──► the record
+//! ```
+//!
+//! The parts are read only during a [`Session`], after one was killed, and in folders that have no record. So it changes
+//! no result if they are missing, or left over from another branch.
+//!
+//! | on disk | owner |
+//! |---|---|
+//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `ledger`, and `[attempts.record]` to `index` |
+//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of [`crate::record`] |
+//! | `all-runs.csv` | `record` |
+//! | `attempts.csv` | `replaced` |
+//! | `extension.toml` | `extension` |
+//! | `origin.toml`, `source.toml` | `origin` |
+//! | `.measured` | `receipts` |
+//! | `.measuring`, `.leftovers/` | `session` |
+//! | `.gitignore` | `ignore` |
+//! | `version.toml`, the lock, the folders `NAME.vN` | `versions` |
+//! | `answer/answer.toml` | `manifest` |
+//! | the rest of `answer/` | `sweep_folder` reads it, and `removal` deletes it |
+//! | `check-N/`, `confirm/` | `checks` |
+//! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
+//!
+//! `reader` turns all of them into [`SweepRuns`](crate::analysis::SweepRuns). `integrity` checks that they belong
+//! together, `code` and `todays_code` tell which code they have measured, and `resume` which runs are left. The reports,
+//! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
+
+pub(crate) mod checks;
+pub(crate) mod code;
+pub(crate) mod copy;
+mod document;
+pub mod extension;
+pub mod folder;
+mod ignore;
+mod index;
+pub(crate) mod integrity;
+pub(crate) mod ledger;
+pub(crate) mod manifest;
+pub mod origin;
+pub(crate) mod reader;
+pub(crate) mod receipts;
+mod record;
+pub(crate) mod removal;
+pub(crate) mod replaced;
+pub(crate) mod resume;
+mod session;
+mod sweep_folder;
+mod todays_code;
+pub mod versions;
+
+pub(crate) use self::ignore::is_own_ignore_file;
+pub use self::ignore::{hide_from_git, is_hidden_from_git};
+pub(crate) use self::index::Index;
+pub(crate) use self::record::add_recorded_figures;
+pub use self::session::Session;
+pub use self::sweep_folder::SweepFolder;
+
+/// The version of bench-cli, recorded in each row of `sweep.csv`.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The maximum number of runs in a sweep. A larger sweep is probably a typo, and would not fit in memory.
+pub(crate) const MAX_RUNS: usize = 1_000_000;
+
+/// Exists during a [`Session`], and names the record from which that has started.
+const SESSION_FILE: &str = ".measuring";
+/// Takes the working material of other sweeps, since no measurement is ever deleted.
+const LEFTOVERS_FOLDER: &str = ".leftovers";
