@@ -34,14 +34,15 @@ const DEFAULT_OUT: &str = "results/imported";
 /// Turn runs that Maelstrom has stored into a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
+  bench-cli import 100.log 500.log 1000.log --batch-timeout 100,500,1000
   bench-cli import store --challenge 3e --batch-timeout 50,100,200
   bench-cli import a.edn b.edn c.edn --batch-timeout 0.1s,0.2s,1s --out abc
 
-Runs with another program or other arguments are another series. A run without a verdict is left out.
+Runs with another program or other arguments are another series. A run that Maelstrom did not finish checking is left out. An excerpt without a verdict is drawn, but never passes.
 
 Exit status: 0 if the runs are imported, even failed ones; 1 if none can be; 2 if the flags are wrong.")]
 pub(super) struct ImportArgs {
-    /// The folder of a run, a results.edn, or a store, which stands for its runs in order of time
+    /// Maelstrom's saved output or an excerpt of it, a results.edn, the folder of a run, or a store, which stands for its runs in order of time
     #[arg(value_name = "RUN", required = true)]
     runs: Vec<PathBuf>,
     /// The batch timeout of each run, in the order of the runs; without a unit, in ms; or `none` [default: from the logged
@@ -86,6 +87,16 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     {
         errln!(
             "note: the programs or their arguments differ, so each is a series; --label NAME makes them one"
+        );
+    }
+    let unchecked = records
+        .iter()
+        .filter(|record| record.has_unknown_verdict())
+        .count();
+    if unchecked > 0 {
+        errln!(
+            "note: {} without a verdict cannot pass; include Maelstrom's last line",
+            count(unchecked, "excerpt")
         );
     }
     warn_of_order(&runs, &timeouts);
@@ -233,6 +244,17 @@ impl Found {
             }
             (Some(given), _) => format!("--batch-timeout has {}", count(given.len(), "value")),
             (None, None) => "the logs do not show the batch timeouts".to_owned(),
+        };
+        let problem = match runs
+            .chunk_by(|a, b| a.path == b.path)
+            .find(|of_file| of_file.len() > 1)
+        {
+            Some(of_file) => format!(
+                "{} has {}, and {problem}",
+                of_file[0].path.display(),
+                count(of_file.len(), "result")
+            ),
+            None => problem,
         };
         bail!(UsageError::new(format!(
             "{problem}; give one for each of {}, in this order:\n{}\n{}{} --batch-timeout {}\nA run without a batch timeout takes `none`.{}",
@@ -436,8 +458,10 @@ fn command(runs: &[PathBuf], out: &Path) -> String {
 /// If it holds stored runs, with the command that imports them; or if the table is incomplete.
 pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Option<Parameter>)>> {
     let csv = csv_of(path);
-    let may_be_runs =
-        path.is_dir() && !csv.exists() || path.extension().is_some_and(|it| it == "edn");
+    let may_be_runs = path.is_dir() && !csv.exists()
+        || path
+            .extension()
+            .is_some_and(|it| it == "edn" || it == "log" && typed::read(path).is_err());
     ensure!(
         !may_be_runs || StoredRun::all_in(path).is_empty(),
         "{} has no {CSV_FILE}, but stored runs; to make a sweep of them: {}",

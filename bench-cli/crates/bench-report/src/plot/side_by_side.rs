@@ -145,6 +145,9 @@ pub(super) fn draw(
     let Content { series, page, .. } = content;
     let groups = Columns::all(series);
     let records = series.iter().flat_map(|one| &one.records);
+    let mut metrics = metrics.to_vec();
+    metrics.retain(|metric| records.clone().any(|record| metric.of(record).is_some()));
+    let metrics = &metrics[..];
     let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
     let highest = values.fold(f64::NAN, f64::max);
     ensure!(!highest.is_nan(), nothing_to_draw(series));

@@ -43,7 +43,8 @@ pub(crate) fn medians(
         for row in curve.table_rows() {
             let is_unbatched =
                 conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
-            let x = if is_unbatched || row.point.label == NO_BATCHING {
+            let x = if is_unbatched || row.point.label == NO_BATCHING || row.point.label.is_empty()
+            {
                 NO_BATCHING.to_owned()
             } else {
                 row.point.x.to_string()
@@ -85,9 +86,10 @@ pub(crate) fn medians(
     // Without a batch timeout, the axis of alternatives is an arbitrary setting.
     let has_one_value = Series::are_alternatives(series) || series.iter().all(Series::is_as_it_is);
     if has_one_value
-        && series
-            .iter()
-            .any(|series| series.axis != Parameter::BatchTimeout)
+        && series.iter().any(|series| {
+            series.axis != Parameter::BatchTimeout
+                || series.is_as_it_is() && !series.records[0].has_verdict()
+        })
     {
         sheet.remove(&axis_title(series));
     }

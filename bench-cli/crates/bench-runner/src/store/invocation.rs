@@ -15,7 +15,11 @@ use crate::options::engine::EngineKind;
 use crate::options::maelstrom;
 use crate::options::setting_table::SettingDef;
 
-#[derive(Debug, Default)]
+/// What Maelstrom logs before its command line, at the start of each run.
+#[doc(hidden)]
+pub const COMMAND_HEADING: &str = "Command line:";
+
+#[derive(Clone, Debug, Default)]
 pub struct Invocation {
     /// The words of `maelstrom test`, up to `--`. Empty if our runner wrote the folder.
     command: Vec<String>,
@@ -30,8 +34,6 @@ pub struct Invocation {
 
 impl Invocation {
     pub fn read(folder: &Path) -> Invocation {
-        let words = logged_command(&folder.join(maelstrom_log::FILE));
-        let mut parts = words.splitn(2, |word| word == "--").map(<[String]>::to_vec);
         let metrics = recorded::metrics(folder);
         // The folder does not name its clock, but only a real one fires timers late.
         let lateness = metrics
@@ -40,8 +42,6 @@ impl Invocation {
         let is_simulated = lateness.is_none_or(|micros| micros == 0);
         let settings = settings::read(folder).or(metrics);
         Invocation {
-            command: parts.next().unwrap_or_default(),
-            trailing: parts.next().unwrap_or_default(),
             engine: settings.as_ref().map(|_| {
                 if is_simulated {
                     EngineKind::Simulated
@@ -51,7 +51,27 @@ impl Invocation {
             }),
             settings,
             logged_nodes: node_logs::names(folder).len(),
+            ..Invocation::from_log(&start_of_log(&folder.join(maelstrom_log::FILE)))
         }
+    }
+
+    /// Reads the words of `maelstrom test` from the text of a run's log.
+    #[doc(hidden)]
+    pub fn from_log(log: &str) -> Invocation {
+        let line = log
+            .split_once(COMMAND_HEADING)
+            .and_then(|(_, rest)| rest.trim_start().lines().next());
+        let words = line.and_then(shlex::split).unwrap_or_default();
+        let mut parts = words.splitn(2, |word| word == "--").map(<[String]>::to_vec);
+        let mut invocation = Invocation {
+            command: parts.next().unwrap_or_default(),
+            trailing: parts.next().unwrap_or_default(),
+            ..Invocation::default()
+        };
+        invocation.logged_nodes = invocation
+            .flag("nodes")
+            .map_or(0, |names: String| names.split(',').count());
+        invocation
     }
 
     /// Returns the value that the flag `--name` had in this run, if the folder records it.
@@ -139,14 +159,9 @@ impl Invocation {
     }
 }
 
-/// Reads the words of `maelstrom test` from the start of a run's log.
-fn logged_command(log: &Path) -> Vec<String> {
+fn start_of_log(log: &Path) -> String {
     const MAX_BYTES: u64 = 64 << 10;
     let mut bytes = Vec::new();
     let _ = File::open(log).map(|file| file.take(MAX_BYTES).read_to_end(&mut bytes));
-    let text = String::from_utf8_lossy(&bytes);
-    let line = text
-        .split_once("Command line:")
-        .and_then(|(_, rest)| rest.trim_start().lines().next());
-    line.and_then(shlex::split).unwrap_or_default()
+    String::from_utf8_lossy(&bytes).into_owned()
 }

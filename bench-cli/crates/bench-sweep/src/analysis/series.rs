@@ -237,9 +237,7 @@ impl<'a> Series<'a> {
     #[doc(hidden)]
     pub fn is_as_it_is(&self) -> bool {
         let is_as_it_is = |record: &&RunRecord| {
-            record.run.values().is_empty()
-                && record.has_verdict()
-                && record.settings() == self.records[0].settings()
+            record.run.values().is_empty() && record.settings() == self.records[0].settings()
         };
         self.records.iter().all(is_as_it_is)
     }
@@ -260,7 +258,8 @@ impl<'a> Series<'a> {
     /// Names the value of `record` on the axis. A node that does not batch has none.
     #[doc(hidden)]
     pub fn label(&self, record: &RunRecord) -> String {
-        if self.is_unbatched() {
+        // A typed table does not say whether a named design batches.
+        if self.is_unbatched() && record.has_verdict() {
             NO_BATCHING.to_owned()
         } else {
             self.axis.label(&record.run)
@@ -392,7 +391,7 @@ impl<'a> Series<'a> {
     pub fn by_x(&self) -> Vec<Point> {
         let point = |records: &[&RunRecord]| {
             let x = self.x(records[0])?;
-            let label = if lacks_timeout(&self.axis, records[0]) {
+            let label = if lacks_timeout(&self.axis, records[0]) && records[0].has_verdict() {
                 NO_BATCHING.to_owned()
             } else {
                 self.axis.label(&records[0].run)
@@ -425,7 +424,6 @@ fn lacks_timeout(axis: &Parameter, record: &RunRecord) -> bool {
     *axis == Parameter::BatchTimeout
         && record.run.batch_timeout.is_none()
         && record.run.values().is_empty()
-        && record.has_verdict()
 }
 
 /// Returns the sort key of a series: engine, settings, strategy, and then user parameters. Strategies sort as

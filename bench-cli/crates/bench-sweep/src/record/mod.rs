@@ -21,6 +21,8 @@ pub mod parameter_columns;
 pub mod results;
 pub(crate) mod results_edn;
 mod routes;
+#[doc(hidden)]
+pub mod saved_output;
 mod side_table;
 mod table;
 mod table_file;
@@ -78,7 +80,7 @@ pub struct RunRecord {
 pub struct Measured {
     /// How the run ended.
     pub status: Status,
-    /// Why the run failed, in one sentence; empty if it is ok, unless it is a typed row with an unknown verdict.
+    /// Why the run failed, in one sentence; empty if it is ok, unless it is a typed row or an excerpt with an unknown verdict.
     pub reason: String,
     /// The metrics, if the run produced results.
     pub figures: Option<Metrics>,
@@ -124,7 +126,7 @@ impl RunRecord {
             || self.run.has_settings()
     }
 
-    /// Returns whether this is a typed row whose verdict, such as `done`, says neither that it passed nor that it failed.
+    /// Returns whether this is an excerpt without a verdict, or a typed row whose verdict, such as `done`, says nothing.
     #[doc(hidden)]
     pub fn has_unknown_verdict(&self) -> bool {
         !self.has_verdict() && !self.measured.reason.is_empty()

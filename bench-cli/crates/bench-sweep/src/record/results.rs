@@ -72,11 +72,14 @@ impl Metrics {
     pub(super) fn complaint(&self) -> String {
         let mut parts = Vec::new();
         if self.lost_count.known() > Some(0) {
-            parts.push(format!(
-                "{} of {} lost",
-                self.lost_count,
-                count(self.attempt_count as usize, "value")
-            ));
+            parts.push(match self.attempt_count.known() {
+                Some(attempts) => format!(
+                    "{} of {} lost",
+                    self.lost_count,
+                    count(attempts as usize, "value")
+                ),
+                None => format!("{} lost", count(self.lost_count as usize, "value")),
+            });
         }
         parts.extend(self.complaints.iter().cloned());
         if parts.is_empty() {
@@ -93,22 +96,36 @@ impl Metrics {
 /// If the file cannot be read, or is anything but the complete results of a run of this workload.
 pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     let shown = path.display();
-    let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
-    read.map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
-    ensure!(
-        bytes.len() as u64 <= MAX_BYTES,
-        "{shown} is larger than {} MiB; no results.edn is",
-        MAX_BYTES >> 20
-    );
-
-    let text = text::decode(bytes)
+    let text = text::decode(read_bytes(path)?)
         .map_err(|error| anyhow!("{shown} is not a results.edn: {}", text::explain(&error)))?;
     let results = results_edn::parse(&text)
         .map_err(|error| anyhow!("{shown} is not well-formed EDN: {error}"))?;
     metrics(&results, workload).map_err(|problem| {
         anyhow!("{shown} does not hold the results of a {workload} run: {problem}")
     })
+}
+
+/// Reads a file that may have results, unless it is too large for that.
+pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
+    let shown = path.display();
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes));
+    read.map_err(|error| anyhow!("cannot read {shown}: {error}"))?;
+    ensure!(
+        bytes.len() as u64 <= MAX_BYTES,
+        "{shown} is larger than {} MiB; no results.edn is. Of a longer log, keep only the end",
+        MAX_BYTES >> 20
+    );
+    Ok(bytes)
+}
+
+/// Tells the two workloads with stable latencies from the others, and from each other.
+pub(crate) fn workload_of(results: &Value) -> Option<WorkloadKind> {
+    results.at(&[":workload", ":stable-count"])?;
+    match results.at(&[":stats", ":by-f", ":add"]) {
+        Some(_) => Some(WorkloadKind::GSet),
+        None => Some(WorkloadKind::Broadcast),
+    }
 }
 
 #[doc(hidden)]

@@ -50,6 +50,14 @@ pub(crate) fn parse(text: &str) -> anyhow::Result<Value> {
         .unwrap_or_else(|_| anyhow::bail!("edn-rs panicked"))
 }
 
+/// Parses the value with which `text` begins, and returns the text after it too.
+pub(super) fn parse_first(text: &str) -> anyhow::Result<(Value, &str)> {
+    let mut guard = Guard::new(text);
+    guard.rewrite_value()?;
+    let (first, rest) = text.split_at(guard.position);
+    Ok((parse(first)?, rest))
+}
+
 /// Converts the output of `edn-rs`, and resolves the tags that the guard wrote.
 fn to_value(edn: Edn) -> anyhow::Result<Value> {
     Ok(match edn {
@@ -116,11 +124,19 @@ impl<'a> Guard<'a> {
     /// Rewrites the whole text into the form that is passed to `edn-rs`, with exactly one space after each
     /// value.
     fn rewrite(mut self) -> Result<String, ReadError> {
+        self.rewrite_value()?;
+        match self.peek() {
+            None => Ok(self.output),
+            Some(_) => Err(self.error(self.position, "a second value where the text should end")),
+        }
+    }
+
+    fn rewrite_value(&mut self) -> Result<(), ReadError> {
         loop {
             let Some(start) = self.step()? else { continue };
             self.output.push(' ');
             let Some(parent) = self.open.last_mut() else {
-                break;
+                return Ok(());
             };
 
             let source = &self.text[start..self.position];
@@ -134,11 +150,6 @@ impl<'a> Guard<'a> {
                     format!("the key {source} for the second time in one map"),
                 ));
             }
-        }
-
-        match self.peek() {
-            None => Ok(self.output),
-            Some(_) => Err(self.error(self.position, "a second value where the text should end")),
         }
     }
 

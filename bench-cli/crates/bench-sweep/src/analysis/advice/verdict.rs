@@ -85,6 +85,9 @@ pub struct Predicted {
 impl Assessed {
     /// Returns a display name such as `hub at 100 ms`.
     pub fn configuration(&self) -> String {
+        if self.label.is_empty() {
+            return self.series.clone();
+        }
         format!("{} at {}", self.series, self.label)
     }
 

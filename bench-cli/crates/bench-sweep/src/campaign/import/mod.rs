@@ -23,35 +23,43 @@ use crate::engine::child::stored;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
-use crate::record::{MaybeMissing as _, Measured, RunRecord, number_repetitions, results_edn};
+use crate::record::saved_output::{self, Content, SavedRun};
+use crate::record::{
+    MaybeMissing as _, Measured, Outcome, RunRecord, Status, number_repetitions, results,
+    results_edn,
+};
 use crate::spec::{Node, RunSpec};
 
 const RESULTS_FILE: &str = "results.edn";
+const LOG_FILE: &str = "jepsen.log";
 /// The links of a store, which a copy may have turned into folders.
 const LINKS: [&str; 2] = ["latest", "current"];
 
-/// The folder of a run, or a file of results by itself.
+/// The folder of a run, a file of results by itself, or a run in saved output.
 #[derive(Clone, Debug)]
 pub struct StoredRun {
     pub path: PathBuf,
     is_folder: bool,
+    saved: Option<SavedRun>,
 }
 
 impl StoredRun {
     /// Returns the run at `path`, which is its folder or one of its files.
     pub fn at(path: &Path) -> Option<StoredRun> {
-        const FILES: [&str; 4] = [RESULTS_FILE, "history.edn", "jepsen.log", "settings.edn"];
+        const FILES: [&str; 4] = [RESULTS_FILE, "history.edn", LOG_FILE, "settings.edn"];
         if !path.is_file() {
             let is_run = FILES.iter().any(|name| path.join(name).is_file());
             return is_run.then(|| StoredRun {
                 path: path.to_owned(),
                 is_folder: true,
+                saved: None,
             });
         }
         if !FILES.iter().any(|name| path.ends_with(name)) {
             return Some(StoredRun {
                 path: path.to_owned(),
                 is_folder: false,
+                saved: None,
             });
         }
         StoredRun::at(
@@ -123,7 +131,15 @@ impl StoredRun {
 
     /// Reads the engine, the node and the settings, as far as the run recorded them.
     pub fn spec(&self) -> anyhow::Result<RunSpec> {
-        let invocation = self.folder().map(Invocation::read).unwrap_or_default();
+        let invocation = match &self.saved {
+            None => self.folder().map(Invocation::read).unwrap_or_default(),
+            // A row with settings counts as checked.
+            Some(SavedRun {
+                content: Content::WithoutVerdict(_),
+                ..
+            }) => Invocation::default(),
+            Some(saved) => saved.invocation.clone(),
+        };
         let (bin, args, batcher_timeout) = invocation.node();
         let node = Node::Program(bin.unwrap_or_else(|| "node".into()));
         let settings = invocation.settings();
@@ -146,16 +162,11 @@ impl StoredRun {
 
     /// Tells the workload of a run without a log from its operations.
     fn workload(&self) -> Option<WorkloadKind> {
-        let from_results = || {
-            let results = results_edn::parse(&text::read(&self.results()).ok()?).ok()?;
-            results.at(&[":workload", ":stable-count"])?;
-            let has_adds = results.at(&[":stats", ":by-f", ":add"]).is_some();
-            Some(if has_adds {
-                WorkloadKind::GSet
-            } else {
-                WorkloadKind::Broadcast
-            })
-        };
+        if let Some(saved) = &self.saved {
+            return Some(saved.workload);
+        }
+        let from_results =
+            || results::workload_of(&results_edn::parse(&text::read(&self.results()).ok()?).ok()?);
         let from_history = || {
             history::file::workload_of(&text::read(&self.folder()?.join("history.edn")).ok()?, None)
         };
@@ -168,27 +179,108 @@ impl StoredRun {
     /// If nothing shows that the files are those of a run. A run that failed is no error.
     pub fn record(&self) -> anyhow::Result<RunRecord> {
         let run = self.spec()?;
+        let mut measured = match &self.saved {
+            Some(saved) => measure_saved(&saved.content),
+            None => self.measure_files(&run)?,
+        };
+
+        let log = if self.saved.is_some() {
+            self.path.clone()
+        } else {
+            self.path.join(LOG_FILE)
+        };
+        measured.log = log
+            .canonicalize()
+            .map(|log| log.display().to_string())
+            .unwrap_or_default();
+        measured.started_at = self.started_at();
+        measured.duration = Duration::MISSING;
+        measured.attempts = 1;
+        Ok(RunRecord { run, measured })
+    }
+
+    fn measure_files(&self, run: &RunSpec) -> anyhow::Result<Measured> {
         let EngineResult {
             outcome,
             timer_p99,
             distribution,
             ..
-        } = stored::measure(&run, self.folder(), &self.results())?;
-        let log = self.path.join("jepsen.log").canonicalize();
-        let measured = Measured {
-            status: outcome.status(),
-            reason: outcome.reason().to_owned(),
-            figures: outcome.metrics().cloned(),
+        } = stored::measure(run, self.folder(), &self.results())?;
+        Ok(Measured {
             distribution,
             timer_p99,
-            late: timer_p99.map(|p99| crate::analysis::lateness::is_late(&run, p99)),
-            started_at: self.started_at(),
-            duration: Duration::MISSING,
-            attempts: 1,
-            log: log.map(|log| log.display().to_string()).unwrap_or_default(),
-            ..Measured::default()
+            late: timer_p99.map(|p99| crate::analysis::lateness::is_late(run, p99)),
+            ..measured_from(&outcome)
+        })
+    }
+
+    /// Returns the runs in the file if it is saved output, and else this run.
+    fn or_saved_runs(self) -> anyhow::Result<Vec<StoredRun>> {
+        let results = self.results();
+        let has_log = self.path.join(LOG_FILE).exists();
+        let is_stored = ["history.edn", "settings.edn", "node-logs"]
+            .iter()
+            .any(|name| self.path.join(name).exists());
+        if is_stored || has_log && results.exists() {
+            return Ok(vec![self]);
+        }
+
+        let path = if has_log {
+            self.path.join(LOG_FILE)
+        } else {
+            results
         };
-        Ok(RunRecord { run, measured })
+        let runs = saved_output::read(&path)?;
+        let is_edn = path.extension().is_some_and(|extension| extension == "edn");
+        let has_results = runs.iter().any(|run| run.content != Content::Unfinished);
+        // The reader of `results.edn` says best what is wrong with such a file.
+        if !has_results && (is_edn || has_log)
+            || results::read(&path, WorkloadKind::Broadcast).is_ok()
+        {
+            return Ok(vec![self]);
+        }
+        ensure!(
+            !runs.is_empty(),
+            "{} has no results of Maelstrom; save its whole output, or paste :servers and :stable-latencies",
+            path.display()
+        );
+        Ok(runs
+            .into_iter()
+            .map(|run| StoredRun {
+                path: path.clone(),
+                is_folder: false,
+                saved: Some(run),
+            })
+            .collect())
+    }
+}
+
+fn measure_saved(content: &Content) -> Measured {
+    match content.clone() {
+        // Only a history could show that a slow value was lost.
+        Content::Results(metrics) => {
+            measured_from(&Outcome::of(metrics, Duration::MAX, || Some(0)))
+        }
+        Content::WithoutVerdict(metrics) => Measured {
+            status: Status::Ok,
+            reason: "the excerpt has no verdict".to_owned(),
+            figures: Some(metrics),
+            ..Measured::default()
+        },
+        Content::Crash(reason) => measured_from(&Outcome::failed(Status::Crashed, reason)),
+        Content::Unfinished => measured_from(&Outcome::failed(
+            Status::Unreadable,
+            "the log has no results; was it interrupted?",
+        )),
+    }
+}
+
+fn measured_from(outcome: &Outcome) -> Measured {
+    Measured {
+        status: outcome.status(),
+        reason: outcome.reason().to_owned(),
+        figures: outcome.metrics().cloned(),
+        ..Measured::default()
     }
 }
 
@@ -220,7 +312,12 @@ pub fn find(paths: &[PathBuf]) -> anyhow::Result<Vec<StoredRun>> {
     }
     let mut seen = HashSet::new();
     runs.retain(|run| seen.insert(run.path.canonicalize().unwrap_or_else(|_| run.path.clone())));
-    Ok(runs)
+
+    let mut expanded = Vec::new();
+    for run in runs {
+        expanded.extend(run.or_saved_runs()?);
+    }
+    Ok(expanded)
 }
 
 /// Gives each record its batch timeout and its series, which is `label` or else its design. Runs that agree in

@@ -29,6 +29,7 @@ impl Column {
             Role::BytesPerOp => "bytes/op".to_owned(),
             Role::Latency(quantile) => format!("{} latency{unit}", quantile.label()),
             Role::Verdict | Role::Remark => "verdict".to_owned(),
+            Role::Design => "the name of a design".to_owned(),
             Role::Losses => "lost values".to_owned(),
             Role::Aside | Role::Other => "a parameter".to_owned(),
         }
@@ -64,6 +65,18 @@ impl Column {
         self.counts(rows)
             .iter()
             .all(|(cell, count)| *count > 1 && !cell.is_empty())
+    }
+
+    /// Returns whether each row has a name here, such as `grid` or `tree4`. The corner of a table may lack a heading.
+    fn has_names(&self, rows: &[Row]) -> bool {
+        (self.role == Role::Other || self.heading.text.is_empty())
+            && !self.is_numeric(rows)
+            && !self.counts(rows).contains_key("")
+            && 2 * rows
+                .iter()
+                .filter(|row| Quantity::parse(row.cell(self.index)).is_some())
+                .count()
+                < rows.len()
     }
 
     fn can_be_axis(&self, rows: &[Row]) -> bool {
@@ -122,14 +135,11 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
             .filter(|column| column.is_timer() && !column.varies(rows));
         constant.for_each(|column| column.role = Role::Aside);
     }
-    // Our own tables have a limit as the heading of their verdicts.
+    // Our own tables have a limit as the heading of their verdicts, whose words may change.
     for column in all.iter_mut().filter(|column| column.role.is_metric()) {
-        let is_verdict = |cell: &str| {
-            ["passed", "would pass", "missed", "undecided", "failed"]
-                .iter()
-                .any(|word| cell.starts_with(word))
-        };
-        if rows.iter().all(|row| is_verdict(row.cell(column.index))) {
+        if column.heading.text.contains('<')
+            && rows.iter().all(|row| is_word(row.cell(column.index)))
+        {
             column.role = Role::Aside;
         }
     }
@@ -178,14 +188,30 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
             (Role::Other, None) => column.can_be_axis(rows),
             _ => true,
         };
-    let (used, unused): (Vec<Column>, Vec<Column>) = all.iter().cloned().partition(is_used);
+    let has_axis = main.is_some() || all.iter().any(|column| column.can_be_axis(rows));
+    let first_names_column = all.iter().position(|column| column.has_names(rows));
+    let names_design = |column: &Column| {
+        !has_axis
+            && first_metric.is_some()
+            && (is_leading(column) || first_names_column == Some(column.index))
+            && column.has_names(rows)
+    };
+    let (mut used, unused): (Vec<Column>, Vec<Column>) = all
+        .iter()
+        .cloned()
+        .partition(|column| is_used(column) || names_design(column));
+    for column in used.iter_mut().filter(|column| names_design(column)) {
+        column.role = Role::Design;
+    }
     let axis = main
         .or_else(|| used.iter().find(|column| column.can_be_axis(rows)))
         .map(|column| column.index);
     let among = first_names(&quoted(&all), MAX_LISTED);
-    if axis.is_none() {
+    // A single row of figures needs nothing to tell it apart.
+    let is_single = rows.len() == 1 && first_metric.is_some();
+    if axis.is_none() && !is_single && used.iter().all(|column| column.role != Role::Design) {
         problems.push(format!(
-            "no parameter with several numbers is among {among}; add a column such as \"timeout (ms)\" or \"fanout\""
+            "no parameter with several numbers is among {among}; add a column such as \"timeout (ms)\" or \"fanout\", or begin each row with the name of a design"
         ));
     }
     if first_metric.is_none() {
@@ -197,6 +223,7 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         let is_rival = |other: &&Column| {
             other.role == column.role
                 && !column.role.is_outcome()
+                && column.role != Role::Design
                 && (column.role != Role::Other || other.heading.name() == column.heading.name())
         };
         let rivals: Vec<&Column> = used.iter().filter(is_rival).collect();
@@ -215,6 +242,10 @@ pub(super) fn choose(mut all: Vec<Column>, rows: &[Row], problems: &mut Vec<Stri
         used,
         axis,
     }
+}
+
+fn is_word(cell: &str) -> bool {
+    cell.starts_with(char::is_alphabetic) && Quantity::parse(cell).is_none()
 }
 
 fn quoted<'a>(columns: impl IntoIterator<Item = &'a Column>) -> Vec<String> {

@@ -17,6 +17,8 @@ pub(super) enum Role {
     Losses,
     /// Neither a parameter nor a metric that is plotted: a run's number, a remark, another measurement.
     Aside,
+    /// The name of the row, in a table that has no numeric parameter.
+    Design,
     /// Possibly a parameter.
     Other,
 }
@@ -169,7 +171,7 @@ impl Heading {
             "timeout timeouts batchtimeout interval delay period window tick timer wait linger";
         const ASIDES: &str = "run runs rep repetition repeat trial attempt seed id no index unnamed date time started \
                               note notes comment comments remark remarks operations count mean avg average min \
-                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result latency latencies bytes kb kib";
+                              minimum p0 p90 p99.9 stddev std sd stable 3d 3e pass passes passed result latency latencies bytes kb kib pareto";
         let is_spread = self.has("stddev stdev std sd error ci limit target");
         let is_ratio = self.has(MESSAGES) && self.has("op ops operation operations request req");
         if self.has("bytes byte b") && self.has("op ops operation") {

@@ -284,7 +284,12 @@ impl Reader {
         };
         let is_design = || {
             let cells = || table.rows().map(|other| other.cell(column.index));
-            let is_topology = column.heading.has("topology") && first.eq_ignore_ascii_case("total");
+            // Below `grid` and `line`, `Total` is a sum.
+            let is_spelled_alike =
+                first == "total" || cells().all(|cell| cell.starts_with(char::is_uppercase));
+            let is_topology = is_spelled_alike
+                && column.heading.has("topology")
+                && first.eq_ignore_ascii_case("total");
             column.role == Role::Other
                 && !cells().any(|cell| number::Quantity::parse(cell).is_some())
                 && (is_topology || cells().filter(|cell| *cell == first).nth(1).is_some())
@@ -332,7 +337,7 @@ fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
         let own: Vec<_> = part
             .records
             .iter()
-            .map(|record| record.run.configuration())
+            .map(|record| (record.series(), record.run.configuration()))
             .collect();
         match series.last_mut() {
             Some(last) if !part.is_section && !own.iter().any(|one| seen.contains(one)) => {
@@ -364,12 +369,19 @@ fn into_series(parts: Vec<Part>) -> (Vec<RunRecord>, Vec<String>) {
             .filter(|_| is_unique)
             .unwrap_or_else(|| format!("line {}", part.line));
         for mut record in part.records {
-            record.run.label = Some(name.clone());
+            add_to_label(&mut record.run, &name);
             records.push(record);
         }
         names.push(format!("{name:?}"));
     }
     (records, names)
+}
+
+fn add_to_label(run: &mut RunSpec, name: &str) {
+    run.label = Some(match &run.label {
+        Some(label) => format!("{label}, {name}"),
+        None => name.to_owned(),
+    });
 }
 
 /// Returns a heading without its marks, unless it is too long for a legend.
@@ -415,6 +427,7 @@ fn record<'a>(
             Correctness::NoObjection => {}
         }
         match (role, value) {
+            (Role::Design, _) => add_to_label(&mut run, cell),
             (Role::BatchTimeout | Role::Other, None) => {
                 return Err(format!("no {:?}", heading.text));
             }

@@ -31,6 +31,20 @@ pub(super) struct Quantity {
     pub(super) unit: Option<f64>,
 }
 
+/// Removes the range that our full tables print after a median, as in `718 (566–888)`.
+fn without_range(cell: &str) -> &str {
+    let is_part_of_range = |c: char| c.is_ascii_digit() || ".–".contains(c);
+    match cell
+        .strip_suffix(')')
+        .and_then(|open| open.split_once(" ("))
+    {
+        Some((median, range)) if range.contains('–') && range.chars().all(is_part_of_range) => {
+            median
+        }
+        _ => cell,
+    }
+}
+
 impl Quantity {
     pub(super) fn parse(cell: &str) -> Option<Quantity> {
         if cell.eq_ignore_ascii_case(NO_BATCHING) {
@@ -39,7 +53,9 @@ impl Quantity {
                 unit: Some(1.0),
             });
         }
-        let cell = cell.trim_start_matches(['~', '≈', '+', ' ']).to_lowercase();
+        let cell = without_range(cell)
+            .trim_start_matches(['~', '≈', '+', ' '])
+            .to_lowercase();
         let cell = cell.trim_end_matches(|c: char| !c.is_alphanumeric());
         let (number, unit) = cell.split_at(
             cell.trim_end_matches(|c: char| c.is_alphabetic() || c == '/')

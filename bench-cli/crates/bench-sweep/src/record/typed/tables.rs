@@ -128,7 +128,10 @@ fn begin_table(
     let (header, is_aligned) = (&rows[0], matches!(delimiter, Delimiter::Blanks(_)));
     let is_data = |row: &&Row| row.numbers() > 0 && row.filled().count() > 1;
     if !header.may_be_header() {
-        let is_first = is_apart || open.is_none();
+        // The rule below a Markdown header sets the first row apart too.
+        let is_below_header =
+            open.is_some_and(|open| open.blocks.is_empty() && open.header.known_headings() > 1);
+        let is_first = is_apart && !is_below_header || open.is_none();
         let near = &rows[1..rows.len().min(1 + MAX_TRANSPOSED_ROWS)];
         let block = near
             .chunk_by(|a, b| b.line - a.line <= spacing)

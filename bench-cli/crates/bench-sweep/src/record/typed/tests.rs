@@ -319,3 +319,16 @@ fn a_row_with_an_unknown_verdict_has_its_figures_but_meets_no_limit() {
         );
     }
 }
+
+#[test]
+fn rows_without_a_parameter_are_named_designs() {
+    for text in [
+        "topology,max\ngrid,800\ntotal,100\n",
+        "max,topology\n800,grid\n100,total\n",
+        "topology,max\ngrid,800 (790–810)\ntotal,100\nTotal,900\n",
+    ] {
+        let table = parse(text, Path::new("table.csv")).unwrap();
+        let names: Vec<String> = table.records.iter().map(RunRecord::series).collect();
+        assert_eq!(names, ["grid", "total"], "{text}");
+    }
+}

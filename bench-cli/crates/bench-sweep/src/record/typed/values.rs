@@ -156,7 +156,10 @@ fn of_column(
         role,
     } = column;
     let cells = || rows.iter().map(|row| row.cell(*index));
-    if role.is_outcome() || *role == Role::Other && !column.is_numeric(rows) {
+    if role.is_outcome()
+        || *role == Role::Design
+        || *role == Role::Other && !column.is_numeric(rows)
+    {
         return cells()
             .map(|cell| (!cell.is_empty()).then(|| Value::word(cell)))
             .collect();

@@ -1,0 +1,123 @@
+//! Finds the results in what a user has saved of Maelstrom's output: a whole log, or an excerpt in a write-up.
+//!
+//! This module only finds them. [`results_edn`] parses them, as it parses a `results.edn`.
+
+mod excerpt;
+#[cfg(test)]
+mod tests;
+
+use std::path::Path;
+
+use anyhow::{Context as _, ensure};
+use bench_harness::settings::WorkloadKind;
+use bench_runner::store::invocation::{COMMAND_HEADING, Invocation};
+use bench_runner::store::maelstrom_log;
+use bench_runner::text;
+
+use super::{Metrics, results, results_edn};
+
+/// Maelstrom's results begin with its first checker.
+const START_OF_RESULTS: &str = "{:perf";
+
+/// No grid that is run by hand has more.
+const MAX_RESULTS: usize = 1000;
+
+/// One run in saved output.
+#[derive(Clone, Debug)]
+pub struct SavedRun {
+    /// Empty unless the output has the run's command line.
+    pub invocation: Invocation,
+    pub workload: WorkloadKind,
+    pub content: Content,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Content {
+    Results(Metrics),
+    /// Figures of which nothing says whether their run was correct.
+    WithoutVerdict(Metrics),
+    Crash(String),
+    /// The log ends before its results.
+    Unfinished,
+}
+
+/// Lists the runs in the file at `path`, in their order.
+///
+/// # Errors
+/// If the file is larger than a `results.edn` may be, or a figure cannot be read with certainty.
+pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<SavedRun>> {
+    let context = || format!("cannot import {}", path.display());
+    let text = text::saved(results::read_bytes(path)?).with_context(context)?;
+    parse(&text).with_context(context)
+}
+
+/// Like `read`, for the text of a file.
+pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
+    let text = console::strip_ansi_codes(text);
+    for mark in [
+        COMMAND_HEADING,
+        START_OF_RESULTS,
+        ":servers",
+        ":all ",
+        ":stable-latencies",
+    ] {
+        ensure!(
+            text.matches(mark).nth(MAX_RESULTS).is_none(),
+            "it has more than {MAX_RESULTS} results; divide it among several files"
+        );
+    }
+
+    let mut runs = Vec::new();
+    for log in split_before(&text, COMMAND_HEADING) {
+        runs.extend(runs_of_log(log, &text)?);
+    }
+    Ok(runs)
+}
+
+/// Reads a part of `file` that has at most one command line, at its start.
+fn runs_of_log(log: &str, file: &str) -> anyhow::Result<Vec<SavedRun>> {
+    let mut invocation = Invocation::from_log(log);
+    let logged_workload = invocation.flag("workload");
+
+    let mut found = Vec::new();
+    for mut part in split_before(log, START_OF_RESULTS) {
+        if part.starts_with(START_OF_RESULTS)
+            && let Ok((results, rest)) = results_edn::parse_first(part)
+            && let Some(workload) = results::workload_of(&results).or(logged_workload)
+            && let Ok(metrics) = results::metrics(&results, workload)
+        {
+            found.push((workload, Content::Results(metrics)));
+            part = rest;
+        }
+        for excerpt in excerpt::find(part, file)? {
+            found.push((logged_workload.unwrap_or_default(), excerpt));
+        }
+    }
+    if let Some(workload) = logged_workload
+        && found.is_empty()
+    {
+        let crash = maelstrom_log::node_crash_in(log, Path::new(""));
+        found.push((workload, crash.map_or(Content::Unfinished, Content::Crash)));
+    }
+
+    // The command line is only known to be that of the first run.
+    Ok(found
+        .into_iter()
+        .map(|(workload, content)| SavedRun {
+            invocation: std::mem::take(&mut invocation),
+            workload,
+            content,
+        })
+        .collect())
+}
+
+/// Splits `text` so that every part but the first begins with `mark`.
+fn split_before<'a>(text: &'a str, mark: &str) -> Vec<&'a str> {
+    let mut bounds = vec![0];
+    bounds.extend(text.match_indices(mark).map(|(start, _)| start));
+    bounds.push(text.len());
+    bounds
+        .windows(2)
+        .map(|pair| &text[pair[0]..pair[1]])
+        .collect()
+}
