@@ -47,6 +47,54 @@ impl Source {
     }
 }
 
+/// The names of the files below a folder that git tracks.
+#[derive(Debug, Default)]
+pub struct TrackedFiles {
+    /// Those that are as they were committed.
+    pub unchanged: BTreeSet<String>,
+    pub changed: BTreeSet<String>,
+}
+
+impl TrackedFiles {
+    /// Returns `None` outside a repository, before its first commit, or without git.
+    pub fn in_folder(folder: &Path) -> Option<TrackedFiles> {
+        // On macOS, starting a git that is not installed opens a dialogue.
+        folder
+            .canonicalize()
+            .ok()?
+            .ancestors()
+            .find(|above| above.join(".git").exists())?;
+
+        let tracked = names_from_git(folder, &["ls-files", "-z"])?;
+        let changed = names_from_git(
+            folder,
+            &[
+                "diff",
+                "--name-only",
+                "--relative",
+                "--no-renames",
+                "-z",
+                "HEAD",
+                "--",
+                ".",
+            ],
+        )?;
+        Some(TrackedFiles {
+            unchanged: &tracked - &changed,
+            changed,
+        })
+    }
+}
+
+fn names_from_git(folder: &Path, arguments: &[&str]) -> Option<BTreeSet<String>> {
+    Some(
+        git(folder, arguments)?
+            .split_terminator('\0')
+            .map(str::to_owned)
+            .collect(),
+    )
+}
+
 pub(crate) fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
     let mut git = Command::new("git");
     // `status` would otherwise write the index.

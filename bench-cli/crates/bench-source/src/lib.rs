@@ -53,6 +53,8 @@ use bench_runner::signals;
 
 pub use self::cache::clean_up;
 pub use self::commit::Commit;
+#[doc(hidden)]
+pub use self::commit::TrackedFiles;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
 #[doc(hidden)]
@@ -70,7 +72,7 @@ pub use self::repository::Repository;
 pub use self::suggestion::NeedsBuild;
 use self::tokens::Language;
 #[doc(hidden)]
-pub use self::tree::SWEEP_IGNORE_HEADING;
+pub use self::tree::has_ignore_file_of_sweep;
 use self::vary::Varied;
 pub use self::vary::{Anchor, Vary};
 

@@ -120,14 +120,18 @@ pub(crate) fn is_generated(folder: &Path) -> bool {
         .any(has)
 }
 
-/// The first line of the `.gitignore` in the folder of a sweep.
-pub const SWEEP_IGNORE_HEADING: &str =
-    "# The working material and the reports of a sweep of bench-cli.";
+/// Returns whether `folder` has the `.gitignore` that a sweep writes, in whichever release.
+pub fn has_ignore_file_of_sweep(folder: &Path) -> bool {
+    bench_runner::text::read(&folder.join(".gitignore")).is_ok_and(|text| {
+        text.lines()
+            .next()
+            .is_some_and(|heading| heading.ends_with(" of a sweep of bench-cli."))
+    })
+}
 
 /// Recognises a sweep of which git has left only the ignored files. Earlier releases left only the logs of runs.
 fn has_only_working_material(folder: &Path) -> bool {
-    std::fs::read_to_string(folder.join(".gitignore"))
-        .is_ok_and(|text| text.starts_with(SWEEP_IGNORE_HEADING))
+    has_ignore_file_of_sweep(folder)
         || folder.ends_with("answer") && folder.join("answer.toml").exists()
         || folder.join("log.txt").exists() && parent(folder).ends_with("runs")
 }

@@ -14,6 +14,8 @@ use bench_sweep::store::folder::files_in;
 use bench_sweep::store::is_hidden_from_git;
 use bench_sweep::store::versions::Version;
 
+use super::committed::Committed;
+
 /// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";
 /// The sweep's records as JSON.
@@ -278,7 +280,13 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
 }
 
 pub(crate) fn remove_plots(folder: &Path) -> anyhow::Result<()> {
-    remove_written(folder, |name| is_plot(name) || is_like_plot_of_series(name))
+    remove_plots_except(folder, &Committed::default())
+}
+
+pub(super) fn remove_plots_except(folder: &Path, committed: &Committed) -> anyhow::Result<()> {
+    remove_written(folder, |name| {
+        (is_plot(name) || is_like_plot_of_series(name)) && !committed.has(name)
+    })
 }
 
 fn remove_matching(folder: &Path, matches: impl Fn(&str) -> bool) -> anyhow::Result<()> {

@@ -11,20 +11,21 @@ use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::runs::Attempt;
+use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
-use bench_sweep::spec::Node;
+use bench_sweep::spec::{Limits, Node};
 use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::versions::{History, read_named};
-use bench_sweep::store::{SweepFolder, hide_from_git};
+use bench_sweep::store::{SweepFolder, is_hidden_from_git, renew_ignore_file};
 
 use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
     SUMMARY_CSV,
 };
+use super::committed::Committed;
 use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
@@ -82,8 +83,11 @@ impl Outputs {
     /// Names the file that has all the runs which a report of `conclusions` shows.
     fn table_of_runs(&self, conclusions: &Conclusions<'_>) -> String {
         let runs = conclusions.runs();
-        let has_more =
-            runs.simulated.is_some() || !runs.attempts().into_iter().all(Attempt::is_row);
+        let has_more = runs.simulated.is_some()
+            || runs
+                .attempts()
+                .iter()
+                .any(|attempt| attempt.retried.is_none() && !attempt.is_row());
         if has_more && SweepFolder::open(&self.folder).has_record() {
             ALL_RUNS_FILE.to_owned()
         } else {
@@ -122,15 +126,20 @@ pub fn write_all(
     plots: Plots,
 ) -> anyhow::Result<Written> {
     // A clone lacks the file, which hides itself.
-    if SweepFolder::open(&outputs.folder).has_record() {
-        hide_from_git(&outputs.folder);
+    if SweepFolder::open(&outputs.folder).has_record() || is_hidden_from_git(&outputs.folder) {
+        renew_ignore_file(&outputs.folder);
     }
     answer_files::update(conclusions, outputs)?;
 
+    let committed = if outputs.prefix.is_empty() && is_usual_view(sweep, formats) {
+        Committed::in_folder(&outputs.folder)
+    } else {
+        Committed::default()
+    };
     let records = sweep.records;
     let pictures = if plots == Plots::Skipped {
         // Plots from before the sweep was resumed would not show its new runs.
-        artifacts::remove_plots(&outputs.folder)?;
+        artifacts::remove_plots_except(&outputs.folder, &committed)?;
         Vec::new()
     } else {
         draw(conclusions, outputs)?
@@ -150,12 +159,15 @@ pub fn write_all(
         pictures: &shown,
         progress: None,
     };
-    write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS)?;
+    write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS, &committed)?;
     let names = pictures
         .iter()
         .flat_map(|picture| PICTURE_FORMATS.map(|format| format!("{}.{format}", picture.name)));
-    artifacts::note_written(&outputs.folder, names)?;
-    let written = write_texts(&report, conclusions, outputs, formats)?;
+    artifacts::note_written(
+        &outputs.folder,
+        names.filter(|name| !committed.has(name) || is_hidden_from_git(&outputs.folder)),
+    )?;
+    let written = write_texts(&report, conclusions, outputs, formats, &committed)?;
     let has_latencies = records
         .iter()
         .any(|record| record.stable_distribution().is_some());
@@ -164,6 +176,10 @@ pub fn write_all(
         .filter(|name| has_latencies && outputs.folder.join(name).exists());
     Ok(Written {
         csv: csv.clone(),
+        has_partitions: csv == ALL_RUNS_FILE
+            && Cuts::ALL
+                .iter()
+                .any(|cuts| conclusions.runs().or_simulated().has_tried(*cuts)),
         main_picture: plot::main_picture(&pictures, conclusions)
             .map(|picture| format!("{}.png", picture.name)),
         folder: outputs.folder.clone(),
@@ -174,6 +190,18 @@ pub fn write_all(
             .collect(),
         pictures,
     })
+}
+
+/// Returns whether the command shows the sweep with its own limits, axis and range, and so asks for no other reports.
+fn is_usual_view(sweep: Sweep<'_>, formats: &FormatArgs) -> bool {
+    let own_limits = LimitArgs::default().for_runs(sweep.records, sweep.spec);
+    Limits::flags(sweep.limits) == Limits::flags(&own_limits)
+        && sweep.axis.is_none_or(|axis| {
+            sweep
+                .spec
+                .is_some_and(|spec| spec.axis.as_ref() == Some(axis))
+        })
+        && formats.fit_range() == FitRange::ALL
 }
 
 fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
@@ -247,6 +275,8 @@ pub(crate) fn rewrite_all(stored: &StoredSweep, runs: &SweepRuns) -> anyhow::Res
 /// The files of a sweep, of which the report is the first.
 pub struct Written {
     csv: String,
+    /// Whether the sweep has added runs with partitions to that table.
+    has_partitions: bool,
     main_picture: Option<String>,
     folder: PathBuf,
     files: Vec<String>,
@@ -259,14 +289,20 @@ impl Written {
     }
 
     /// Returns the files that users take away, each after its label.
-    pub fn main_files(&self) -> Vec<(&'static str, PathBuf)> {
-        let mut files = vec![("CSV", self.folder.join(&self.csv))];
-        files.extend(
-            self.main_picture
-                .iter()
-                .map(|name| ("Plot", self.folder.join(name))),
-        );
-        files.push(("Report", self.report()));
+    pub fn main_files(&self) -> Vec<(&'static str, String)> {
+        let remark = if self.has_partitions {
+            " (includes the runs with partitions)"
+        } else {
+            ""
+        };
+        let mut files = vec![(
+            "CSV",
+            format!("{}{remark}", self.folder.join(&self.csv).display()),
+        )];
+        if let Some(name) = &self.main_picture {
+            files.push(("Plot", self.folder.join(name).display().to_string()));
+        }
+        files.push(("Report", self.report().display().to_string()));
         files
     }
 
@@ -291,6 +327,7 @@ fn write_texts(
     conclusions: &Conclusions<'_>,
     outputs: &Outputs,
     formats: &FormatArgs,
+    committed: &Committed,
 ) -> anyhow::Result<Vec<String>> {
     let records = report.sweep.records;
     let mut files = vec![(REPORT, html::report::render(report, conclusions, None))];
@@ -309,7 +346,17 @@ fn write_texts(
         files.push((BENCHMARK, benchmark::json(conclusions)?));
     }
     for (name, text) in &files {
-        replace_file(&outputs.file(name), text)?;
+        let file = outputs.file(name);
+        if !committed.has(name) {
+            replace_file(&file, text)?;
+        } else if *name == REPORT
+            && std::fs::read_to_string(&file).is_ok_and(|stored| stored != *text)
+        {
+            errln!(
+                "note: the committed reports and plots are kept; to draw them again, delete {} first",
+                file.display()
+            );
+        }
     }
     Ok(files
         .iter()
@@ -321,7 +368,7 @@ fn write_texts(
 pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<()> {
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
-    write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
+    write_pictures(&pictures, &folder, &FIGURE_FORMATS, &Committed::default())?;
     outln!(
         "\nin {}: {}",
         folder.display(),
@@ -347,7 +394,7 @@ pub(crate) fn draw_combined(
     // A plot of an earlier comparison may not apply to this one.
     artifacts::remove_plots(&folder)?;
     let pictures = figures.draw_all(warn_left_out);
-    write_pictures(&pictures, &folder, formats)?;
+    write_pictures(&pictures, &folder, formats, &Committed::default())?;
     Ok(wrap::wrapped(
         &format!("in {}: {}", folder.display(), listed(&pictures, formats)),
         width(),
@@ -394,13 +441,19 @@ fn warn_of_font<'a>(svgs: impl IntoIterator<Item = &'a str>) {
 }
 
 /// Writes each plot in all `formats`. Uses one thread per plot, since rendering takes about 0.1 s.
-fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
+fn write_pictures(
+    pictures: &[Picture],
+    folder: &Path,
+    formats: &[&str],
+    committed: &Committed,
+) -> anyhow::Result<()> {
     warn_of_font(pictures.iter().map(|picture| picture.svg.as_str()));
     let write = |picture: &Picture| {
-        let file = |format| folder.join(format!("{}.{format}", picture.name));
         formats
             .iter()
-            .try_for_each(|format| plot::write(&picture.svg, &file(format)))
+            .map(|format| format!("{}.{format}", picture.name))
+            .filter(|name| !committed.has(name))
+            .try_for_each(|name| plot::write(&picture.svg, &folder.join(name)))
     };
     std::thread::scope(|scope| {
         let threads: Vec<_> = pictures

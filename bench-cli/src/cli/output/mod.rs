@@ -3,6 +3,7 @@
 pub(crate) mod answer;
 pub(crate) mod answer_files;
 pub mod artifacts;
+mod committed;
 pub(crate) mod earlier;
 mod estimate;
 pub mod files;

@@ -131,9 +131,7 @@ impl<'c, 'a> Summary<'c, 'a> {
                 .push(Part::Step(Step::Literal("Confirm", command)));
         }
         for (label, path) in written.iter().flat_map(|written| written.main_files()) {
-            ending
-                .closing
-                .push(Part::Step(Step::Literal(label, path.display().to_string())));
+            ending.closing.push(Part::Step(Step::Literal(label, path)));
         }
         answer::print(ending, self.conclusions, self.folder);
     }

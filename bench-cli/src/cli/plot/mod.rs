@@ -278,6 +278,13 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
     if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
         errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
+    let csv = csv_of(path);
+    // `all-runs.csv` stands for its folder, which may have a result without any row in `sweep.csv`.
+    let path = if path.is_file() && csv != path {
+        &Outputs::next_to(&csv).folder
+    } else {
+        path
+    };
     let wants_result = path.is_dir() && args.output.is_none() && !args.formats.has_markdown();
     if wants_result && !has_rows(path) {
         // There is nothing to draw, but a storm or the simulated runs may have given a result.

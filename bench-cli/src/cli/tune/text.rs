@@ -157,7 +157,10 @@ pub(super) fn print_answer(
             &spec.limits,
             extent,
         );
-        outln!("  all runs: {}", directory.join(ALL_RUNS_FILE).display());
+        outln!(
+            "  all runs, including any with partitions: {}",
+            directory.join(ALL_RUNS_FILE).display()
+        );
         print_edge(recommendation, &found.searched.spec, spec, directory);
         // The user's node is kept away from the limits on purpose.
         if spec.sweep.node == Node::Bundled {

@@ -7,6 +7,7 @@ mod screen;
 mod second_constant;
 mod stored;
 mod truth;
+mod users_files;
 
 use std::process::Command;
 

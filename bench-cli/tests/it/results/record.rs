@@ -82,15 +82,66 @@ fn slow_the_runs_of_another_branch_change_nothing_beside_two_committed_files() {
     assert_eq!(answer(place, "mixed"), answer(place, "alone"));
 }
 
-#[test]
-fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
-    let place = &Place::new();
+fn unpack(archive: &str) -> Place {
+    let place = Place::new();
     let mut tar = Command::new("tar");
-    tar.arg("-xzf")
-        .arg(fixtures().join("sweeps/answer-7c18b02d.tar.gz"))
+    tar.args(["--no-same-owner", "-xzf"])
+        .arg(fixtures().join("sweeps").join(archive))
         .current_dir(place.0.path());
     assert!(tar.status().unwrap().success());
+    place
+}
 
+#[test]
+fn slow_a_sweep_of_ecd01ef6_opens_and_resumes_as_it_is() {
+    let place = &unpack("record-ecd01ef6.tar.gz");
+    let released = answer(place, "out");
+    let record = read_record(place, "out");
+
+    assert_eq!(
+        status(place, "plot out/all-runs.csv --fail-if unmet-anywhere"),
+        0
+    );
+    assert_eq!(answer(place, "out"), released);
+    assert!(
+        !fs::read_to_string(place.path("out/.gitignore"))
+            .unwrap()
+            .contains("png")
+    );
+    if !has(Tool::Go) {
+        return;
+    }
+
+    assert_eq!(
+        status(place, "sweep --spec out --out out --answer-only --no-plots"),
+        0
+    );
+    assert_eq!(read_record(place, "out"), record);
+    let copy = assert_copy_agrees(place, "out");
+    assert_copy_resumes(place, "out", &copy);
+}
+
+#[test]
+fn a_damaged_file_is_not_taken_for_an_absent_one() {
+    for (archive, name) in [
+        ("record-ecd01ef6.tar.gz", "origin.toml"),
+        ("record-ecd01ef6.tar.gz", "source.toml"),
+        ("answer-7c18b02d.tar.gz", "answer/answer.toml"),
+    ] {
+        let place = &unpack(archive);
+        fs::write(place.path("out").join(name), "<<<<<<< HEAD").unwrap();
+        let output = place
+            .bench(&["plot", "out", "-o", "fit.svg"])
+            .output()
+            .unwrap();
+        let text = crate::common::stderr(&output) + &crate::common::stdout(&output);
+        assert!(text.contains(name), "{text}");
+    }
+}
+
+#[test]
+fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
+    let place = &unpack("answer-7c18b02d.tar.gz");
     let released = answer(place, "out");
     assert_eq!(status(place, "plot out --fail-if unmet"), 0);
     for (key, value) in released.as_object().unwrap() {

@@ -23,6 +23,15 @@ use crate::stats::groups::Groups;
 use crate::stats::lack_of_fit::LackOfFit;
 use crate::stats::least_squares::Line;
 
+/// The contents that earlier releases gave the `.gitignore` of a sweep.
+pub(crate) const EARLIER_IGNORE_FILES: [&str; 3] = [
+    "/runs/\n",
+    "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n",
+    "# The working material and the reports of a sweep of bench-cli.\n\
+     /runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n\
+     /.gitignore\n/.written\n/report.html\n/summary.md\n/summary.csv\n/fits.csv\n/*.svg\n/*.png\n",
+];
+
 pub(crate) mod versions;
 
 /// Returns whether an earlier release has finished `sweep`, for which `plan` would only gather more evidence.

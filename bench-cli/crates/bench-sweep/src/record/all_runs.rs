@@ -40,6 +40,8 @@ pub(crate) struct Entry {
     pub retried: Option<RetryReason>,
     /// The subfolders whose tables have the attempt. The sweep's own folder is the empty path.
     pub stored_in: Vec<PathBuf>,
+    /// The name and the field of each column that the user has added.
+    pub notes: Vec<(String, String)>,
 }
 
 fn own_columns() -> Vec<String> {
@@ -63,7 +65,13 @@ pub(crate) fn to_csv(entries: &[Entry], rows: &[RunRecord]) -> String {
         }
     }
 
-    let mut text = columns::encoded(names.iter().cloned().chain(own_columns()));
+    let annotated = entries
+        .iter()
+        .map(|entry| &entry.notes[..])
+        .find(|notes| !notes.is_empty())
+        .unwrap_or_default();
+    let added = annotated.iter().map(|(name, _)| name.clone());
+    let mut text = columns::encoded(names.iter().cloned().chain(own_columns()).chain(added));
     for entry in entries {
         let mut record = entry.record.clone();
         if let Some(folder) = entry.stored_in.first() {
@@ -73,7 +81,11 @@ pub(crate) fn to_csv(entries: &[Entry], rows: &[RunRecord]) -> String {
         let of_row = names
             .iter()
             .map(|name| fields.remove(name).unwrap_or_default());
-        text.extend(columns::encoded(of_row.chain(own_fields(entry))));
+        let mut notes: Vec<String> = entry.notes.iter().map(|(_, field)| field.clone()).collect();
+        notes.resize(annotated.len(), String::new());
+        text.extend(columns::encoded(
+            of_row.chain(own_fields(entry)).chain(notes),
+        ));
     }
     String::from_utf8_lossy(&text).into_owned()
 }
@@ -133,6 +145,44 @@ pub(crate) fn is_foreign(folder: &Path) -> bool {
         .is_ok_and(|text| !text.is_empty() && Table::find(&text, &OWN_COLUMNS).is_err())
 }
 
+/// Returns whether the user has added a column to the file in `folder`, even if its rows are damaged.
+pub(crate) fn has_notes(folder: &Path) -> bool {
+    text::read(&folder.join(ALL_RUNS_FILE)).is_ok_and(|text| {
+        Table::find(&text, &OWN_COLUMNS).is_ok_and(|table| !notes_in(&table).is_empty())
+    })
+}
+
+/// Returns the [`Entry::notes`] of each row, or nothing if the table has only our columns.
+fn notes_in(table: &Table<'_>) -> Vec<Vec<(String, String)>> {
+    let mut rows = table.verbatim_rows();
+    let header = rows.next().unwrap_or_default();
+    let known: Vec<String> = columns::names(&ParameterColumns::default())
+        .chain(own_columns())
+        .collect();
+    let mut added: Vec<(usize, &str)> = header.iter().enumerate().collect();
+    added.retain(|(_, name)| {
+        let name = name.to_lowercase();
+        !known.contains(&name) && !name.starts_with("param_")
+    });
+    if added.is_empty() {
+        return Vec::new();
+    }
+
+    rows.filter(|fields| !layout::is_header(fields))
+        .map(|fields| {
+            added
+                .iter()
+                .map(|&(index, name)| {
+                    (
+                        name.to_owned(),
+                        fields.get(index).unwrap_or_default().to_owned(),
+                    )
+                })
+                .collect()
+        })
+        .collect()
+}
+
 fn parse(text: &str) -> Result<Vec<Entry>, String> {
     let table = Table::find(text, &layout::REQUIRED)
         .map_err(|column| format!("there is no column {column:?}"))?;
@@ -144,6 +194,7 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
         return Err(format!("line {line} is cut off"));
     }
 
+    let mut notes = notes_in(&table).into_iter();
     let mut entries = Vec::new();
     for (mut record, entry) in lines.rows {
         Distribution::attach(
@@ -157,7 +208,11 @@ fn parse(text: &str) -> Result<Vec<Entry>, String> {
         {
             record.measured.log = log.display().to_string();
         }
-        entries.push(Entry { record, ..entry });
+        entries.push(Entry {
+            record,
+            notes: notes.next().unwrap_or_default(),
+            ..entry
+        });
     }
     Ok(entries)
 }
@@ -193,6 +248,7 @@ fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
         forecast,
         retried,
         stored_in,
+        notes: Vec::new(),
     })
 }
 

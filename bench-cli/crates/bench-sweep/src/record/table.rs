@@ -71,20 +71,25 @@ impl<'a> Table<'a> {
         }
     }
 
-    /// Returns the non-empty rows, starting with the header.
-    pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
+    /// Like [`Table::rows`], but leaves apostrophes and decimal commas as they are.
+    pub(super) fn verbatim_rows(&self) -> impl Iterator<Item = StringRecord> {
         let mut reader = ReaderBuilder::new();
         reader
             .delimiter(self.delimiter as u8)
             .has_headers(false)
             .flexible(true)
             .trim(Trim::All);
-        let records = reader
+        reader
             .from_reader(self.text.as_bytes())
             .into_records()
-            .map_while(Result::ok);
+            .map_while(Result::ok)
+            .filter(|fields| fields.iter().any(|field| !field.is_empty()))
+    }
+
+    /// Returns the non-empty rows, starting with the header.
+    pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
         let (mut counted, mut line) = (0, self.lines_above + 1);
-        let rows = records.map(move |fields| {
+        self.verbatim_rows().map(move |fields| {
             // The reader's position includes blank lines before the record, so skip them.
             let rest = &self.text[fields.position().map_or(0, |start| start.byte() as usize)..];
             let start = self.text.len() - rest.trim_start_matches(['\r', '\n']).len();
@@ -104,8 +109,7 @@ impl<'a> Table<'a> {
                     fields
                 },
             }
-        });
-        rows.filter(|row| row.fields.iter().any(|field| !field.is_empty()))
+        })
     }
 
     pub(super) fn ends_with_newline(&self) -> bool {

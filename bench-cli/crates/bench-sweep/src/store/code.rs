@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bench_source::{Provenance, Source};
 
+use super::folder::{SOURCE_FILE, read_toml};
 use super::origin::{Origin, stored_provenance};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +32,8 @@ pub(crate) enum Code<'a> {
         provenance: Option<Box<Provenance>>,
         origin: Option<Origin>,
     },
+    /// The folder has a file that [`Code::damage_in`] reports.
+    Damaged,
     /// The source as it is now.
     Source(&'a Source),
     /// The program as it is now.
@@ -39,11 +42,21 @@ pub(crate) enum Code<'a> {
 
 impl Code<'_> {
     pub fn read(folder: &Path) -> Code<'static> {
-        Code::Measured {
-            folder: folder.to_owned(),
-            provenance: stored_provenance(folder).map(Box::new),
-            origin: Origin::claimed(folder).ok().flatten(),
+        match Origin::claimed(folder) {
+            Ok(origin) => Code::Measured {
+                folder: folder.to_owned(),
+                provenance: stored_provenance(folder).map(Box::new),
+                origin,
+            },
+            Err(_) => Code::Damaged,
         }
+    }
+
+    /// Says which of the files that identify the code in `folder` cannot be read.
+    pub fn damage_in(folder: &Path) -> Option<anyhow::Error> {
+        Origin::read(folder)
+            .and(read_toml::<Provenance>(&folder.join(SOURCE_FILE)))
+            .err()
     }
 
     /// Compares the code of a folder with `later` code.
@@ -65,7 +78,9 @@ impl Code<'_> {
                     ..
                 },
             ) => Some(before.is_same_as(after)).into(),
-            (_, None, _) | (_, _, Code::Measured { origin: None, .. }) => Sameness::Unknown,
+            (_, None, _) | (_, _, Code::Damaged | Code::Measured { origin: None, .. }) => {
+                Sameness::Unknown
+            }
             (_, Some(before), Code::Source(source)) => Some(before.is_of(source, folder)).into(),
             (_, Some(before), Code::Program(after))
             | (

@@ -14,6 +14,7 @@ use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::code::Code;
 use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
@@ -68,13 +69,21 @@ pub const SHARDS_FOLDER: &str = "shards";
 /// The subfolder that holds a copy of the user's node while the sweep is running.
 pub const COPY_FOLDER: &str = "node-copy";
 
-/// Returns the path of a sweep's CSV, given either the sweep's folder or the CSV itself.
+/// Returns the path of a sweep's CSV, given either the sweep's folder or one of its two tables of runs.
 pub fn csv_of(path: &Path) -> PathBuf {
     if path.is_dir() {
         path.join(CSV_FILE)
+    } else if is_table_of_all_runs(path) && path.with_file_name(CSV_FILE).exists() {
+        path.with_file_name(CSV_FILE)
     } else {
         path.to_owned()
     }
+}
+
+fn is_table_of_all_runs(path: &Path) -> bool {
+    path.ends_with(ALL_RUNS_FILE)
+        && path.is_file()
+        && !all_runs::is_foreign(&path.with_file_name(""))
 }
 
 /// Lists the `check-N` folders of the search in `directory`.
@@ -211,11 +220,22 @@ impl StoredSweep {
     }
 
     fn warning_about_record(&self) -> Option<String> {
+        if is_table_of_all_runs(&self.csv) {
+            return Some(format!(
+                "{} is read as a plain table, whatever the purpose of each run; for the sweep's result, put its {CSV_FILE} and {SPEC_FILE} beside it",
+                self.csv.display()
+            ));
+        }
         if !self.csv.ends_with(CSV_FILE) {
             return None;
         }
         let folder = SweepFolder::open(&self.csv.with_file_name(""));
-        let damage = folder.damage()?;
+        let damage = match folder.damage() {
+            Some(damage) => damage.to_owned(),
+            None => format!("{:#}", Code::damage_in(folder.root())?)
+                .trim_end()
+                .to_owned(),
+        };
         Some(format!(
             "{damage}; the file is left out. Restore it, or repeat the sweep"
         ))

@@ -1,49 +1,45 @@
-//! The `.gitignore` that hides a sweep's working material, and what `plot` redraws, from git.
+//! The `.gitignore` that hides a sweep's working material, and its files about this machine, from git.
 
 use std::path::Path;
 
 use bench_runner::text;
-use bench_source::SWEEP_IGNORE_HEADING;
+use bench_source::TrackedFiles;
 
 use super::folder::{IGNORE_FILE, replace_file};
+use crate::compat::EARLIER_IGNORE_FILES;
 
-const WORKING_MATERIAL: &str = "/runs/\n/answer/\n/check-[0-9]*/\n/confirm/\n/.measuring\n";
+const HEADING: &str = "# The working material of a sweep of bench-cli.";
+
+/// `git add answer` would fail if the folder itself were ignored.
+const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n";
 
 /// The file hides itself too, so that it stays with what it hides when git switches to another branch.
-const DERIVED: &str =
-    "/.gitignore\n/.written\n/report.html\n/summary.md\n/summary.csv\n/fits.csv\n/*.svg\n/*.png\n";
-
-/// What earlier releases wrote.
-const ONLY_RUNS: &str = "/runs/";
-
 fn content() -> String {
-    format!("{SWEEP_IGNORE_HEADING}\n{WORKING_MATERIAL}{DERIVED}")
+    format!("{HEADING}\n{PATTERNS}/{IGNORE_FILE}\n")
 }
 
 /// Returns whether a sweep has written `file`, and the user has not changed it.
 pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
     text::read(file).is_ok_and(|text| {
-        [content().as_str(), WORKING_MATERIAL, ONLY_RUNS]
+        [content().as_str(), PATTERNS]
             .iter()
+            .chain(&EARLIER_IGNORE_FILES)
             .any(|known| known.lines().eq(text.trim().lines()))
     })
 }
 
 /// Writes the file into the folder of a sweep, unless the user has one there.
-pub fn hide_from_git(folder: &Path) {
+pub(crate) fn hide_from_git(folder: &Path) {
     let file = folder.join(IGNORE_FILE);
     if file.exists() && !is_own_ignore_file(&file) {
         return;
     }
 
-    // After `--out .`, the folder has the user's own pictures too.
+    // After `--out .`, the user may want to add to the file, and to commit it.
     let is_shared =
         folder.join(".git").exists() || folder.canonicalize().ok() == std::env::current_dir().ok();
-    if is_shared && file.exists() {
-        return;
-    }
-    let wanted = if is_shared {
-        WORKING_MATERIAL.to_owned()
+    let wanted = if is_shared && !is_hidden_from_git(folder) {
+        PATTERNS.to_owned()
     } else {
         content()
     };
@@ -52,7 +48,38 @@ pub fn hide_from_git(folder: &Path) {
     let _ = replace_file(&file, &wanted);
 }
 
+/// Brings the file up to date for a command that may measure nothing, and so must leave a committed one alone.
+pub fn renew_ignore_file(folder: &Path) {
+    if !TrackedFiles::in_folder(folder).is_some_and(|files| files.unchanged.contains(IGNORE_FILE)) {
+        hide_from_git(folder);
+    }
+}
+
 /// Returns whether `folder` is that of a sweep, even if git has taken away all that it tracks.
 pub fn is_hidden_from_git(folder: &Path) -> bool {
-    text::read(&folder.join(IGNORE_FILE)).is_ok_and(|text| text.starts_with(SWEEP_IGNORE_HEADING))
+    bench_source::has_ignore_file_of_sweep(folder)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn the_file_of_an_earlier_release_is_replaced_unless_it_was_edited() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(IGNORE_FILE);
+        for earlier in EARLIER_IGNORE_FILES {
+            let edited = format!("{earlier}/notes.txt\n");
+            for (before, after) in [
+                (earlier.replace('\n', "\r\n"), content()),
+                (edited.clone(), edited),
+            ] {
+                fs::write(&file, before).unwrap();
+                renew_ignore_file(folder.path());
+                assert_eq!(fs::read_to_string(&file).unwrap(), after);
+            }
+        }
+    }
 }

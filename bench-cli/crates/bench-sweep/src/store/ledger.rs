@@ -119,7 +119,7 @@ impl Ledger {
     }
 
     /// Describes `runs`, which are in `folder`.
-    fn new(folder: &Path, runs: &SweepRuns) -> Ledger {
+    fn new(folder: &Path, runs: &SweepRuns) -> anyhow::Result<Ledger> {
         let failures = runs.failures();
         let rows = failures
             .iter()
@@ -147,7 +147,7 @@ impl Ledger {
             }
         }
 
-        Ledger {
+        Ok(Ledger {
             unfinished: runs.gaps.search,
             abridged: runs.gaps.abridged,
             batches: runs.batches,
@@ -156,10 +156,7 @@ impl Ledger {
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.gaps.unknown_attempts),
             files: list_files(folder),
-            record: Ledger::read(folder)
-                .ok()
-                .flatten()
-                .and_then(|stored| stored.record),
+            record: Ledger::read(folder)?.and_then(|stored| stored.record),
             failed,
             missed: runs
                 .attempts()
@@ -168,7 +165,7 @@ impl Ledger {
                 .map(Entry::new)
                 .collect(),
             controls: runs.exculpations().into_iter().map(Entry::new).collect(),
-        }
+        })
     }
 }
 
@@ -177,7 +174,7 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
     let Some(spec) = &runs.spec else {
         return Ok(());
     };
-    let ledger = Ledger::new(folder, runs);
+    let ledger = Ledger::new(folder, runs)?;
     // An empty table says that nothing has failed, which an older folder cannot.
     let is_needed =
         ledger != Ledger::default() || is_tried_with_partitions(spec) && !runs.gaps.may_lack_answer;

@@ -14,7 +14,7 @@
 //! |---|---|
 //! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `ledger`, and `[attempts.record]` to `index` |
 //! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of [`crate::record`] |
-//! | `all-runs.csv` | `record` |
+//! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
 //! | `extension.toml` | `extension` |
 //! | `origin.toml`, `source.toml` | `origin` |
@@ -43,6 +43,7 @@ pub(crate) mod integrity;
 pub(crate) mod ledger;
 pub(crate) mod manifest;
 pub mod origin;
+mod own_columns;
 pub(crate) mod reader;
 pub(crate) mod receipts;
 mod record;
@@ -54,8 +55,8 @@ mod sweep_folder;
 mod todays_code;
 pub mod versions;
 
-pub(crate) use self::ignore::is_own_ignore_file;
-pub use self::ignore::{hide_from_git, is_hidden_from_git};
+pub(crate) use self::ignore::{hide_from_git, is_own_ignore_file};
+pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
 pub use self::session::Session;

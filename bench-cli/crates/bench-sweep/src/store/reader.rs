@@ -119,7 +119,7 @@ impl Reader<'_> {
         };
         reader.runs.design = design;
         reader.runs.spec = spec.cloned();
-        let build = folder.build();
+        let build = reader.or_note(folder.build());
         if design == Design::OWN {
             reader.runs.written = build.own_values();
         }

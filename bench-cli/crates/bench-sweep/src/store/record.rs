@@ -7,9 +7,9 @@ use anyhow::ensure;
 use bench_harness::settings::Topology;
 
 use super::document::Table;
-use super::folder::{CONFIRM_FOLDER, CSV_FILE, replace_file};
+use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
-use super::{Index, SweepFolder, checks, ledger, receipts};
+use super::{Index, SweepFolder, checks, ledger, own_columns, receipts};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
@@ -161,15 +161,13 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
                 forecast: attempt.design.name().to_owned(),
                 retried: attempt.retried,
                 stored_in: Vec::new(),
+                notes: Vec::new(),
             });
         }
     }
 
     let index = Index::new(root, &parts, checksum(&entries))?;
-    replace_file(
-        &root.root.join(ALL_RUNS_FILE),
-        &all_runs::to_csv(&entries, sweep.grid()),
-    )?;
+    own_columns::write_with_notes(&root.root, &mut entries, sweep.grid())?;
     let is_only_grid = entries.len() == sweep.grid().len() && index.paths().next().is_none();
     let is_needed = !is_only_grid || sweep.spec.as_ref().is_some_and(|spec| spec.has_source());
     ledger::set_record(&root.root, is_needed.then_some(index))
@@ -204,6 +202,7 @@ fn entries_of(
             forecast: design.name().to_owned(),
             retried,
             stored_in: vec![part.part.clone()],
+            notes: Vec::new(),
         });
     }
     Ok(entries)

@@ -12,8 +12,8 @@ use super::integrity::{Flaw, has_files_of_other_sweep};
 use super::origin::digest_in_spec;
 use super::record::{self, Record, fingerprint};
 use super::{
-    Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, hide_from_git, is_hidden_from_git,
-    manifest, replaced,
+    Index, LEFTOVERS_FOLDER, SESSION_FILE, SweepFolder, is_hidden_from_git, manifest,
+    renew_ignore_file, replaced,
 };
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::Design;
@@ -40,12 +40,17 @@ impl Session {
         let folder = SweepFolder::open(root);
         restore_side_tables(&folder)?;
         if let Some(record) = folder.record() {
-            hide_from_git(root);
+            renew_ignore_file(root);
             restore_parts(&folder, record)
                 .with_context(|| format!("cannot prepare {}", root.display()))?;
             replace_file(&root.join(SESSION_FILE), &token(root, &record.index))?;
         }
         Ok(Session { root: folder.root })
+    }
+
+    /// Keeps a copy of `all-runs.csv` if the user has added columns, before its runs are replaced.
+    pub(crate) fn back_up_own_columns(&self) -> anyhow::Result<()> {
+        super::own_columns::back_up(&self.root)
     }
 
     /// Writes the record, unless the folder is damaged or holds no sweep.
@@ -67,6 +72,7 @@ impl Session {
         }
 
         if stored.damage().is_some() {
+            self.back_up_own_columns()?;
             Leftovers::new(root).take(&root.join(ALL_RUNS_FILE))?;
         }
         record::write(&working, &sweep)?;

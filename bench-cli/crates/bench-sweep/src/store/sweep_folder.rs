@@ -283,17 +283,18 @@ impl SweepFolder {
             .transpose()
     }
 
-    pub(crate) fn build(&self) -> Build {
-        match self.record_with(SPEC_FILE) {
-            Some(_) => {
-                self.description(SPEC_FILE)
-                    .ok()
-                    .flatten()
-                    .unwrap_or_default()
-                    .build
-            }
-            None => folder::build_in(&self.path()),
-        }
+    pub(crate) fn build(&self) -> anyhow::Result<Build> {
+        let description = match self.record_with(SPEC_FILE) {
+            Some(_) => self.description(SPEC_FILE).with_context(|| {
+                format!(
+                    "cannot read {:?} in {}",
+                    self.part,
+                    self.root.join(SPEC_FILE).display()
+                )
+            })?,
+            None => folder::description_in(&self.path())?,
+        };
+        Ok(description.unwrap_or_default().build)
     }
 
     fn description(&self, name: &str) -> anyhow::Result<Option<Description>> {

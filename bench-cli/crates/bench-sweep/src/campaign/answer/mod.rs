@@ -66,10 +66,7 @@ pub fn question(
     let stored = if options.existing == Existing::Replace {
         None
     } else {
-        SweepFolder::open(&options.directory)
-            .manifest()
-            .ok()
-            .flatten()
+        SweepFolder::open(&options.directory).manifest()?
     };
     let stored = stored.unwrap_or_default();
     if let Some(earlier) = stored.freedom {

@@ -160,6 +160,9 @@ pub(crate) fn in_session<T>(
     let had_record = !SweepFolder::open(root).reads_working_material();
     // With `--force` too, so that the sweep stays whole if the new one cannot start.
     let session = Session::begin(root)?;
+    if options.existing == Existing::Replace {
+        session.back_up_own_columns()?;
+    }
 
     match measure() {
         Ok(result) => session.save().map(|()| result),
@@ -168,7 +171,9 @@ pub(crate) fn in_session<T>(
             if (had_record || !is_refused)
                 && let Err(unsaved) = session.save()
             {
-                log::debug!("the record was not saved: {unsaved:#}");
+                bench_runner::errln!(
+                    "warning: all-runs.csv is not up to date until you repeat the command: {unsaved:#}"
+                );
             }
             Err(error)
         }
