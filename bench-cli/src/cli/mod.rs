@@ -151,6 +151,10 @@ pub fn run() -> ExitCode {
     };
     match result {
         Ok(status) => with_output(terminal::finish_stdout(), status, ExitCode::FAILURE),
+        Err(error) if usage::is_interruption(&error) => {
+            errln!("interrupted");
+            usage::exit_status(&error)
+        }
         Err(error) => {
             let error = bench_source::NeedsBuild::explain(error, &invocation::command_line());
             errln!("error: {}", invocation::within(&format!("{error:#}")));

@@ -213,7 +213,7 @@ fn with_wrong_dash(words: &[String], flags: impl Fn(&str) -> Vec<String>) -> Vec
 
 /// Maps an error to an exit status: 2 for a usage error, 130 after a signal, else 1.
 pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
-    if let Some(RunError::Interrupted(_)) = error.downcast_ref() {
+    if is_interruption(error) {
         return ExitCode::from(super::signals::INTERRUPTED);
     }
     if error.is::<UsageError>() {
@@ -221,6 +221,10 @@ pub(super) fn exit_status(error: &anyhow::Error) -> ExitCode {
     } else {
         ExitCode::FAILURE
     }
+}
+
+pub(super) fn is_interruption(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(RunError::Interrupted(_)))
 }
 
 #[cfg(test)]

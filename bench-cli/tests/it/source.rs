@@ -278,7 +278,7 @@ fn slow_a_changed_constant_is_gated_at_its_own_value_and_a_changed_data_file_end
     assert!(
         fs::read_to_string(place.path("base/.gitignore"))
             .unwrap()
-            .contains("\n/runs/\n/answer/\n")
+            .contains("\n/answer/*\n")
     );
 }
 

@@ -58,7 +58,7 @@ pub use self::commit::TrackedFiles;
 use self::constant::Constant;
 pub use self::experiment::{Conditions, Effort, Found, Timer};
 #[doc(hidden)]
-pub use self::experiment::{RepeatedCrash, StoppedTrial};
+pub use self::experiment::{CorrectTrial, RepeatedCrash, StoppedTrial};
 #[doc(hidden)]
 pub use self::git_log::GitLog;
 use self::other_files::Survey;
@@ -148,6 +148,7 @@ pub struct Source {
     description: Option<PathBuf>,
     /// Made on first use, since only sweeps need it.
     survey: OnceLock<Survey>,
+    correct_trial: OnceLock<CorrectTrial>,
     stopped_trial: OnceLock<StoppedTrial>,
     warning_of_newer_files: Once,
     is_quiet: bool,
@@ -246,6 +247,7 @@ impl Source {
             builds: Mutex::default(),
             description: None,
             survey: OnceLock::new(),
+            correct_trial: OnceLock::new(),
             stopped_trial: OnceLock::new(),
             warning_of_newer_files: Once::new(),
             project,

@@ -251,6 +251,30 @@ pub(crate) struct Request {
 }
 
 impl Request {
+    /// Adds the values that the source has to those of `--param`, for the same reason as its timeout. A patch may have
+    /// replaced them since, so the values of the `stored` sweep stay too.
+    pub(crate) fn add_own_parameters(&mut self, stored: Option<&Description>) {
+        let Description { file, build, .. } = &mut self.description;
+        for (name, own) in build.written() {
+            let (Ok(parameter @ Parameter::User(_)), Some(list)) =
+                (Parameter::named(name), file.parameters.get_mut(name))
+            else {
+                continue;
+            };
+            let earlier = stored.and_then(|stored| stored.file.parameters.get(name));
+            for values in earlier.map(|list| list.0.as_str()).into_iter().chain([own]) {
+                for choice in parameter.read(values).unwrap_or_default() {
+                    if parameter
+                        .read(&list.0)
+                        .is_ok_and(|listed| !listed.contains(&choice))
+                    {
+                        list.0 = format!("{},{}", list.0, choice.text);
+                    }
+                }
+            }
+        }
+    }
+
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
     pub(crate) fn with_own_timeout(mut self) -> Request {
         if let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) {

@@ -111,6 +111,10 @@ pub(super) fn open(
         let findings = findings.unwrap_or_default();
         lacked_timeout = findings.batcher_timeouts.is_some();
         anchors = findings.vary;
+        // That version may have varied further constants.
+        anchors.retain(|anchor| {
+            anchor.parameter == BATCH_TIMEOUT || file.parameters.contains_key(&anchor.parameter)
+        });
     }
     source.select(given.vary, &anchors)?;
     match_parameters(&mut source, file)?;

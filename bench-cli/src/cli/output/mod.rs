@@ -105,6 +105,9 @@ impl Reports<'_> {
                 ending
                     .closing
                     .extend(second_constant::advice(conclusions, source));
+                ending
+                    .closing
+                    .extend(second_constant::runs_for_plots(conclusions, self.directory));
             }
             summary.print_ending(ending, written.as_ref().ok());
             written.map(drop)

@@ -1,6 +1,7 @@
 //! Offers the command that varies one of the node's constants together with its batch timeout.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use bench_harness::plural::enumeration;
 use bench_report::block::{Part, Step};
@@ -58,8 +59,28 @@ pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     });
     vec![
         Part::Text(text),
-        Part::Step(Step::Literal("Try", command(name, &values))),
+        Part::Step(Step::Literal("Try", command(name, &values, conclusions))),
     ]
+}
+
+/// Returns the command that adds the runs for the plots after `--param … --answer-only`. The user's own command would
+/// not, since `--param` alone keeps the timeout fixed.
+pub(super) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<Part> {
+    let sweep = conclusions.runs();
+    let has_pass = conclusions
+        .answers()
+        .iter()
+        .any(|answer| answer.outcome.passed().is_some());
+    if !has_pass || !sweep.is_only_answer() || sweep.spec.as_ref()?.grid.users().next().is_none() {
+        return None;
+    }
+
+    let folder = shell::path(folder);
+    let command = format!("bench-cli sweep --spec {folder} --out {folder}");
+    Some(Part::Step(Step::Literal(
+        "Plots",
+        invocation::as_typed(&command, None),
+    )))
 }
 
 /// Orders the candidates by their names. That is a guess, so it excludes none of them.
@@ -85,13 +106,22 @@ fn rank(name: &str, lever: Lever) -> usize {
         .unwrap_or(words.len())
 }
 
-/// Adds the parameter to the user's command. It needs a new folder, since a stored sweep cannot gain a parameter.
-fn command(name: &str, values: &BTreeSet<u64>) -> String {
+/// Adds the parameter to the user's command. The result becomes the next version of the sweep, if that can have versions.
+fn command(name: &str, values: &BTreeSet<u64>, conclusions: &Conclusions<'_>) -> String {
     let mut words = without_options(
-        without_options(invocation::command_line(), &invocation::FOLDER_FLAGS),
+        invocation::command_line(),
         &["--batch-timeout", "--batch-timeouts", "--timeouts"],
     );
-    words.retain(|word| word != "--answer-only");
+    let has_own_folder = conclusions
+        .runs()
+        .patch_base
+        .as_ref()
+        .is_some_and(|base| base.sweep.file_name().is_some());
+    if !has_own_folder || words.iter().any(|word| word.starts_with("--spec")) {
+        words = without_options(words, &invocation::FOLDER_FLAGS);
+    }
+    words.retain(|word| !["--answer-only", "--force", "--retry-failed"].contains(&word.as_str()));
+
     let values: Vec<String> = values.iter().map(u64::to_string).collect();
     let flags = [
         "--param",

@@ -81,12 +81,8 @@ impl LocalSweep {
         // A stored sweep that has left the timeout alone resumes as it began.
         let wants_timeout =
             args.answer_only && resumed.description.as_ref().is_none_or(varies_timeout);
-        let Request {
-            description,
-            node,
-            engine_reason,
-            rebuild,
-        } = args
+        let stored = resumed.description.clone();
+        let mut request = args
             .description
             .request(
                 &args.settings,
@@ -100,6 +96,16 @@ impl LocalSweep {
                 },
             )?
             .with_own_timeout();
+        if wants_timeout {
+            request.add_own_parameters(stored.as_ref());
+        }
+        let Request {
+            description,
+            node,
+            engine_reason,
+            rebuild,
+        } = request;
+
         let default_seed = if shard.is_some() {
             SHARD_SEED
         } else {

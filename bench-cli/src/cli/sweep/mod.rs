@@ -122,9 +122,9 @@ pub struct SweepArgs {
     retry_failed: bool,
     /// Find the best timeout, and skip the runs for plots
     ///
-    /// This flag needs --source or --batcher, and the default timeouts. To add the runs for the plots later, repeat
-    /// the command without it. With --param, the sweep searches the timeout for each value, and proves the best
-    /// combination.
+    /// This flag needs --source or --batcher, and the default timeouts. With --param, the sweep searches the timeout for
+    /// each value, including the one in your code, and proves the best combination. To add the runs for the plots later,
+    /// run `bench-cli sweep --spec FOLDER --out FOLDER`.
     #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing

@@ -127,6 +127,7 @@ fn describe(reason: &Reason, aside: &Path) -> String {
         Reason::Flaw(flaw) => return format!("{flaw}; the files of that sweep are now in {aside}"),
         Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
         Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
+        Reason::Constants => "other constants of the node are now varied".to_owned(),
         Reason::Engine => "the node now runs on another engine".to_owned(),
         Reason::Challenge => "the node is now measured for another challenge".to_owned(),
     };

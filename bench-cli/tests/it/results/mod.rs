@@ -6,6 +6,7 @@ mod record;
 mod screen;
 mod second_constant;
 mod stored;
+mod timers;
 mod truth;
 mod users_files;
 

@@ -44,6 +44,34 @@ fn slow_a_small_batch_size_is_offered_and_then_patched_with_the_timer() {
 }
 
 #[test]
+fn slow_the_value_in_the_code_takes_part_and_the_result_is_a_version() {
+    if !has(Tool::Go) {
+        return;
+    }
+    let place = &with_batch_size(3);
+    let plain = format!("{SWEEP} --name mine");
+    says(place, &plain, 0, "--name mine --param maxBatch=3,12,120");
+
+    let both = format!("{plain} --param maxBatch=1");
+    let for_plots = "sweep --spec results/mine --out results/mine";
+    says(place, &both, 0, for_plots);
+    assert_eq!(
+        super::truth::answer(place, "results/mine")["parameters"]["maxBatch"],
+        3
+    );
+    says(place, &both, 0, "nothing to measure");
+    says(
+        place,
+        "plot results/mine --versions -o versions.svg",
+        0,
+        "mine.v1",
+    );
+
+    says(place, &format!("{for_plots} --runs 1"), 0, "slope");
+    says(place, &plain, 0, "nothing to measure");
+}
+
+#[test]
 fn slow_each_topology_gets_a_result_without_its_grid() {
     if has(Tool::Go) {
         let place = &with_batch_size(500);

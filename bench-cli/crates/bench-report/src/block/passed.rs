@@ -126,7 +126,8 @@ fn need_for_patch(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -
         && own.runs.iter().all(|run| goal.is_met_by(run));
     match answer.current_grade() {
         Grade::Passed => Some(format!(
-            "Your {value} passes too, so the patch is optional."
+            "Your {value} passes too, so the patch is optional.{}",
+            describe_saving(own.messages(), best.best.messages())
         )),
         Grade::Missed => Some(format!(
             "Your {value} misses the limits, so you need the patch."
@@ -136,6 +137,14 @@ fn need_for_patch(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) -
             count(own.runs.len(), "run")
         )),
         Grade::Undecided | Grade::Failed => None,
+    }
+}
+
+fn describe_saving(before: f64, after: f64) -> String {
+    // `tune` may have minimised another metric.
+    match (100.0 * (1.0 - after / before)).round() {
+        percent @ 1.0.. => format!(" It saves {percent} % of the messages."),
+        _ => String::new(),
     }
 }
 

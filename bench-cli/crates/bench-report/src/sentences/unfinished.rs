@@ -4,21 +4,31 @@ use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
+use bench_sweep::spec::names::distinct;
 
 /// Says in one sentence what the sweep with this `label` lacks.
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
-    let missing = conclusions.missing();
-    (!missing.is_empty())
-        .then(|| format!("{label} is unfinished. It still needs {}.", names(missing)))
+    let sweep = conclusions.runs();
+    let skips_plots = [sweep, sweep.or_simulated()]
+        .iter()
+        .any(|part| part.freedom.is_some_and(|freedom| freedom.skips_rest));
+    let names = distinct(
+        conclusions
+            .missing()
+            .iter()
+            .map(|step| name(*step, skips_plots)),
+    );
+    (!names.is_empty()).then(|| {
+        format!(
+            "{label} is unfinished. It still needs {}.",
+            enumeration(&names)
+        )
+    })
 }
 
-fn names(missing: &[Missing]) -> String {
-    let names: Vec<String> = missing.iter().map(|step| name(*step)).collect();
-    enumeration(&names)
-}
-
-fn name(step: Missing) -> String {
+fn name(step: Missing, skips_plots: bool) -> String {
     match step {
+        Missing::Listed(_) if skips_plots => "the full runs of your code".to_owned(),
         Missing::Listed(runs) => format!("{} for the table and the plots", share(runs)),
         Missing::Forecast(runs) => format!("{} of the forecast", share(runs)),
         Missing::AsWritten => "the runs of your unmodified code".to_owned(),

@@ -6,16 +6,18 @@ use std::time::{Duration, Instant};
 use anyhow::Context as _;
 use bench_harness::checker::Validity;
 use bench_harness::checker::set_full::Quantiles;
+use bench_harness::edn;
+use bench_harness::network::traffic::Traffic;
 use bench_harness::settings::{NodeCommand, Settings};
 use bench_runner::causes::Causes;
 use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
-use bench_runner::routes;
+use bench_runner::routes::{self, Followed};
 use bench_runner::runner::budget::Tally;
 use bench_runner::runner::estimate::{self, Estimate};
-use bench_runner::runner::{ExecutedRun, RunControl, budget, early_count, execute};
+use bench_runner::runner::{ExecutedRun, RunControl, TestResult, budget, early_count, execute};
 
 use super::{Conditions, OnEstimate};
 use crate::{Source, tree};
@@ -40,6 +42,8 @@ const QUICK_START: [(&str, &str); 2] = [
 pub(super) struct Cost {
     pub messages: f64,
     pub latency: f64,
+    /// Whether both runs have sent the same messages at the same times.
+    pub is_nil: bool,
 }
 
 impl Cost {
@@ -48,6 +52,7 @@ impl Cost {
         Cost {
             messages: after.log_messages() - before.log_messages(),
             latency: latencies.map_or(0.0, |(before, after)| after - before),
+            is_nil: before.has_traffic_of(after),
         }
     }
 
@@ -56,6 +61,7 @@ impl Cost {
         Cost {
             messages: -self.messages,
             latency: -self.latency,
+            ..self
         }
     }
 
@@ -76,11 +82,57 @@ pub struct StoppedTrial {
     pub causes: Causes,
 }
 
+/// A simulated trial of the unmodified node in which nothing went wrong. A sweep takes it as its first short run.
+#[derive(Debug)]
+pub struct CorrectTrial {
+    pub settings: Settings,
+    pub seed: u64,
+    pub duration: Duration,
+    pub tally: Tally,
+    /// What its `results.edn` would have.
+    pub results: edn::Value,
+    pub routes: Followed,
+    pub causes: Causes,
+    pub traffic: Traffic,
+}
+
+impl CorrectTrial {
+    fn from_run(run: &ExecutedRun, tally: Tally, duration: Duration) -> Option<CorrectTrial> {
+        let TestResult {
+            history,
+            journal,
+            results,
+            validity,
+            ..
+        } = run.result.as_ref().ok()?;
+        if *validity != Validity::Valid
+            || !run.evidence.findings.is_empty()
+            || !routes::exist_in(history)
+        {
+            return None;
+        }
+
+        let routes = routes::follow(history, journal);
+        Some(CorrectTrial {
+            settings: run.spec.settings.clone(),
+            seed: SEED,
+            duration,
+            tally,
+            results: results.clone(),
+            causes: Causes::find(history, journal, routes.as_ref().ok(), &[]),
+            routes,
+            traffic: journal.traffic(&run.spec.names),
+        })
+    }
+}
+
 /// What one trial has measured.
 #[derive(Clone, Copy)]
 pub(super) struct Figures {
     msgs_per_op: f64,
     latencies: Option<Quantiles>,
+    /// The mean time at which the messages between nodes were sent. `None` if the run was stopped.
+    mean_send_ms: Option<f64>,
     /// How long values wait in each node, if they do.
     pub wait_ms: Option<u64>,
     pub estimate: Estimate,
@@ -116,7 +168,13 @@ impl Figures {
                 && !run.evidence.findings.has(&Cause::Stuck),
         };
 
+        let messages = result.journal.messages();
+        let total_send_ms: f64 = messages
+            .iter()
+            .map(|message| message.sent as f64 / 1e6)
+            .sum();
         Ok(Figures {
+            mean_send_ms: Some(total_send_ms / messages.len().max(1) as f64),
             msgs_per_op,
             latencies,
             wait_ms: routes.and_then(|routes| routes.ok()?.wait_in_each_node_ms()),
@@ -131,9 +189,20 @@ impl Figures {
         Figures {
             msgs_per_op: tally.messages as f64 * stretch / operations,
             latencies: None,
+            mean_send_ms: None,
             wait_ms: None,
             estimate: Estimate::Flood(tally),
         }
+    }
+
+    fn has_traffic_of(&self, other: &Figures) -> bool {
+        /// Setting a timer can shift a thread by microseconds.
+        const MAX_SHIFT_MS: f64 = 0.5;
+        let shift = self
+            .mean_send_ms
+            .zip(other.mean_send_ms)
+            .map(|(own, other)| (own - other).abs());
+        self.msgs_per_op == other.msgs_per_op && shift.is_some_and(|ms| ms < MAX_SHIFT_MS)
     }
 
     fn log_messages(&self) -> f64 {
@@ -168,8 +237,14 @@ impl Source {
         self.stopped_trial.get()
     }
 
+    /// Returns the simulated trial of the unmodified node, if that was correct.
+    #[doc(hidden)]
+    pub fn correct_trial(&self) -> Option<&CorrectTrial> {
+        self.correct_trial.get()
+    }
+
     /// Like [`Source::measure`], but passes the count of messages to `on_early_count` during the run. Only the trial of the
-    /// unmodified node has that callback. If that trial is stopped, it is kept as [`Source::stopped_trial`].
+    /// unmodified node has that callback. It is kept as [`Source::stopped_trial`] or [`Source::correct_trial`].
     pub(super) fn measure_and_watch(
         &self,
         node: NodeCommand,
@@ -180,11 +255,9 @@ impl Source {
     ) -> anyhow::Result<Figures> {
         let start = Instant::now();
         let (run, tally) = self.execute_trial(node, settings, clock, SEED, on_early_count)?;
+        let is_kept = on_early_count.is_some() && clock == ClockKind::Simulated;
         if tally.has_ended_early() {
-            if on_early_count.is_some()
-                && clock == ClockKind::Simulated
-                && let (Err(error), Some((history, journal))) = (&run.result, &run.partial)
-            {
+            if is_kept && let (Err(error), Some((history, journal))) = (&run.result, &run.partial) {
                 self.stopped_trial.get_or_init(|| StoppedTrial {
                     settings: settings.clone(),
                     seed: SEED,
@@ -195,6 +268,9 @@ impl Source {
                 });
             }
             return Ok(Figures::extrapolated(tally, settings));
+        }
+        if is_kept && let Some(trial) = CorrectTrial::from_run(&run, tally, start.elapsed()) {
+            self.correct_trial.get_or_init(|| trial);
         }
         Figures::from_run(run, tally, conditions.settings)
     }

@@ -1,5 +1,5 @@
-//! Finds the batch timeout among a node's durations: doubles each in a short run, and sees which one matters most.
-//! If values wait in the nodes, but for none of the doubled ones, it also shortens each.
+//! Finds the batch timeout among a node's durations: changes each in a short run, and sees which one matters most.
+//! If values wait in the nodes, but for none of these, it also tries much shorter values.
 
 mod candidates;
 mod measurement;
@@ -15,9 +15,9 @@ use bench_runner::runner::estimate::Estimate;
 use bench_runner::signals::CaughtSignals;
 
 use self::measurement::Cost;
-pub use self::measurement::StoppedTrial;
+pub use self::measurement::{CorrectTrial, StoppedTrial};
 pub use self::trials::RepeatedCrash;
-use self::trials::{Baseline, Trial, fastest_clock};
+use self::trials::{Baseline, Trial, fastest_clock, first_factor};
 use super::constant::Constant;
 use super::tokens::{Kind, Language, Token, tokens};
 use super::vary::Varied;
@@ -98,6 +98,8 @@ impl Found {
 pub(crate) struct Effect<'a> {
     pub constant: &'a Constant,
     change: Cost,
+    /// How many doublings the change stands for. Constants compete by their effect for each doubling.
+    doublings: f64,
 }
 
 /// What the trials have shown.
@@ -119,21 +121,45 @@ impl Experiment<'_> {
         let sentence = match self.wait_ms {
             Some(wait_ms) => return unexplained_wait(wait_ms),
             None if self.has_flooded => "None of the durations in your code explains the flood.",
-            None => {
-                "No batch timeout found: no duration in your code affects msgs/op or latency when it is doubled."
-            }
+            None => "No batch timeout found: no duration in your code affects msgs/op or latency.",
         };
         sentence.to_owned()
     }
 }
 
-impl Effect<'_> {
+impl<'a> Effect<'a> {
+    /// Describes the `change` that scaling `constant` by `factor` has caused.
+    fn new(constant: &'a Constant, factor: f64, change: Cost) -> Effect<'a> {
+        Effect {
+            constant,
+            change: if factor < 1.0 {
+                change.reversed()
+            } else {
+                change
+            },
+            doublings: factor.log2().max(1.0),
+        }
+    }
+
+    fn exceeds(&self, noise: f64) -> bool {
+        // Any short sleep adds latency if it is raised far enough. Only a batch timer then saves messages.
+        if self.doublings > 1.0 {
+            self.has_saved(noise)
+        } else {
+            self.size() >= noise
+        }
+    }
+
+    fn has_saved(&self, least: f64) -> bool {
+        -self.change.messages >= least
+    }
+
     fn size(&self) -> f64 {
-        self.change.size()
+        self.change.size() / self.doublings
     }
 
     fn saving(&self) -> f64 {
-        -self.change.messages
+        -self.change.messages / self.doublings
     }
 
     fn adds_latency(&self) -> bool {
@@ -337,19 +363,14 @@ impl Source {
         let effects = constants
             .iter()
             .zip(changes)
-            .filter_map(|(constant, change)| {
-                Some(Effect {
-                    constant,
-                    change: change.ok()?.reversed(),
-                })
-            });
+            .filter_map(|(constant, change)| Some(Effect::new(constant, MAX_FACTOR, change.ok()?)));
         Ok(ranked(
             effects.filter(Effect::adds_latency).collect(),
             baseline.clock,
         ))
     }
 
-    /// Doubles each candidate, unless the node reads the variable. Fails if the user has to choose.
+    /// Tries each candidate, unless the node reads the variable. Fails if the user has to choose.
     fn experiment(
         &self,
         conditions: &Conditions<'_>,
@@ -401,30 +422,40 @@ impl Source {
 
         let trials: Vec<Trial<'_>> = all
             .iter()
-            .map(|constant| Trial::Scaled(constant, 2.0))
+            .map(|constant| Trial::Scaled(constant, first_factor(constant, conditions.settings)))
             .collect();
         let changes = self.compare(&baseline, &trials, conditions)?;
-        let effect = |(&constant, change): (_, &anyhow::Result<Cost>)| {
-            Some(Effect {
-                constant,
-                change: *change.as_ref().ok()?,
-            })
-        };
-        let mut effects = ranked(
-            all.iter().zip(&changes).filter_map(effect).collect(),
-            baseline.clock,
-        );
+        let mut effects = Vec::new();
+        // A deadline that never expires changes no message. It would only act like a timer once it is too short.
+        let mut expiring = Vec::new();
+        for (&constant, change) in all.iter().zip(&changes) {
+            if let Ok(change) = change {
+                effects.push(Effect::new(
+                    constant,
+                    first_factor(constant, conditions.settings),
+                    *change,
+                ));
+            }
+            if !change.as_ref().is_ok_and(|change| change.is_nil)
+                || baseline.may_have_ended_before(constant)
+            {
+                expiring.push(constant);
+            }
+        }
+
+        let mut effects = ranked(effects, baseline.clock);
         if let Some(wait_ms) = wait_ms
             && !effects.iter().any(Effect::adds_latency)
         {
-            let shortened = self.effects_of_shortening(&all, wait_ms, &baseline, conditions)?;
+            let shortened =
+                self.effects_of_shortening(&expiring, wait_ms, &baseline, conditions)?;
             if !shortened.is_empty() {
                 effects = shortened;
             }
         }
         let untried = all.iter().zip(changes).find_map(|(constant, change)| {
             Some(format!(
-                "`{}` could not be doubled: {:#}",
+                "`{}` could not be changed: {:#}",
                 self.code(constant, None),
                 change.err()?
             ))
@@ -470,8 +501,8 @@ fn ranked(mut effects: Vec<Effect<'_>>, clock: ClockKind) -> Vec<Effect<'_>> {
     } else {
         MIN_EFFECT
     };
-    effects.retain(|effect| effect.size() >= least);
-    if effects.iter().any(|effect| effect.saving() >= least) {
+    effects.retain(|effect| effect.exceeds(least));
+    if effects.iter().any(|effect| effect.has_saved(least)) {
         effects.sort_by(|a, b| b.weighted_saving().total_cmp(&a.weighted_saving()));
     } else {
         effects.sort_by(|a, b| b.size().total_cmp(&a.size()));

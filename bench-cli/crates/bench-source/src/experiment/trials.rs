@@ -27,6 +27,11 @@ const RECOVERY: Duration = Duration::from_secs(2);
 /// A trial's operations should last this many periods of the doubled constant.
 const PERIODS: f64 = 3.0;
 
+/// Doubling a shorter duration may change too little to show, since few values arrive that close together.
+const MIN_DOUBLED_MS: f64 = 50.0;
+/// Such a duration is raised to this, or to the network's round trip if that is longer.
+const RAISED_MS: f64 = 200.0;
+
 /// A long trial lasts at most this many short ones. Most constants that would need more are deadlines, which never expire.
 const MAX_STRETCH: f64 = 4.0;
 const MAX_STRETCH_IN_REAL_TIME: f64 = 2.5;
@@ -45,6 +50,23 @@ pub(super) enum Trial<'a> {
     Scaled(&'a Constant, f64),
     /// The node's environment has this batch timeout, in milliseconds.
     Variable(u32),
+}
+
+/// Returns the factor by which the first trial of `constant` scales it.
+pub(super) fn first_factor(constant: &Constant, settings: &Settings) -> f64 {
+    let Some(ms) = constant.ms() else { return 2.0 };
+    if ms < MIN_DOUBLED_MS {
+        let round_trip_ms = 2e3 * settings.latency.mean.as_secs_f64();
+        return (RAISED_MS.max(round_trip_ms) / ms).ceil();
+    }
+
+    // If the baseline is long enough for the constant but not for its double, halving it saves two long runs.
+    let [as_written, doubled] = [1.0, 2.0].map(|factor| Trial::Scaled(constant, factor).stretch());
+    if doubled > 1.0 && as_written <= 1.0 && constant.scaled(0.5).is_ok() {
+        0.5
+    } else {
+        2.0
+    }
 }
 
 impl Trial<'_> {
@@ -73,6 +95,18 @@ impl Baseline<'_> {
             Estimate::Flood(tally) => Some(tally.elapsed_ms),
             Estimate::Early(_) | Estimate::Figures { .. } => None,
         }
+    }
+
+    /// Returns whether values may still have been waiting for `constant` when the run ended.
+    pub fn may_have_ended_before(&self, constant: &Constant) -> bool {
+        let is_valid = matches!(
+            self.figures.estimate,
+            Estimate::Figures { is_valid: true, .. }
+        );
+        !is_valid
+            && constant
+                .ms()
+                .is_none_or(|ms| ms >= RECOVERY.as_millis() as f64)
     }
 
     /// Returns whether `trial` needs a long run. It never does if the node floods, since the run would be stopped anyway.
@@ -215,22 +249,27 @@ impl Source {
             concurrent_runs *= REAL_RUNS_PER_CORE;
         }
 
-        let numbered = nodes
-            .into_iter()
-            .zip(plan)
-            .zip(1..)
-            .inspect(|((_, (trial, _)), number)| {
-                let step = format!(
-                    "Finding the batch timeout: {} ({number} of {})",
-                    self.describe_trial(trial),
-                    plan.len()
-                );
-                self.show_step(&progress, step);
-            });
+        // A simulated run that would be left over gets all cores, which only a run outside the pool can use.
+        let has_leftover = clock == ClockKind::Simulated && plan.len() % concurrent_runs == 1;
+        let mut numbered =
+            nodes
+                .into_iter()
+                .zip(plan)
+                .zip(1..)
+                .inspect(|((_, (trial, _)), number)| {
+                    let step = format!(
+                        "Finding the batch timeout: {} ({number} of {})",
+                        self.describe_trial(trial),
+                        plan.len()
+                    );
+                    self.show_step(&progress, step);
+                });
         let mut results = Vec::new();
         in_parallel(
             concurrent_runs,
-            numbered,
+            numbered
+                .by_ref()
+                .take(plan.len() - usize::from(has_leftover)),
             |((node, (_, settings)), _)| self.measure(node?, settings, conditions, clock),
             |figures| {
                 results.push(figures);
@@ -238,6 +277,10 @@ impl Source {
             },
         );
         ensure!(!signals::has_arrived(), "interrupted");
+
+        for ((node, (_, settings)), _) in numbered {
+            results.push(node.and_then(|node| self.measure(node, settings, conditions, clock)));
+        }
         Ok(results)
     }
 
@@ -245,7 +288,9 @@ impl Source {
         match trial {
             Trial::AsWritten => "running your unmodified code".to_owned(),
             Trial::Scaled(constant, factor) => {
-                let verb = if *factor > 1.0 {
+                let verb = if *factor > 2.0 {
+                    "raising"
+                } else if *factor > 1.0 {
                     "doubling"
                 } else {
                     "shortening"

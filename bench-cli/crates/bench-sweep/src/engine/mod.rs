@@ -70,7 +70,7 @@ pub struct EngineResult {
 
 impl EngineResult {
     /// Adds the load on the network, if the run is ok.
-    fn with_traffic(mut self, traffic: Option<Traffic>) -> EngineResult {
+    pub(crate) fn with_traffic(mut self, traffic: Option<Traffic>) -> EngineResult {
         let metrics = self
             .outcome
             .metrics()

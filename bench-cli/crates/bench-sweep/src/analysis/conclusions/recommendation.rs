@@ -1,5 +1,7 @@
 //! Chooses the best configuration by its figures. Whether the node passes with it is up to [`super::ChallengeOutcome`].
 
+use statrs::statistics::Statistics as _;
+
 use super::{Candidate, Choice, Decision};
 
 use crate::analysis::SweepRuns;
@@ -38,9 +40,8 @@ impl<'a> Recommendation<'a> {
             // `tune` has compared its result with the source, perhaps by another metric than messages.
             (Some(confirmed), _) if is_tuned => confirmed,
             (None, _) if is_tuned => return None,
-            // The search has made this comparison too, but the source may have been edited since.
-            (Some(confirmed), _) => unless_as_good(confirmed, as_written, 0.0),
-            (None, Choice::Best(cheapest)) => unless_as_good(cheapest, as_written, MIN_GAIN),
+            (Some(confirmed), _) => unless_as_good(confirmed, as_written),
+            (None, Choice::Best(cheapest)) => unless_as_good(cheapest, as_written),
             (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
         };
         let is_as_written = sweep.is_as_written(best.run());
@@ -93,16 +94,15 @@ fn latest_confirmed<'d, 'a>(
     })
 }
 
-/// Returns `winner`, unless the source's own value passes too, and `winner` saves less than the fraction `gain` of its messages.
+/// Returns `winner`, unless the source's own value passes too, and the runs show no saving.
 fn unless_as_good<'d, 'a>(
     winner: &'d Candidate<'a>,
     as_written: Option<&'d Candidate<'a>>,
-    gain: f64,
 ) -> &'d Candidate<'a> {
     match as_written {
         Some(written)
             if written.judgement == ConfigurationVerdict::Passed
-                && written.messages() * (1.0 - gain) <= winner.messages() =>
+                && !shows_saving(&messages_of(written), &messages_of(winner)) =>
         {
             written
         }
@@ -117,4 +117,52 @@ pub(crate) fn is_tried_with_partitions(spec: &SweepSpec) -> bool {
         .iter()
         .any(|limits| !limits.challenge().is_empty());
     spec.node != Node::Bundled && (names_challenge || spec.has_source())
+}
+
+fn messages_of(candidate: &Candidate<'_>) -> Vec<f64> {
+    candidate
+        .runs
+        .iter()
+        .filter_map(|run| run.msgs_per_op())
+        .collect()
+}
+
+/// Returns whether the msgs/op of the runs `after` a patch are lower by [`MIN_GAIN`], and by two standard errors.
+fn shows_saving(before: &[f64], after: &[f64]) -> bool {
+    let saving = before.mean() - after.mean();
+    // The variance of a single run is NaN, which `max` ignores.
+    let variance: f64 = [before, after]
+        .iter()
+        .map(|runs| f64::max(runs.variance(), 0.0) / runs.len() as f64)
+        .sum();
+    saving > MIN_GAIN * before.mean() && saving > 2.0 * variance.sqrt()
+}
+
+#[cfg(test)]
+mod tests {
+    use chacha20::ChaCha8Rng;
+    use rand::{RngExt as _, SeedableRng as _};
+
+    use super::*;
+
+    /// Counts the savings that are shown in 1000 pairs of checks, whose runs vary by up to `noise`.
+    fn shown_savings(gain: f64, noise: f64) -> usize {
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        let mut check =
+            |mean: f64| [(); 4].map(|()| mean * (1.0 + rng.random_range(-noise..noise)));
+        (0..1000)
+            .filter(|_| shows_saving(&check(1.0), &check(1.0 - gain)))
+            .count()
+    }
+
+    #[test]
+    fn noise_is_rarely_taken_for_a_saving_and_rarely_hides_one() {
+        for (noise, gain) in [(0.03, 0.1), (0.1, 0.2)] {
+            let false_alarms = shown_savings(0.0, noise);
+            let misses = 1000 - shown_savings(gain, noise);
+            println!("noise {noise}: {false_alarms} false alarms, {misses} misses of {gain}");
+            assert!(false_alarms < 70);
+            assert!(misses < 70);
+        }
+    }
 }

@@ -124,9 +124,13 @@ impl<'a> Planner<'a> {
 
         let mut best: Option<(f64, &Search<'a>)> = None;
         for contender in &contenders {
-            if best.is_some_and(|(fewest, _)| contender.messages > fewest * (1.0 - 2.0 * MIN_GAIN))
-            {
-                break;
+            // The source's own values get the benefit of the doubt, so that listing others gives no worse patch.
+            let bar = match contender.search.written_ms {
+                Some(_) => 1.0 + 2.0 * MIN_GAIN,
+                None => 1.0 - 2.0 * MIN_GAIN,
+            };
+            if best.is_some_and(|(fewest, _)| contender.messages > fewest * bar) {
+                continue;
             }
             if let Some(messages) = self.confirmed_messages(contender)?
                 && best.is_none_or(|(fewest, _)| messages < fewest)

@@ -6,7 +6,7 @@ use bench_runner::options::engine::EngineKind;
 use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use super::line::Sample;
 use super::search::Search;
-use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
+use super::short_runs::{FAR_OFF, ShortRun, as_trial, max_messages, saves_time};
 use super::steps::Planner;
 use super::{Abridged, Batch, Halt, Question};
 use crate::analysis::runs::{Design, Purpose};
@@ -75,8 +75,17 @@ impl<'a> Planner<'a> {
         };
         let short = ShortRun::Look.of(&whole, spec.seed);
         let search = Search::new(self.sweep, Design::OWN, spec.clone(), limits[0])?;
-        let look = search
-            .short_sample(&short)
+        let stored_trial = search
+            .samples(&[Purpose::Probe])
+            .into_iter()
+            .find(|sample| {
+                sample.record.run.batch_timeout == whole.batch_timeout
+                    && sample
+                        .length
+                        .is_some_and(|length| length.recovery < whole.settings.recovery)
+            });
+        let look = stored_trial
+            .or(search.short_sample(&short))
             .or(self.row_as_written().map(Sample::whole));
         // The first check then brings the row along.
         let has_proposal = self.has_timeouts() && search.proposed_ms.is_some();
@@ -87,6 +96,11 @@ impl<'a> Planner<'a> {
         let batch = if whole.engine == EngineKind::Maelstrom || !saves_time(&whole) {
             self.rows(vec![whole])
         } else {
+            let trial = self
+                .question
+                .trial
+                .and_then(|(length, seed)| as_trial(&whole, length, seed));
+            let short = trial.unwrap_or(short);
             let max_messages = Some(max_messages(&short, &whole, limits));
             Batch {
                 max_messages,

@@ -61,7 +61,7 @@ use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
-use super::runs::Design;
+use super::runs::{Design, Length};
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
@@ -86,6 +86,8 @@ pub struct Question {
     pub proves_as_written: bool,
     /// The answer of the version before, within the last of the limits. The first probes lie around it.
     pub earlier_answer_ms: Option<u64>,
+    /// The length and the seed of a correct run that the search for the timer has made of the unmodified code.
+    pub trial: Option<(Length, u64)>,
 }
 
 /// What the user has left for the sweep to choose.
@@ -311,7 +313,7 @@ impl Question {
             proves_as_written: false,
             ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
-
+            trial: None,
             spec,
         })
     }

@@ -584,11 +584,14 @@ impl<'a> Search<'a> {
             Aim::TooCostly(_) | Aim::TooSlow => None,
         };
         let written = self.written_ms.filter(|ms| self.may_pass(*ms, line, known));
+        if written.is_some() && has_no_effect(line) {
+            return written;
+        }
         // Only whole runs can show that the change is not worth a patch.
         if let (Some(ms), Some(best)) = (written, best)
-            && ms < best
-            && !full_runs_at(known, ms).is_empty()
-            && self.score(line, ms) < self.score(line, best)
+            && ms != best
+            && self.checks().iter().all(|check| check.timeout_ms() != ms)
+            && self.may_be_as_good(ms, line.messages_at(best))
         {
             return written;
         }
@@ -605,6 +608,18 @@ impl<'a> Search<'a> {
         let share =
             (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
+    }
+
+    /// Returns whether the first whole run at the source's own timeout leaves it open that `messages` are no saving.
+    fn may_be_as_good(&self, written_ms: u64, messages: f64) -> bool {
+        /// Single runs of one configuration differ by less.
+        const CLEAR_GAIN: f64 = 0.1;
+        let rows = self.samples(&[Purpose::Grid, Purpose::AsWritten]);
+        full_runs_at(&rows, written_ms)
+            .into_iter()
+            .filter(|row| row.run.repetition == 1 && self.limits.are_met_by(row))
+            .filter_map(RunRecord::msgs_per_op)
+            .any(|own| own * (1.0 - CLEAR_GAIN) < messages)
     }
 
     /// Returns the answer of the version before for the first check, if it is within the error of short runs from `aimed`.

@@ -1,9 +1,12 @@
 //! How long a look and a probe last. They have fewer operations but the whole recovery, so a missing value is lost.
+//! A trial has a shorter recovery, and so stands in for the look only if it was correct.
 
 use std::time::Duration;
 
+use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::budget;
 
+use crate::analysis::runs::Length;
 use crate::record::max_operations;
 use crate::spec::{Limits, RunSpec};
 
@@ -42,6 +45,22 @@ impl ShortRun {
         short.seed = run.engine.takes_seed().then(|| short.seed_from(seed));
         short
     }
+}
+
+/// Returns the run that a trial with this `length` and `seed` has made of `whole`, if that can serve as the look.
+pub(super) fn as_trial(whole: &RunSpec, length: Length, seed: u64) -> Option<RunSpec> {
+    let is_typical = whole.engine == EngineKind::Simulated
+        && whole.parameters.is_empty()
+        && !whole.settings.message_faults.any()
+        && length.recovery < whole.settings.recovery
+        && whole.settings.rate * length.operations.as_secs_f64() >= MIN_OPERATIONS
+        && whole.batch_timeout.unwrap_or_default() * (MIN_TIMEOUTS / 2) <= length.operations;
+
+    let mut short = whole.clone();
+    short.settings.time_limit = length.operations;
+    short.settings.recovery = length.recovery;
+    short.seed = Some(seed);
+    is_typical.then_some(short)
 }
 
 /// Returns whether a short run saves enough of the time of `whole` to be worth a run that is no row.

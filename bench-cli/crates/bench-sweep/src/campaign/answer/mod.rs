@@ -11,7 +11,7 @@ mod waves;
 use std::time::Duration;
 
 use bench_runner::options::engine::EngineKind;
-use bench_source::relative;
+use bench_source::{Source, relative};
 
 pub use self::patches::PatchState;
 use self::simulation::Simulation;
@@ -19,8 +19,8 @@ use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Agenda, Freedom, Question};
-use crate::analysis::runs::Searcher;
 pub use crate::analysis::runs::patch_file;
+use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
 use crate::spec::{Limits, SweepSpec};
 use crate::store::manifest::{self, Confirmed, Manifest};
@@ -87,6 +87,11 @@ pub fn question(
         // A sweep that an earlier release has finished stays finished.
         proves_as_written: !is_finished(options),
         earlier_answer_ms: stored.earlier_answer_ms,
+        trial: options
+            .kept_node
+            .source()
+            .and_then(Source::correct_trial)
+            .map(|trial| (Length::of(&trial.settings), trial.seed)),
     })
 }
 

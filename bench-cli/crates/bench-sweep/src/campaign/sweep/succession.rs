@@ -15,7 +15,7 @@ use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::origin::{Origin, stored_provenance};
-use crate::store::versions::history::settings_that_differ;
+use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::discard;
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 
@@ -37,6 +37,8 @@ pub enum Reason {
     Node(Vec<String>),
     Engine,
     Challenge,
+    /// Other constants of the source are varied.
+    Constants,
     /// The folder does not show which code has made its runs.
     Flaw(Flaw),
 }
@@ -233,6 +235,13 @@ impl Request<'_> {
             .is_some_and(|(now, before)| now != before);
         if is_next_challenge && !differing.is_empty() {
             return Ok(Some(Reason::Challenge));
+        }
+        if !differing.is_empty()
+            && differing
+                .iter()
+                .all(|name| is_varied_by_only_one(name, stored, self.spec))
+        {
+            return Ok(Some(Reason::Constants));
         }
         let is_renamed =
             matches!(&stored.node, Node::Program(path) if stored.has_source() && !path.exists());

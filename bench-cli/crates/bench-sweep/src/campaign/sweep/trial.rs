@@ -1,32 +1,74 @@
-//! Takes the flood that the search for the timer has measured as a sweep's first short run.
+//! Takes the run of the unmodified code, which the search for the timer has made, as a sweep's first short run.
 
 use std::fs;
+use std::time::Duration;
 
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::budget::Ending;
-use bench_source::StoppedTrial;
+use bench_source::{CorrectTrial, StoppedTrial};
 
 use super::Event;
 use super::parts::Part;
 use super::scheduler::{Completed, Events, Job};
 use crate::engine::EngineResult;
 use crate::engine::child::LOG_FILE;
-use crate::record::{Outcome, Status, max_operations};
+use crate::record::{Outcome, Status, max_operations, results};
 
 /// Another seed changes the messages of a flood by far less than this factor.
 const MARGIN: f64 = 1.5;
 
-/// Returns the trial that makes `job` needless: the job is sure to be stopped too, and would prove nothing more.
-pub(super) fn in_place_of<'a>(job: &Job, sweep: &'a Part) -> Option<&'a StoppedTrial> {
+/// A trial, as the result of a job.
+pub(super) struct Adopted {
+    result: EngineResult,
+    seed: u64,
+    duration: Duration,
+}
+
+/// Returns the trial that makes `job` needless.
+pub(super) fn in_place_of(job: &Job, sweep: &Part) -> Option<Adopted> {
     let node = &sweep.options.kept_node;
-    let trial = node.source()?.stopped_trial()?;
     let run = &job.run;
-    let is_alike = run.engine == EngineKind::Simulated
-        && run.settings.time_limit == trial.settings.time_limit
+    let is_look = job.max_messages.is_some()
+        && run.engine == EngineKind::Simulated
         && run.parameters.is_empty()
         && !run.has_batcher()
         && (run.batch_timeout.is_none() || run.has_values(&node.own_values()));
+    if !is_look {
+        return None;
+    }
 
+    let source = node.source()?;
+    match source.correct_trial() {
+        Some(trial) => from_correct(trial, job),
+        None => from_stopped(source.stopped_trial()?, job, sweep),
+    }
+}
+
+/// Returns `None` unless `job` would repeat the trial exactly.
+fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
+    if job.run.settings != trial.settings || job.run.seed != Some(trial.seed) {
+        return None;
+    }
+
+    let metrics = results::metrics(&trial.results, trial.settings.workload).ok()?;
+    let outcome = Outcome::of(metrics, trial.settings.recovery, || Some(0));
+    let mut result = EngineResult::from(outcome)
+        .with_traffic(Some(trial.traffic.clone()))
+        .with_causes(trial.causes.clone())
+        .with_tally(Some(trial.tally));
+    result.distribution = result
+        .distribution
+        .map(|figures| figures.with_routes(Some(trial.routes.clone())));
+    Some(Adopted {
+        result,
+        seed: trial.seed,
+        duration: trial.duration,
+    })
+}
+
+/// Returns `None` unless `job` is sure to be stopped too, and would prove nothing more.
+fn from_stopped(trial: &StoppedTrial, job: &Job, sweep: &Part) -> Option<Adopted> {
+    let run = &job.run;
     let messages = trial.tally.messages as f64;
     let projected = messages * run.settings.time_limit.as_millis() as f64
         / trial.tally.elapsed_ms.max(1) as f64;
@@ -40,25 +82,32 @@ pub(super) fn in_place_of<'a>(job: &Job, sweep: &'a Part) -> Option<&'a StoppedT
                 .msgs_per_op
                 .is_some_and(|limit| messages >= limit * operations)
         });
-    (is_alike && (trial.tally.ending == Ending::Storm || would_be_stopped && proves_miss))
-        .then_some(trial)
+    let is_decisive = trial.tally.ending == Ending::Storm || would_be_stopped && proves_miss;
+    if run.settings.time_limit != trial.settings.time_limit || !is_decisive {
+        return None;
+    }
+
+    let result = EngineResult::from(Outcome::failed(Status::RunnerFailed, trial.reason.clone()))
+        .with_causes(trial.causes.clone())
+        .with_tally(Some(trial.tally));
+    Some(Adopted {
+        result,
+        seed: trial.seed,
+        duration: trial.duration,
+    })
 }
 
 /// Records `trial` as the result of the only job of a wave.
-pub(super) fn adopt(
-    trial: &StoppedTrial,
-    mut job: Job,
-    events: &mut impl Events,
-) -> anyhow::Result<()> {
+pub(super) fn adopt(trial: Adopted, mut job: Job, events: &mut impl Events) -> anyhow::Result<()> {
     job.run.seed = Some(trial.seed);
     fs::create_dir_all(&job.directory)?;
-    fs::write(job.directory.join(LOG_FILE), format!("{}\n", trial.reason))?;
+    fs::write(
+        job.directory.join(LOG_FILE),
+        format!("{}\n", trial.result.outcome.reason()),
+    )?;
 
-    let result = EngineResult::from(Outcome::failed(Status::RunnerFailed, trial.reason.clone()));
     let completed = Completed {
-        finished: result
-            .with_causes(trial.causes.clone())
-            .with_tally(Some(trial.tally)),
+        finished: trial.result,
         started_at: jiff::Timestamp::now(),
         duration: trial.duration,
         attempts: 1,

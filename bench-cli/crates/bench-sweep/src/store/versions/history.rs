@@ -317,6 +317,16 @@ fn is_same_program(a: &SweepSpec, b: &SweepSpec) -> bool {
     a.node == b.node && a.has_source() == b.has_source()
 }
 
+/// Returns whether `name` is a constant of the source that one sweep varies, and the other leaves as it is.
+pub(crate) fn is_varied_by_only_one(name: &str, first: &SweepSpec, second: &SweepSpec) -> bool {
+    let [in_first, in_second] = [first, second].map(|spec| {
+        spec.grid
+            .users()
+            .any(|(parameter, _)| parameter.name() == name)
+    });
+    first.has_source() && second.has_source() && in_first != in_second
+}
+
 /// Names the settings in which `wanted` cannot resume `stored`, apart from the seed and what an edit changes.
 pub(crate) fn settings_that_differ(stored: &SweepSpec, wanted: &SweepSpec) -> Vec<String> {
     let other_kind = (stored.has_source() != wanted.has_source()).then(|| "--source".to_owned());

@@ -94,6 +94,7 @@ impl Sweep {
             ends_at_failure: true,
             proves_as_written: false,
             earlier_answer_ms: None,
+            trial: None,
             spec,
         };
         Sweep {
