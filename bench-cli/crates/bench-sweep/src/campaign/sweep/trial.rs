@@ -53,7 +53,7 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
     let metrics = results::metrics(&trial.results, trial.settings.workload).ok()?;
     let outcome = Outcome::of(metrics, trial.settings.recovery, || Some(0));
     let mut result = EngineResult::from(outcome)
-        .with_traffic(Some(trial.traffic.clone()))
+        .with_traffic(Some(trial.traffic))
         .with_causes(trial.causes.clone())
         .with_tally(Some(trial.tally));
     result.distribution = result
