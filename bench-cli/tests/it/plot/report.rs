@@ -274,6 +274,27 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
     );
 }
 
+#[test]
+fn the_figure_comes_before_its_equations_and_one_table_has_the_fits() {
+    let Some(chromium) = chromium() else { return };
+    let place = tempfile::tempdir().unwrap();
+    let sweep = "sweep --engine simulated --batch-timeout 100,300,500 --seed 1 --out out";
+    bench(&sweep.split(' ').collect::<Vec<_>>(), place.path());
+    let report = fs::read_to_string(place.path().join("out/report.html")).unwrap();
+    assert_eq!(report.matches("intercept (ms)").count(), 1);
+
+    let script = r#"<script>
+        const box = (selector) => document.querySelector(selector).getBoundingClientRect();
+        document.body.dataset.seen = box(".first figure").bottom <= box(".equation").top;
+        </script></body>"#;
+    let page = place.path().join("page.html");
+    fs::write(&page, report.replace("</body>", script)).unwrap();
+    for size in ["--window-size=500,900", "--window-size=1366,768"] {
+        let (document, _) = opened_with(&chromium, &format!("file://{}", page.display()), &[size]);
+        assert_eq!(between(&document, "data-seen=\"", "\""), "true", "{size}");
+    }
+}
+
 /// Returns the report of a stored sweep that has three versions.
 fn report_with_versions(folder: &Path) -> String {
     let fixture = common::fixtures().join("sweeps/day-b1f6f35f");

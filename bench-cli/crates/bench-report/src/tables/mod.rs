@@ -17,7 +17,7 @@ use crate::sentences::{self, failures};
 
 pub(crate) const FRONT: &str = "Pareto front";
 pub(crate) const EFFECTS: &str = "Effects";
-pub(crate) const FITS: &str = "Fits";
+const FITS: &str = "Fits";
 const FORECAST: &str = "Forecast with a batcher";
 const NOTES: &str = "Notes";
 

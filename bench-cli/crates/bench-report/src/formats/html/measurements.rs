@@ -13,24 +13,10 @@ pub(super) fn render(conclusions: &Conclusions<'_>) -> Markup {
         @for part in tables::all(conclusions) {
             @match part.title {
                 tables::FRONT | tables::EFFECTS => (folded_table(&part)),
-                tables::FITS if !part.sheet.rows.is_empty() => (fits(part)),
                 _ => (table(&part)),
             }
         }
     }
-}
-
-/// Moves the robust estimates into a folded table of their own.
-fn fits(mut part: Part) -> Markup {
-    let robust = Part {
-        title: "Robust fits",
-        remarks: Vec::new(),
-        ..part.clone()
-    };
-    part.sheet.remove("robust slope");
-    part.sheet.remove("robust intercept");
-
-    html! { (table(&part)) (folded_table(&robust)) }
 }
 
 fn folded_table(part: &Part) -> Markup {

@@ -24,10 +24,9 @@ pub(crate) fn section(
         },
         None => Ending::new(conclusions, MAX_BLOCKS),
     };
-    let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
         section class=[plots.main.map(|_| "first")] aria-label="Summary" {
-            div {
+            div class="results" {
                 @for block in &ending.blocks {
                     div class="result" {
                         h2 {
@@ -39,17 +38,27 @@ pub(crate) fn section(
                     }
                 }
                 @for part in &ending.closing { (render_part(part, conclusions)) }
-                @for Lines { series: name, equations, cause } in lines {
-                    h3 { (name) }
-                    @for equation in &equations { p class="equation" { (prose(equation)) } }
-                    @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
-                }
-                @if let Some(more) = more { p { (more) } }
-                @if has_skipped_lines(conclusions) {
-                    p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
-                }
             }
-            @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
+            div {
+                @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
+                (equations(conclusions))
+            }
+        }
+    }
+}
+
+/// Repeats the equations of the figure as text, which can be copied and read aloud.
+fn equations(conclusions: &Conclusions<'_>) -> Markup {
+    let (lines, more) = fitted_lines::lines(conclusions.with_lines());
+    html! {
+        @for Lines { series: name, equations, cause } in lines {
+            h3 { (name) }
+            @for equation in &equations { p class="equation" { (prose(equation)) } }
+            @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
+        }
+        @if let Some(more) = more { p { (more) } }
+        @if has_skipped_lines(conclusions) {
+            p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
         }
     }
 }
