@@ -1,16 +1,21 @@
-//! Tests nodes for [Maelstrom](https://github.com/jepsen-io/maelstrom), finds the run that breaks them, and
-//! measures what their parameters cost.
+//! Runs a [Maelstrom](https://github.com/jepsen-io/maelstrom) node for a grid of batch timeouts, writes its
+//! messages per operation and its latencies to a CSV file, and plots a linear fit of latency against timeout.
+//!
+//! ```sh
+//! bench-cli sweep --batch-timeout 100,300,500 --name grid
+//! bench-cli plot results/grid -o fit.png
+//! ```
 //!
 //! A node is any program that speaks Maelstrom's protocol. It runs in simulated time, in real time, or under
 //! Maelstrom itself. In simulated time, a small test takes about a second, and its seed repeats it exactly.
 //!
 //! | question | commands | library |
 //! |---|---|---|
+//! | What does a batch timeout cost, and which is best? | `sweep`, `plot`, `compare`, `tune` | [`sweep`] |
 //! | Is the node correct, and if not, why? | `test`, `check` | [`test_node`] |
 //! | Is there any run that breaks it? | `soak` | [`search_node`] |
-//! | Which parameter values are best? | `sweep`, `tune`, `compare`, `plot` | [`sweep`] |
 //!
-//! A project that only tests its node should depend on `bench-test`, which has the first two functions and
+//! A project that only tests its node should depend on `bench-test`, which has the last two functions and
 //! builds a fraction of the dependencies.
 //!
 //! # The crates

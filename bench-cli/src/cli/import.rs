@@ -31,7 +31,7 @@ use super::{check, output};
 
 const DEFAULT_OUT: &str = "results/imported";
 
-/// Turn runs that Maelstrom has stored into a sweep
+/// Turn Maelstrom's stored runs or saved output into a sweep
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli import 100.log 500.log 1000.log --batch-timeout 100,500,1000

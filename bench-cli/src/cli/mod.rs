@@ -57,10 +57,12 @@ use clap::{Parser, Subcommand};
 pub use self::flags::limits;
 use self::output::invocation;
 
-/// Test nodes as Maelstrom does, and find the best values of their parameters
+/// Sweep the batch timeout of a Maelstrom node, write a CSV, and plot a linear fit of its latency
 #[derive(Debug, Parser)]
 #[command(version, max_term_width = HELP_WIDTH, args_override_self = true, disable_help_subcommand = true)]
 #[command(after_help = "Examples:
+  bench-cli sweep --batch-timeout 100,300,500 --name grid
+  bench-cli plot results/grid -o fit.png
   bench-cli sweep --source . --challenge 3e
   bench-cli test --challenge 3b --bin ./my-node
   bench-cli soak --bin ./my-node -w kafka    # search for the run that breaks it

@@ -245,7 +245,7 @@ fn the_best_passing_configurations_and_changed_verdicts_follow_the_verdict() {
     assert_eq!(lines[1..3], ["  v1: hub at 50 ms", "  v2: hub at 400 ms"]);
     assert_eq!(
         lines[3],
-        "  verdict changed: hub at 400 ms: did not pass in v1, passed in v2"
+        "  result changed: hub at 400 ms: did not pass in v1, passed in v2"
     );
     assert!(compare("markdown").contains("**\n\n### Fewest messages within "));
     let json: serde_json::Value = serde_json::from_str(&compare("json")).unwrap();

@@ -73,7 +73,7 @@ fn slow_the_timeout_is_found_swept_and_patched_and_edits_are_noticed() {
         &place,
         "sweep --spec out --out again --batch-timeout 50 --runs 1",
         0,
-        "timer: tuning.py:3",
+        "batch timeout: tuning.py:3",
     );
 
     let earlier = records(&place.path("out"));

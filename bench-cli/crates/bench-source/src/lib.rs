@@ -299,7 +299,7 @@ impl Source {
         let timeout_label = if found.delays_values {
             "batch timeout"
         } else {
-            "timer"
+            "varied constant"
         };
         for varied in &self.varied {
             let vary = Vary::to_string(&self.vary(varied));

@@ -49,9 +49,9 @@ use super::{latest, output};
   bench-cli compare results/go results/rust results/zig -o nodes.svg
 
 compare begins with the medians at the timeouts that the sweeps share. If they have limits, it also names each \
-sweep's best passing configuration and the verdicts that changed.
+sweep's best passing configuration and the results that changed.
 
-The verdict depends only on the metrics that have a limit in the first sweep, averaged over the timeouts. Without \
+The result depends only on the metrics that have a limit in the first sweep, averaged over the timeouts. Without \
 limits, these are msgs/op, median and max. Simulated sweeps with the same --seed are compared run by run, which shows \
 much smaller changes.
 

@@ -37,7 +37,7 @@ use super::output::summary::Summary;
 use super::sweeps::Sweeps;
 use super::{compare, latest, output};
 
-/// Redraw the plots and the report of a sweep, or plot several
+/// Plot the fitted lines of one or more sweeps, and write the report
 #[derive(Clone, Debug, Args)]
 #[command(after_help = "Examples:
   bench-cli plot results/hub

@@ -3,7 +3,13 @@
 use clap::Arg;
 
 /// The flags of the README, which come first.
-const FIRST: [&str; 4] = ["source", "challenge", "name", "answer-only"];
+const FIRST: [&str; 5] = [
+    "batch-timeout",
+    "name",
+    "source",
+    "challenge",
+    "answer-only",
+];
 
 /// The headings of the flags that `sweep` shares with other commands, where they have none.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -20,10 +26,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "label",
         ],
     ),
-    (
-        "Values",
-        &["spec", "batch-timeout", "param", "runs", "sample", "x"],
-    ),
+    ("Values", &["spec", "param", "runs", "sample", "x"]),
     (
         "Output",
         &[

@@ -51,17 +51,17 @@ use super::output::progress::Screen;
 use super::output::{Reports, answer_files, artifacts, invocation, provisional, status_area};
 use super::signals::INTERRUPTED;
 
-/// Find a node's best batch timeout, or vary other parameters
+/// Measure a grid of batch timeouts, write a CSV, and fit a line
 #[derive(Clone, Debug, Args)]
 #[command(
     mut_args(settings_args::with_lists),
     mut_args(help::arrange),
     after_help = "Examples:
-  bench-cli sweep --source . --challenge 3e
-  bench-cli sweep --bin ./gossip --param fanout=1..=5 --node-args '{fanout}'",
+  bench-cli sweep --batch-timeout 100,300,500 --name grid
+  bench-cli sweep --source . --challenge 3e    # find your node's best timeout",
     after_long_help = "Examples:
+  bench-cli sweep --batch-timeout 100,300,500 --name grid
   bench-cli sweep --source . --challenge 3e
-  bench-cli sweep
   bench-cli sweep --strategy tree,hub --batch-timeout 50,100..=400:100
   bench-cli sweep --bin ./my-node --node-args '--wait {batch_timeout_ms}'
   bench-cli sweep --bin ./my-node -- '-batch={batch_timeout}'

@@ -354,7 +354,7 @@ fn print_near_miss(
     };
     sweep.grid.repetitions = PROOF as u32;
     print_sentence(&format!(
-        "better, but too close to a limit for a verdict: {}",
+        "better, but too close to a limit to tell: {}",
         answer::medians(&best.configuration(), &best.runs(series))
     ));
     outln!(

@@ -197,7 +197,13 @@ fn help_headings_have_only_their_own_flags() {
     };
     assert_eq!(
         group("sweep", "Options"),
-        ["source", "challenge", "name", "answer-only"]
+        [
+            "batch-timeout",
+            "name",
+            "source",
+            "challenge",
+            "answer-only"
+        ]
     );
     for (heading, flag) in [
         ("Node", "bin"),

@@ -37,7 +37,7 @@ pub fn section(
     let role = if has_limit {
         ""
     } else {
-        " (no part of the verdict)"
+        " (no part of the result)"
     };
     (!lines.is_empty()).then(|| {
         (

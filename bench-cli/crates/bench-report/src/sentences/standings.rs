@@ -113,7 +113,7 @@ fn changed_verdicts(changes: &[VerdictChange], [first, other]: [&str; 2]) -> Vec
         let names = list_configurations(alike.map(|change| change.configuration.as_str()));
         let [before, after] = words;
         lines.push(format!(
-            "verdict changed: {names}: {before} in {first}, {after} in {other}"
+            "result changed: {names}: {before} in {first}, {after} in {other}"
         ));
     }
     lines

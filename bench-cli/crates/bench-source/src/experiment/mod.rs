@@ -58,13 +58,18 @@ pub enum Timer {
 }
 
 /// The result of the search for a node's batch timeout.
-#[derive(Default)]
 pub struct Found {
     pub timer: Timer,
     /// For the user. Without a timer, they are the evidence.
     pub notes: Vec<String>,
-    /// Whether runs have shown that values wait for the timer.
+    /// Whether values wait for the timer. That is assumed of a constant that `--vary` or a stored sweep names.
     pub delays_values: bool,
+}
+
+impl Default for Found {
+    fn default() -> Found {
+        Found::batch_timer(Vec::new())
+    }
 }
 
 impl Found {
@@ -72,7 +77,7 @@ impl Found {
         Found {
             timer: Timer::Batch,
             notes,
-            delays_values: false,
+            delays_values: true,
         }
     }
 

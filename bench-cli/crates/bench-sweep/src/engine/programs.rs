@@ -78,8 +78,8 @@ impl Programs {
     /// Locates Maelstrom, and fails with advice if it is not installed.
     pub fn maelstrom(&self) -> anyhow::Result<Launcher> {
         Places::of_process(self.maelstrom.clone()).find()?.context(
-            "Maelstrom was found neither by MAELSTROM, nor on PATH, nor as ./maelstrom/maelstrom; give --maelstrom PATH, \
-             or --engine embedded, which needs nothing",
+            "Maelstrom was not found in $MAELSTROM, on PATH or in ./maelstrom. Pass --maelstrom PATH, \
+             or use --engine simulated, which does not need it",
         )
     }
 

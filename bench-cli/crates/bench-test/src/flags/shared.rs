@@ -59,7 +59,7 @@ pub(super) fn variable(text: &str) -> Result<(String, String), &'static str> {
 /// The flags `-q` and `-v`.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct VerbosityArgs {
-    /// Print only the result, warnings and errors
+    /// Hide the progress and the notes
     #[arg(short, long, conflicts_with = "verbose")]
     pub quiet: bool,
     /// Print all details
