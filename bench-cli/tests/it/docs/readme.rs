@@ -1,4 +1,4 @@
-//! Runs the commands of the README and of the walkthrough in order, in an empty folder, and compares their
+//! Runs the commands of the README and of the manual's first two pages in order, in an empty folder, and compares their
 //! output with what the page shows.
 //!
 //! Commands are the lines of an `sh` block, and those of a `console` block that begin with `$`. The output in a `console`
@@ -159,6 +159,26 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
         .unwrap();
         program(&folder.path().join("maelstrom"), MAELSTROM);
         run_examples("README.md", &folder, &[]);
+    }
+}
+
+#[cfg(simulated)]
+#[test]
+fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
+    if !has(Tool::Python) {
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    run_examples("bench-cli/docs/grid.md", &folder, &[]);
+
+    for (sweep, runs) in [("grid", 9), ("both", 18), ("example", 9)] {
+        let path = folder.path().join(format!("results/{sweep}/sweep.csv"));
+        let csv = fs::read_to_string(path).unwrap();
+        assert_eq!(csv.matches(",ok,true,").count(), runs, "{csv}");
+    }
+    for figure in ["fit.png", "nodes.png", "post.png"] {
+        let bytes = fs::read(folder.path().join(figure)).unwrap();
+        assert!(bytes.starts_with(b"\x89PNG"), "{figure}");
     }
 }
 

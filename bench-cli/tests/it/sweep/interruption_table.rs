@@ -209,20 +209,9 @@ fn every_kind_of_interruption_leaves_nothing_behind() {
             .map(|line| line.join().unwrap())
             .collect()
     });
-    let mut table = "# Interrupted sweeps\n\nNo interruption loses a finished run. Processes survive only if the guards are killed too, and the next start then ends them.\n\n\
-        A sweep of two runs on the embedded runner, \
-                     25 nodes with a child each, interrupted in its second run; \
-                     then the same command again.\n\n\
-                     | interrupted by | exit status | processes before | processes after | finished rows \
-                     | files after | the next start ended | rows after that |\n|---|---|---|---|---|---|---|---|\n"
-        .to_owned();
-    table.extend(lines);
-    println!("{table}");
-    if let Some(path) = std::env::var_os("INTERRUPTION_TABLE") {
-        fs::write(
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path),
-            table,
-        )
-        .unwrap();
-    }
+    println!(
+        "| interrupted by | exit status | processes before | processes after | finished rows \
+         | files after | the next start ended | rows after that |\n{}",
+        lines.concat()
+    );
 }
