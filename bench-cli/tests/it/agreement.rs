@@ -153,12 +153,10 @@ fn row(
         );
     }
 
-    // In real time, our runner does not wait for the proof of a deadlock.
-    let in_real_time = if fault == "deadlock" { 0 } else { sweep };
     cell(
         &embedded,
         said(&sleeping.wait_with_output().unwrap()),
-        in_real_time,
+        sweep,
     );
 }
 
@@ -202,7 +200,8 @@ fn slow_a_stray_line_is_named_by_every_command() {
     row(
         "stray",
         "n0 printed a line to STDOUT which was not well-formed JSON: hello",
-        Statuses([0, 1, 1, 0]),
+        // Nothing is read after that line, so a sweep lacks the final read.
+        Statuses([0, 1, 1, 1]),
         false,
     );
 }

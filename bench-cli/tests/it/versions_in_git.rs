@@ -34,7 +34,7 @@ fn write_faster_node(place: &Place) {
         &place.path("node"),
         "WAIT_MS=100",
         &built_node(),
-        "--batch-timeout $((WAIT_MS / 3))ms",
+        "--batch-timeout $((WAIT_MS - 70))ms",
     );
 }
 

@@ -559,7 +559,9 @@ fn run_hostile(script: &str, seconds: u32) -> (Output, bool) {
             "test --real-time -w broadcast --node-count 1 --recovery 1 --rate 20 --time-limit"
                 .split(' '),
         )
-        .args([&seconds.to_string(), "--bin"])
+        .arg(seconds.to_string())
+        // This seed begins with a broadcast. A slow run that had only reads could not be judged.
+        .args(["--seed", "2", "--bin"])
         .args([bin, "--".into(), fixture_node("node.py"), flooded.clone()])
         .current_dir(directory.path())
         .stdin(Stdio::null())

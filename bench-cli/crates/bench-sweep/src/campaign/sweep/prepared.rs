@@ -405,7 +405,7 @@ fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Opt
     }
 }
 
-/// Like [`has_runs`], for a folder whose `rows` have been read.
+/// Returns whether the folder, whose grid has these `rows`, has any run.
 fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
     !rows.is_empty() || has_runs_of_answer(directory)
 }
