@@ -7,7 +7,7 @@
 //! - [`preflight`] checks the node, Maelstrom and the machine before a sweep starts.
 //! - [`engine`] executes one run; [`supervise`] enforces the deadline of its child process.
 //! - [`record`] holds each run's metrics and stores them in `sweep.csv`.
-//! - `store` reads and writes the folder of a sweep.
+//! - [`store`] reads and writes the folder of a sweep.
 //! - [`campaign`] schedules runs: sweeps, tuning, shards and Slurm jobs.
 //! - [`analysis`] draws conclusions from records, using [`stats`] and the predictions of [`model`].
 //! - [`gate`] decides whether a sweep passes in CI.
@@ -28,7 +28,6 @@ mod recent;
 pub mod record;
 pub mod spec;
 pub mod stats;
-#[doc(hidden)]
 pub mod store;
 pub mod supervise;
 

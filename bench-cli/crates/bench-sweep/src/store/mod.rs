@@ -7,13 +7,13 @@
 //! the record ── Session::begin ──► the parts ── runs ──► the parts ── Session::save ──► the record
 //! ```
 //!
-//! The parts are read only during a [`Session`], after one was killed, and in folders that have no record. So it changes
+//! The parts are read only during a `Session`, after one was killed, and in folders that have no record. So it changes
 //! no result if they are missing, or left over from another branch.
 //!
 //! | on disk | owner |
 //! |---|---|
 //! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `ledger`, and `[attempts.record]` to `index` |
-//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of [`crate::record`] |
+//! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `crate::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
 //! | `extension.toml` | `extension` |
@@ -53,13 +53,17 @@ pub(crate) mod resume;
 mod session;
 mod sweep_folder;
 mod todays_code;
+#[doc(hidden)]
 pub mod versions;
 
 pub(crate) use self::ignore::{hide_from_git, is_own_ignore_file};
+#[doc(hidden)]
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
+#[doc(hidden)]
 pub use self::session::Session;
+#[doc(hidden)]
 pub use self::sweep_folder::SweepFolder;
 
 /// The version of bench-cli, recorded in each row of `sweep.csv`.
