@@ -166,8 +166,8 @@ impl Provenance {
             .collect()
     }
 
-    /// Reads the values that the `varied` constants have in `folder` now, with the types of the `stored` ones. Returns
-    /// `None` if one has no such value.
+    /// Reads the values that the `varied` constants have in `folder` now, with the types of the `stored` ones.
+    /// Returns `None` if the value of any constant cannot be read.
     #[doc(hidden)]
     pub fn values_in(
         &self,

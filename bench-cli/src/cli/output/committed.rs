@@ -1,4 +1,4 @@
-//! The reports and plots that git has together with their runs.
+//! Finds the reports and plots that are committed to git and still match the committed runs.
 //!
 //! A report also depends on what lies around its sweep, such as earlier versions and today's code. If a command that has
 //! measured nothing wrote it again, `git switch` could refuse to leave the branch.

@@ -38,7 +38,7 @@ pub(super) fn write_with_notes(
     replace_file(&root.join(ALL_RUNS_FILE), &all_runs::to_csv(entries, rows))
 }
 
-/// Identifies an attempt in a way that survives a spreadsheet, and its replacement by a later one.
+/// Returns a key for an attempt. The key stays the same if a spreadsheet saves the file, or if the run is repeated.
 fn key(entry: &Entry) -> impl Ord + Hash + use<> {
     let run = &entry.record.run;
     (

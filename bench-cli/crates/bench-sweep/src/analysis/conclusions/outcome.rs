@@ -115,7 +115,7 @@ impl<'a> ChallengeOutcome<'a> {
                 };
             }
         }
-        // The subject has only failed if it is the unmodified code, or if every configuration has.
+        // The result describes a failed configuration only if that is the unmodified code, or if all others failed too.
         if let Some(subject) = decision.subject(sweep)
             && subject.judgement == ConfigurationVerdict::Failed
             && let Some(failure) = subject.failure

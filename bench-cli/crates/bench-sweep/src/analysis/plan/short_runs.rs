@@ -47,7 +47,7 @@ impl ShortRun {
     }
 }
 
-/// Returns the run that a trial with this `length` and `seed` has made of `whole`, if that can serve as the look.
+/// Describes a trial as a shortened version of `whole`. Returns `None` if the trial cannot replace the first short run.
 pub(super) fn as_trial(whole: &RunSpec, length: Length, seed: u64) -> Option<RunSpec> {
     let is_typical = whole.engine == EngineKind::Simulated
         && whole.parameters.is_empty()
