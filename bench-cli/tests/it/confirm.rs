@@ -47,12 +47,12 @@ fn recommended_configurations_are_run_again() {
     );
     assert!(String::from_utf8_lossy(&none.stderr).contains(&plot));
     let advice = stdout(&bench(place.path(), "plot out -v --max-latency 200ms"));
-    let next = format!("\n    {} sweep --spec out --out out ", common::called());
+    let next = format!("\n    {} sweep --out out ", common::called());
     assert!(advice.contains(&next), "{advice}");
     let report = std::fs::read_to_string(place.path().join("out/report.html")).unwrap();
     // Commands in the report have relative paths, since the page may be shared.
     assert!(report.contains("<code>bench-cli sweep --spec out</code>"));
-    assert!(report.contains("<code>bench-cli sweep --spec out --out out "));
+    assert!(report.contains("<code>bench-cli sweep --out out "));
     assert!(!report.contains(&common::called()));
     // The confirmation has only the recommended configurations.
     let rows = common::records(&place.path().join("out/confirm"));

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 
+use bench_harness::settings::Settings;
 use bench_runner::options::batcher;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
@@ -10,7 +11,8 @@ use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, outln};
 use bench_source::Source;
 use bench_sweep::analysis::plan::Freedom;
-use bench_sweep::campaign::sweep::{Existing, KeptNode};
+use bench_sweep::campaign::sweep::KeptNode;
+use bench_sweep::spec::defaults::includes_default_timeouts;
 use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{
     DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
@@ -19,7 +21,7 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::folder;
-use bench_sweep::store::versions::{History, Version};
+use bench_sweep::store::versions::History;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
 use clap::builder::NonEmptyStringValueParser;
@@ -29,6 +31,7 @@ use node::StrategyKind;
 use super::display::AxisArgs;
 use super::engine::{EngineArgs, EngineReason};
 use super::limits::LimitArgs;
+use super::resumed::Resumed;
 use super::source::Mode;
 use super::{challenges, no_effect, source};
 
@@ -198,48 +201,6 @@ fn parameter(text: &str) -> Result<(String, ValueList), String> {
     Ok((name.to_owned(), ValueList(values.to_owned())))
 }
 
-/// The sweep that a command resumes, if there is one.
-#[derive(Debug, Default)]
-pub(crate) struct Resumed {
-    pub description: Option<Description>,
-    /// The engine of its recorded runs.
-    engine: Option<EngineKind>,
-    /// Present if an edit of the node starts a new version of the sweep.
-    pub history: Option<History>,
-    /// The challenge that it was made for.
-    challenge: Option<String>,
-    /// The value of `--maelstrom` with which its runs were made.
-    maelstrom: Option<PathBuf>,
-}
-
-impl Resumed {
-    /// Reads the first of `folders` that holds a sweep, unless that is to be replaced.
-    pub(crate) fn read(folders: &[&Path], existing: Existing) -> anyhow::Result<Resumed> {
-        if existing == Existing::Replace {
-            return Ok(Resumed::default());
-        }
-
-        let description = folders
-            .iter()
-            .find_map(|folder| folder::description_in(folder).transpose());
-        let engine = folders.iter().find_map(|folder| folder::engine_in(folder));
-        let maelstrom = folders
-            .iter()
-            .find_map(|folder| folder::maelstrom_in(folder));
-        let challenge = folders
-            .iter()
-            .find_map(|folder| Version::challenge_in(folder));
-
-        Ok(Resumed {
-            description: description.transpose()?,
-            engine,
-            maelstrom,
-            history: None,
-            challenge,
-        })
-    }
-}
-
 /// What a command asks for, before the defaults are filled in.
 pub(crate) struct Request {
     pub description: Description,
@@ -248,6 +209,8 @@ pub(crate) struct Request {
     /// The build command of `--spec`, if the sweep is new and has no `--build`. A resumed sweep must keep the program
     /// that it began with.
     pub rebuild: BuildArgs,
+    /// Whether `--batch-timeout` or `--spec` lists the timeouts.
+    names_timeouts: bool,
 }
 
 impl Request {
@@ -263,42 +226,39 @@ impl Request {
             };
             let earlier = stored.and_then(|stored| stored.file.parameters.get(name));
             for values in earlier.map(|list| list.0.as_str()).into_iter().chain([own]) {
-                for choice in parameter.read(values).unwrap_or_default() {
-                    if parameter
-                        .read(&list.0)
-                        .is_ok_and(|listed| !listed.contains(&choice))
-                    {
-                        list.0 = format!("{},{}", list.0, choice.text);
-                    }
-                }
+                add_values(list, &parameter, values);
             }
         }
     }
 
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
     pub(crate) fn with_own_timeout(mut self) -> Request {
-        if let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) {
-            let defaults = DEFAULT_BATCH_TIMEOUTS
-                .split(',')
-                .filter_map(|ms| ms.parse().ok());
+        let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) else {
+            return self;
+        };
+        let timeouts = self
+            .description
+            .file
+            .parameters
+            .entry(BATCH_TIMEOUT.to_owned())
+            .or_insert_with(|| ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()));
+
+        if !self.names_timeouts && includes_default_timeouts(timeouts) {
             // Whole microseconds, since 0.07 s is not exactly 70 ms.
             let source_ms = (source_ms * 1e3).round() / 1e3;
-            let mut timeouts: Vec<f64> = defaults.chain([source_ms]).collect();
-            timeouts.sort_by(f64::total_cmp);
-            timeouts.dedup();
-
-            let list = timeouts
-                .iter()
-                .map(f64::to_string)
-                .collect::<Vec<_>>()
-                .join(",");
-            self.description
-                .file
-                .parameters
-                .entry(BATCH_TIMEOUT.to_owned())
-                .or_insert(ValueList(list));
+            add_values(timeouts, &Parameter::BatchTimeout, &source_ms.to_string());
         }
         self
+    }
+}
+
+/// Appends those of `values` that `list` lacks.
+fn add_values(list: &mut ValueList, parameter: &Parameter, values: &str) {
+    for choice in parameter.read(values).unwrap_or_default() {
+        let listed = parameter.read(&list.0);
+        if listed.is_ok_and(|listed| !listed.contains(&choice)) {
+            list.0 = format!("{},{}", list.0, choice.text);
+        }
     }
 }
 
@@ -312,35 +272,26 @@ impl DescriptionArgs {
         resumed: Resumed,
         mode: Mode,
     ) -> anyhow::Result<Request> {
-        let mut description = self.merged(settings, limits, build)?;
+        let description = self.merged(settings, limits, build)?;
         self.engine.recall(
             resumed
                 .maelstrom
+                .clone()
                 .or_else(|| folder::maelstrom_in(&self.spec_folder()?)),
         );
 
-        let is_rebuilt = build.command.is_none()
-            && resumed.description.is_none()
-            && description.build.source.is_none();
+        let is_resumed = resumed.defaults.is_some();
+        let is_rebuilt =
+            build.command.is_none() && !is_resumed && description.build.source.is_none();
         let command = if is_rebuilt {
             description.build.command().map(str::to_owned)
         } else {
             None
         };
 
-        let is_resumed = resumed.description.is_some();
-        if let Some(mut stored) = resumed.description {
-            if let Some(requested) = self.challenge()
-                && let Some(previous) = resumed.challenge
-                && requested != previous
-            {
-                stored
-                    .file
-                    .limits
-                    .retain(|limits| limits.challenge().is_empty());
-            }
-            description = description.resuming(stored);
-        }
+        let names_timeouts = description.file.parameters.contains_key(BATCH_TIMEOUT);
+        let named_engine = self.engine.named().or(description.file.engine);
+        let mut description = resumed.complete(description, self.challenge(), named_engine)?;
 
         let node = self.open_node(
             &mut description,
@@ -366,6 +317,7 @@ impl DescriptionArgs {
             node,
             engine_reason,
             rebuild: BuildArgs { command },
+            names_timeouts,
         })
     }
 
@@ -492,18 +444,25 @@ impl DescriptionArgs {
         settings: &SettingsArgs,
         is_resumed: bool,
     ) -> Freedom {
-        let has_defaults = spec.has_default_timeouts()
-            || node
-                .batcher_timeouts()
-                .is_some_and(|ValueList(timeouts)| timeouts == DEFAULT_BATCH_TIMEOUTS);
+        let of_batcher = node.batcher_timeouts();
+        let has_defaults =
+            spec.has_default_timeouts() || of_batcher.is_some_and(includes_default_timeouts);
+
+        // What a resumed sweep supplies was given by an earlier command.
+        let has_timeouts =
+            of_batcher.is_some() || !spec.grid.values(&Parameter::BatchTimeout).is_empty();
+        let has_listed_timeouts =
+            self.batch_timeout.is_some() || is_resumed && has_timeouts && !has_defaults;
+        let has_chosen_topology =
+            settings.given.contains_key("topology") || is_resumed && !has_default_topology(spec);
 
         Freedom {
-            of_timeouts: self.batch_timeout.is_none() && has_defaults,
+            of_timeouts: !has_listed_timeouts && has_defaults,
             of_runs: self.repetitions.is_none()
-                && self.batch_timeout.is_none()
+                && !has_listed_timeouts
                 && spec.grid.repetitions == DEFAULT_REPETITIONS
                 && (self.spec.is_none() || is_resumed),
-            of_topology: !settings.given.contains_key("topology"),
+            of_topology: !has_chosen_topology,
             skips_rest: false,
         }
     }
@@ -620,6 +579,11 @@ impl DescriptionArgs {
             order,
         })
     }
+}
+
+fn has_default_topology(spec: &SweepSpec) -> bool {
+    let mut runs = spec.outline().into_iter().flatten();
+    runs.all(|run| run.settings.topology == Settings::default().topology)
 }
 
 /// Runs a build command. A dry run only prints it.

@@ -75,6 +75,12 @@ enum EngineSource {
 }
 
 impl EngineArgs {
+    /// Returns the engine that the command line asks for.
+    pub(crate) fn named(&self) -> Option<EngineKind> {
+        let of_launcher = self.maelstrom.as_ref().map(|_| EngineKind::Maelstrom);
+        self.clock.engine().flatten().or(of_launcher)
+    }
+
     /// Chooses the engine. `--engine` takes precedence over `described`, the engine named in the sweep's
     /// spec. If neither is given, the engine is chosen automatically.
     ///

@@ -7,5 +7,6 @@ pub mod engine;
 pub mod limits;
 mod new_folder;
 pub(crate) mod no_effect;
+pub mod resumed;
 pub mod runs;
 pub(super) mod source;

@@ -10,7 +10,7 @@ use bench_runner::options::shell;
 use bench_source::Source;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::Lever;
-use bench_sweep::spec::Parameter;
+use bench_sweep::spec::{Parameter, command};
 
 use super::invocation;
 
@@ -63,8 +63,7 @@ pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     ]
 }
 
-/// Returns the command that adds the runs for the plots after `--param … --answer-only`. The user's own command would
-/// not, since `--param` alone keeps the timeout fixed.
+/// Returns the command that adds the runs for the plots after `--param … --answer-only`.
 pub(super) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Option<Part> {
     let sweep = conclusions.runs();
     let has_pass = conclusions
@@ -75,8 +74,7 @@ pub(super) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
         return None;
     }
 
-    let folder = shell::path(folder);
-    let command = format!("bench-cli sweep --spec {folder} --out {folder}");
+    let command = command::resume(sweep.spec.as_ref(), folder);
     Some(Part::Step(Step::Literal(
         "Plots",
         invocation::as_typed(&command, None),

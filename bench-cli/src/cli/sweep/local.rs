@@ -16,15 +16,17 @@ use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
 
-use bench_sweep::spec::{Node, SweepSpec};
+use bench_sweep::spec::defaults::includes_default_timeouts;
+use bench_sweep::spec::{Node, Parameter, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;
 use super::{SweepArgs, done, versions};
-use crate::cli::flags::description::{Request, Resumed};
+use crate::cli::flags::description::Request;
 use crate::cli::flags::engine::EngineReason;
 use crate::cli::flags::limits::LimitArgs;
+use crate::cli::flags::resumed::Resumed;
 use crate::cli::flags::source::Mode;
 use crate::cli::flags::{description, no_effect};
 use crate::cli::output::earlier::Earlier;
@@ -77,11 +79,10 @@ impl LocalSweep {
         let history = has_versions.then(|| History::read(&whole, args.place.given(), None));
         let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
         resumed.history.clone_from(&history);
-        let is_resumed = resumed.description.is_some();
+        let stored = resumed.description().cloned();
+        let is_resumed = stored.is_some();
         // A stored sweep that has left the timeout alone resumes as it began.
-        let wants_timeout =
-            args.answer_only && resumed.description.as_ref().is_none_or(varies_timeout);
-        let stored = resumed.description.clone();
+        let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
         let mut request = args
             .description
             .request(
@@ -96,7 +97,7 @@ impl LocalSweep {
                 },
             )?
             .with_own_timeout();
-        if wants_timeout {
+        if wants_timeout || stored.as_ref().is_some_and(has_own_parameters) {
             request.add_own_parameters(stored.as_ref());
         }
         let Request {
@@ -104,6 +105,7 @@ impl LocalSweep {
             node,
             engine_reason,
             rebuild,
+            ..
         } = request;
 
         let default_seed = if shard.is_some() {
@@ -307,4 +309,16 @@ fn varies_timeout(stored: &Description) -> bool {
         .parameters
         .get(BATCH_TIMEOUT)
         .is_some_and(|list| list.0 != NO_BATCH_TIMEOUT)
+}
+
+/// Returns whether a sweep with `--param … --answer-only` may have added the values of the source to its lists.
+fn has_own_parameters(stored: &Description) -> bool {
+    let timeouts = stored.file.parameters.get(BATCH_TIMEOUT);
+    let is_listed = |(name, own): &(&str, &str)| {
+        let read = |list: &str| Parameter::named(name).ok()?.read(list).ok();
+        let listed = stored.file.parameters.get(*name);
+        let both = listed.and_then(|list| read(&list.0)).zip(read(own));
+        both.is_some_and(|(listed, own)| own.iter().all(|value| listed.contains(value)))
+    };
+    timeouts.is_some_and(includes_default_timeouts) && stored.build.written().iter().all(is_listed)
 }

@@ -87,7 +87,7 @@ The output folder contains sweep.toml, which describes the sweep. Pass it to --s
 parameters vary, effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
 A run that fails is recorded with its reason, and the sweep continues. To resume a stopped sweep, repeat the command. \
-To extend a sweep, repeat the command with more runs or other values. If the node or the engine has changed, the \
+To extend a sweep, name it again with more runs or other values; the rest of its grid and its settings stay. If the node or the engine has changed, the \
 earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
 was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
 
@@ -124,7 +124,7 @@ pub struct SweepArgs {
     ///
     /// This flag needs --source or --batcher, and the default timeouts. With --param, the sweep searches the timeout for
     /// each value, including the one in your code, and proves the best combination. To add the runs for the plots later,
-    /// run `bench-cli sweep --spec FOLDER --out FOLDER`.
+    /// repeat the command without this flag.
     #[arg(long, conflicts_with_all = ["batch_timeout", "shard", "shards"])]
     answer_only: bool,
     /// Print what would run, and run nothing

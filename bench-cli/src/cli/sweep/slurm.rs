@@ -22,7 +22,8 @@ use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use clap::Args;
 
 use super::{SweepArgs, finish};
-use crate::cli::flags::description::{Request, Resumed};
+use crate::cli::flags::description::Request;
+use crate::cli::flags::resumed::Resumed;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
@@ -65,6 +66,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         node,
         engine_reason,
         rebuild,
+        ..
     } = args
         .description
         .request(

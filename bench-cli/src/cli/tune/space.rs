@@ -13,7 +13,8 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Parameter};
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
-use crate::cli::flags::description::{self, Request, Resumed};
+use crate::cli::flags::description::{self, Request};
+use crate::cli::flags::resumed::Resumed;
 
 impl TuneArgs {
     /// Reads the sweep of `--spec`, unless it has no runs or is the search's own folder.
@@ -32,19 +33,19 @@ impl TuneArgs {
         existing: Existing,
     ) -> anyhow::Result<(TuneSpec, KeptNode)> {
         let mut resumed = Resumed::read(&[directory], existing)?;
+        resumed.command_chooses_grid = true;
         // A search has one set of limits, so it cannot keep several of a sweep in its folder.
-        if let Some(stored) = resumed
-            .description
-            .as_mut()
-            .filter(|stored| stored.file.limits.len() > 1)
+        if let Some(stored) = &mut resumed.defaults
+            && stored.description.file.limits.len() > 1
         {
-            stored.file.limits.clear();
+            stored.description.file.limits.clear();
         }
         let Request {
             mut description,
             node,
             engine_reason,
             rebuild,
+            ..
         } = self.description.request(
             &self.settings,
             &self.limits,

@@ -53,7 +53,7 @@ fn slow_the_value_in_the_code_takes_part_and_the_result_is_a_version() {
     says(place, &plain, 0, "--name mine --param maxBatch=3,12,120");
 
     let both = format!("{plain} --param maxBatch=1");
-    let for_plots = "sweep --spec results/mine --out results/mine";
+    let for_plots = "sweep --spec results/mine --name mine";
     says(place, &both, 0, for_plots);
     assert_eq!(
         super::truth::answer(place, "results/mine")["parameters"]["maxBatch"],

@@ -306,13 +306,11 @@ fn a_resumed_grid_is_the_same_as_one_that_never_stopped() {
         .unwrap();
     assert_eq!(refused.status.code(), Some(1));
     let said = stderr(&refused);
-    for difference in [
-        "node_count: 3, 5 there, 3, 4 now",
-        "latency: 10ms, 100ms there, 100ms now",
-        "rate: 20, 40 there",
-    ] {
-        assert!(said.contains(difference), "{difference}: {said}");
-    }
+    assert!(said.contains("node_count: 3, 5 there, 3, 4 now"), "{said}");
+    assert!(
+        !said.contains("latency:") && !said.contains("rate:"),
+        "{said}"
+    );
     let larger = ["--node-count", "3,4,5"];
     let larger = place
         .bench(&grid)
@@ -371,7 +369,7 @@ fn slow_a_suggested_sweep_extends_the_folder_that_is_there() {
         .next()
         .unwrap();
     assert!(
-        command.starts_with("sweep --spec out --out out --strategy "),
+        command.starts_with("sweep --out out --strategy "),
         "{command}"
     );
     let again = bench(place.path(), command);

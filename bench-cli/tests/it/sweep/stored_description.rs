@@ -1,5 +1,6 @@
 //! What an extension, `--spec`, a shard and `tune` keep of a stored sweep.
 
+use std::collections::BTreeMap;
 use std::fs;
 
 use crate::common::{Place, bench, cat, small_sweep, stderr};
@@ -89,4 +90,72 @@ fn a_repeated_sweep_builds_again_and_a_resumed_one_does_not() {
         said.contains("out and again measured the same build"),
         "{said}"
     );
+}
+
+/// Counts the runs of each timeout in the folder `out`.
+fn runs_by_timeout(place: &Place) -> Vec<(u64, usize)> {
+    let mut counts = BTreeMap::new();
+    for record in place.records() {
+        *counts
+            .entry(record.batch_timeout_ms().unwrap())
+            .or_default() += 1;
+    }
+    counts.into_iter().collect()
+}
+
+#[test]
+fn a_resumed_sweep_makes_only_the_runs_that_were_asked_for() {
+    let place = Place::new();
+    let first = "--engine simulated --node-count 3 --time-limit 1 --strategy tree --batch-timeout 40,90 --runs 1";
+    for (flags, expected) in [
+        (first, &[(40, 1), (90, 1)][..]),
+        ("", &[(40, 1), (90, 1)]),
+        ("--runs 2", &[(40, 2), (90, 2)]),
+        ("--batch-timeout 70", &[(40, 2), (70, 2), (90, 2)]),
+        ("--batch-timeout 70 --runs 4", &[(40, 2), (70, 4), (90, 2)]),
+        ("", &[(40, 2), (70, 4), (90, 2)]),
+        ("--batch-timeout 40,90", &[(40, 2), (70, 4), (90, 2)]),
+        ("", &[(40, 2), (70, 4), (90, 2)]),
+        ("--runs 4", &[(40, 4), (70, 4), (90, 4)]),
+    ] {
+        let output = bench(
+            place.0.path(),
+            &format!("sweep --out out --no-plots {flags}"),
+        );
+        assert!(output.status.success(), "{flags}: {}", stderr(&output));
+        assert_eq!(runs_by_timeout(&place), expected, "{flags}");
+    }
+}
+
+#[test]
+fn the_arguments_of_a_program_are_remembered_only_where_it_has_run() {
+    let place = Place::new();
+    let run = |flags: &[&str]| place.sweep(flags).output().unwrap();
+    let variable = ["--node-env", "WAIT={batch_timeout_ms}"];
+    let first = ["--batch-timeout", "50", "--runs", "1", "--keep", "failed"];
+    assert!(run(&[&first[..], &variable].concat()).status.success());
+    assert!(run(&["--runs", "2"]).status.success());
+    assert_eq!(runs_by_timeout(&place), [(50, 2)]);
+
+    let unnamed = bench(place.0.path(), "sweep --out out --runs 3");
+    assert_eq!(unnamed.status.code(), Some(1));
+    assert!(
+        stderr(&unnamed).contains("add --bin "),
+        "{}",
+        stderr(&unnamed)
+    );
+
+    // Git does not bring this folder.
+    fs::remove_dir_all(place.path("out/runs")).unwrap();
+    let said = stderr(&run(&["--runs", "3"]));
+    assert!(
+        said.contains("add --node-env 'WAIT={batch_timeout_ms}'"),
+        "{said}"
+    );
+    assert!(
+        run(&[&["--runs", "3"][..], &variable].concat())
+            .status
+            .success()
+    );
+    assert_eq!(runs_by_timeout(&place), [(50, 3)]);
 }

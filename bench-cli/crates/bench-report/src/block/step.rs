@@ -7,7 +7,7 @@ use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::Searcher;
-use bench_sweep::spec::Limits;
+use bench_sweep::spec::{Limits, command};
 
 use crate::sentences::next_steps::limit_flags;
 
@@ -91,19 +91,16 @@ impl Step {
 fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
     let runs = conclusions.runs();
     let command = if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) {
-        "tune"
+        format!("{PROGRAM} tune --spec {0} --out {0}", shell::path(folder))
     } else {
-        "sweep"
+        command::resume(runs.spec.as_ref(), folder)
     };
+
     let mut flags = flags.to_vec();
     if runs.freedom.is_some_and(|freedom| freedom.skips_rest) {
         flags.push("--answer-only".to_owned());
     }
-    let folder = shell::path(folder);
-    format!(
-        "{PROGRAM} {command} --spec {folder} --out {folder} {}",
-        shell::join(&flags)
-    )
-    .trim_end()
-    .to_owned()
+    format!("{command} {}", shell::join(&flags))
+        .trim_end()
+        .to_owned()
 }

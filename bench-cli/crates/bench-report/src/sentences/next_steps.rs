@@ -269,8 +269,12 @@ fn command(
     } else {
         existing + next.repetitions
     };
-    like.grid
-        .set_timeouts(next.timeouts_ms.iter().copied().map(Duration::from_millis));
+    // With one run of each timeout, the whole line lacks repetitions, and new timeouts can wait.
+    let has_single_runs = sweep.is_some_and(|sweep| sweep.spec.grid.repetitions == 1);
+    if !has_single_runs || existing == 0 {
+        let timeouts = next.timeouts_ms.iter().copied();
+        like.grid.set_timeouts(timeouts.map(Duration::from_millis));
+    }
     like.grid.repetitions = u32::try_from(repetitions).unwrap_or(u32::MAX);
     Some(in_folder(like, sweep, limits))
 }

@@ -18,7 +18,7 @@ use crate::record::RunRecord;
 use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
-use crate::spec::{Parameter, RunSpec, SweepSpec};
+use crate::spec::{Parameter, RunSpec, SweepSpec, command};
 use crate::store::extension;
 use crate::store::folder::{SHARDS_FOLDER, StoredSweep, build_in, free_folder_beside};
 use crate::store::origin::Origin;
@@ -397,10 +397,7 @@ impl<'a> GatedSweep<'a> {
     }
 
     pub(super) fn with_flags(&self, flags: &str) -> Command {
-        self.to_command(format!(
-            "{PROGRAM} sweep --spec {0} --out {0}{flags}",
-            shell::path(&self.folder)
-        ))
+        self.to_command(command::resume(self.spec, &self.folder) + flags)
     }
 
     fn to_command(&self, text: String) -> Command {

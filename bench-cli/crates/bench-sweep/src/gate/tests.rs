@@ -205,7 +205,8 @@ fn missing_runs_leave_every_gate_undecided() {
     cut.records.truncate(8);
     let failed_runner = ended(steady("new"), 200, &[2], Status::RunnerFailed);
     for short in [cut, failed_runner] {
-        let expected = "undecided: new is unfinished: 8 of 9 runs are done $ bench-cli sweep --spec new --out new";
+        let expected =
+            "undecided: new is unfinished: 8 of 9 runs are done $ bench-cli sweep --out new";
         assert_says(&compared(&steady("old"), &short), expected);
         assert_says(
             &compared(&short, &steady("old")),
@@ -314,7 +315,7 @@ fn missing_values_are_named() {
 #[test]
 fn too_few_runs_ask_for_more() {
     let single = |folder, factor| sweep(folder, 1, move |_, _| factor);
-    let more = "undecided: single runs…--out new --batch-timeout 100,200,300 --runs 3 $ …--out old";
+    let more = "undecided: single runs…--out new --runs 3 $ …--out old";
     assert_says(&compared(&single("old", 1.0), &single("new", 6.0)), more);
     assert_says(
         &compared(&steady("old"), &single("new", 1.0)),

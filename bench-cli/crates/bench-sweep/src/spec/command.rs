@@ -65,66 +65,131 @@ impl SweepSpec {
     /// If `existing` is a stored sweep and its folder, the command extends that sweep and omits unchanged
     /// values.
     pub fn command(&self, existing: Option<(&SweepSpec, &str)>) -> String {
-        let mut words: Vec<String> = [PROGRAM, "sweep"].map(String::from).into();
-        let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
-        let mut known = Grid::of(&Settings::default());
-        if let Some((existing, folder)) = existing {
-            flag("spec", shell::path_argument(folder));
-            flag("out", shell::path_argument(folder));
-            known.clone_from(&existing.grid);
-        } else {
-            flag("engine", self.engine.to_string());
-            if let Node::Program(program) = &self.node {
-                let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
-                for pair in node_flags(program, &mut env).chunks(2).filter(|pair| {
-                    !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0])
-                }) {
-                    flag(
-                        pair[0].trim_start_matches('-'),
-                        pair.get(1).cloned().unwrap_or_default(),
-                    );
-                }
+        let stored = existing.map(|(stored, _)| stored);
+        let mut words = match existing {
+            Some((stored, folder)) => resume_words(Some(stored), Path::new(folder)),
+            None => self.words_of_new_sweep(),
+        };
+
+        words.extend(self.grid_flags(stored));
+        if stored.is_none_or(|stored| stored.limits != self.limits) {
+            for (name, value) in Limits::flags(&self.limits) {
+                words.extend([format!("--{name}"), value]);
             }
-            self.label
-                .iter()
-                .for_each(|label| flag("label", label.clone()));
-            if !self.args.is_empty() {
-                flag("node-args", self.args.to_string());
-            }
-            self.env
-                .iter()
-                .filter(|variable| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&variable.name()))
-                .for_each(|variable| flag("node-env", variable.to_string()));
         }
+        if stored.is_none() && self.has_batcher() {
+            words.push("--batcher".to_owned());
+        }
+        shell::join(&words)
+    }
+
+    /// Returns the start of a command, which names the engine and the node.
+    fn words_of_new_sweep(&self) -> Vec<String> {
+        let mut words = [PROGRAM, "sweep", "--engine", self.engine.name()]
+            .map(String::from)
+            .to_vec();
+        words.extend(self.program_flags().concat());
+        if let Some(label) = &self.label {
+            words.extend(["--label".to_owned(), label.clone()]);
+        }
+        words.extend(self.launch_flags());
+        words
+    }
+
+    /// Returns the flags that name the user's program or source, each with its value.
+    fn program_flags(&self) -> Vec<Vec<String>> {
+        let Node::Program(program) = &self.node else {
+            return Vec::new();
+        };
+        let mut env = self.first_run().map(|run| run.env).unwrap_or_default();
+        node_flags(program, &mut env)
+            .chunks(2)
+            .filter(|pair| !["--batch-timeout", "--param", "--batcher"].contains(&&*pair[0]))
+            .map(<[String]>::to_vec)
+            .collect()
+    }
+
+    /// Returns the flags with the node's arguments and environment.
+    fn launch_flags(&self) -> Vec<String> {
+        let mut words = Vec::new();
+        if !self.args.is_empty() {
+            words.extend(["--node-args".to_owned(), self.args.to_string()]);
+        }
+        for variable in &self.env {
+            if ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&variable.name()) {
+                words.extend(["--node-env".to_owned(), variable.to_string()]);
+            }
+        }
+        words
+    }
+
+    /// Returns the flags for the values that differ from those of the `stored` sweep, or else from the defaults.
+    fn grid_flags(&self, stored: Option<&SweepSpec>) -> Vec<String> {
+        let defaults = Grid::of(&Settings::default());
+        let known = stored.map_or(&defaults, |stored| &stored.grid);
+
+        let mut words = Vec::new();
+        let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         for (parameter, values) in self.grid.own_first() {
-            let list = values
-                .iter()
-                .map(|one| one.text.as_str())
-                .collect::<Vec<_>>()
-                .join(",");
+            let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
+            let list = texts.join(",");
             match parameter {
-                Parameter::BatchTimeout => flag("batch-timeout", list.replace("ms", "")),
                 _ if values == known.values(parameter) => {}
+                Parameter::BatchTimeout => flag("batch-timeout", list.replace("ms", "")),
                 Parameter::User(name) => flag("param", format!("{name}={list}")),
                 _ => flag(&parameter.name().replace('_', "-"), list),
             }
         }
-        if self.grid.users().next().is_none()
+        if stored.is_none()
+            && self.grid.users().next().is_none()
             && self.grid.values(&Parameter::BatchTimeout).is_empty()
         {
             flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
         }
         flag("runs", self.grid.repetitions.to_string());
-        if existing.is_none_or(|(existing, _)| existing.limits != self.limits) {
-            Limits::flags(&self.limits)
-                .into_iter()
-                .for_each(|(name, value)| flag(name, value));
-        }
-        if existing.is_none() && self.has_batcher() {
-            words.push("--batcher".to_owned());
-        }
-        shell::join(&words)
+        words
     }
+
+    /// Returns the one flag that names the node of a resumed sweep, or `None` if that would not always be enough.
+    fn flag_naming_node(&self) -> Option<Vec<String>> {
+        // Without `--param`, such a command might return to an earlier version.
+        if self.has_source() && self.grid.users().next().is_some() {
+            return None;
+        }
+
+        let mut flags = self.program_flags();
+        // The stored sweep knows its constants.
+        flags.retain(|pair| pair[0] != "--vary");
+        (flags.len() <= 1 && self.launch_flags().is_empty()).then(|| flags.concat())
+    }
+}
+
+/// Returns the shortest command that resumes the `stored` sweep in `folder`, there and in a clone.
+#[doc(hidden)]
+pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
+    shell::join(&resume_words(stored, folder))
+}
+
+fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
+    let path = shell::path_argument(folder);
+    let mut words = vec![PROGRAM.to_owned(), "sweep".to_owned()];
+    match stored.and_then(SweepSpec::flag_naming_node) {
+        Some(node) => words.extend(node),
+        None => words.extend(["--spec".to_owned(), path.clone()]),
+    }
+    match name_in_results(folder) {
+        Some(name) => words.extend(["--name".to_owned(), name.to_owned()]),
+        None => words.extend(["--out".to_owned(), path]),
+    }
+    words
+}
+
+/// Returns the value of `--name` that means `folder`, if there is one.
+fn name_in_results(folder: &Path) -> Option<&str> {
+    let folder = folder.strip_prefix(".").unwrap_or(folder);
+    let name = folder.file_name()?.to_str()?;
+    let is_plain = !name.starts_with(['.', '-']) && !name.contains('\\');
+    (is_plain && folder.parent()? == Path::new("results")).then_some(name)
 }
 
 #[cfg(test)]
@@ -186,7 +251,33 @@ mod tests {
         more.grid.repetitions = 5;
         assert_eq!(
             more.command(Some((&spec(), "my sweep"))),
-            "bench-cli sweep --spec 'my sweep' --out 'my sweep' --strategy hub --batch-timeout 75 --runs 5"
+            "bench-cli sweep --out 'my sweep' --strategy hub --batch-timeout 75 --runs 5"
+        );
+
+        let mut more_runs = spec();
+        more_runs.grid.repetitions = 5;
+        assert_eq!(
+            more_runs.command(Some((&spec(), "./results/grid"))),
+            "bench-cli sweep --name grid --runs 5"
+        );
+    }
+
+    #[test]
+    fn a_program_is_resumed_by_its_name_unless_it_has_arguments() {
+        let mut program = SweepSpec {
+            node: Node::Program("./node.py".into()),
+            ..spec()
+        };
+        let folder = Path::new("results/mine");
+        assert_eq!(
+            resume(Some(&program), folder),
+            "bench-cli sweep --bin ./node.py --name mine"
+        );
+
+        program.args = "{batch_timeout_ms}".parse().unwrap();
+        assert_eq!(
+            resume(Some(&program), folder),
+            "bench-cli sweep --spec results/mine --name mine"
         );
     }
 

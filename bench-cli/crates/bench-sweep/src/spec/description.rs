@@ -21,8 +21,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use toml::Spanned;
 
-use super::file::{NodeTable, SpecFile};
-use super::parameter::STRATEGY;
+use super::file::SpecFile;
 use super::{Parameter, RunSpec, SweepSpec};
 use crate::recent;
 
@@ -233,64 +232,6 @@ impl Description {
         }
     }
 
-    /// Lays this description over what a resumed sweep keeps of its `stored` one.
-    ///
-    /// The seed, the limits, the axis and the like carry over. The node and the settings do not, so that a command with
-    /// other ones is refused. Only a command that names no node at all gets the stored source.
-    pub fn resuming(mut self, stored: Description) -> Description {
-        let Description {
-            file,
-            build,
-            order: _,
-        } = stored;
-        // The engine is that of the recorded runs, which `--engine auto` keeps too.
-        let SpecFile {
-            seed,
-            limits,
-            x,
-            node,
-            engine: _,
-            repetitions: _,
-            sample: _,
-            parameters: _,
-            extends: _,
-        } = file;
-        let NodeTable {
-            label,
-            bin,
-            args: _,
-            env: _,
-        } = node;
-        let names_node =
-            self.file.node.bin.is_some() || self.file.parameters.contains_key(STRATEGY);
-        if !names_node && build.source.is_some() {
-            self.file.node.bin = bin;
-            self.build.source = Some(SourceTable::default());
-        }
-        self.build.start_date = build.start_date;
-        if x.is_some() {
-            // The stored axis stays even if this command alone does not vary it; see `resume::extended`.
-            self.order.clear();
-        }
-        let node = NodeTable {
-            label,
-            bin: self.file.node.bin.clone(),
-            ..NodeTable::default()
-        };
-        let file = SpecFile {
-            seed,
-            limits,
-            node,
-            ..SpecFile::default()
-        };
-        Description {
-            file,
-            build,
-            order: Vec::new(),
-        }
-        .overlaid(self)
-    }
-
     /// Like [`SpecFile::resolve`], but the default axis is the first parameter that the user gave.
     ///
     /// # Errors
@@ -336,26 +277,6 @@ mod tests {
 
     fn read(text: &str) -> Description {
         try_read(text).unwrap()
-    }
-
-    #[test]
-    fn a_resumed_sweep_keeps_what_the_command_does_not_replace() {
-        let stored = read(STORED);
-        let Description { file, build, .. } = read("[node]\nbin = 'n'").resuming(stored.clone());
-        assert_eq!(
-            (file.seed, &file.limits, &file.node),
-            (Some(9), &stored.file.limits, &stored.file.node)
-        );
-        assert_eq!(build.command(), Some("make n"));
-        assert!(file.parameters.is_empty());
-        let other =
-            read("[node]\nlabel = 'new'\n[[limits]]\nchallenge = '3e'\n[build]\ncommand = ''");
-        let resumed = other.clone().resuming(stored);
-        assert_eq!(
-            (&resumed.file.limits, &resumed.file.node),
-            (&other.file.limits, &other.file.node)
-        );
-        assert_eq!(resumed.build.to_toml().unwrap(), "");
     }
 
     #[test]

@@ -7,7 +7,8 @@
 //! | `backend` | the mechanism that an engine uses for a node |
 //! | `sample`, `seed` | a space-filling subset of a grid; the seed of a run |
 //! | [`mod@file`] | the keys of `sweep.toml`, and their defaults |
-//! | `description` | how flags are laid over a stored sweep; the build command |
+//! | `description` | how flags are laid over `--spec`; the build command |
+//! | `defaults` | what a stored sweep supplies to the command that resumes it |
 //! | [`parameter`] | the built-in and user-defined parameters that a sweep varies |
 //! | [`template`] | node arguments with placeholders for parameters |
 //! | [`limits`] | upper limits on a run's metrics |
@@ -18,6 +19,8 @@
 
 pub(crate) mod backend;
 pub mod command;
+#[doc(hidden)]
+pub mod defaults;
 #[doc(hidden)]
 pub mod description;
 pub mod file;

@@ -27,11 +27,11 @@ use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
 use crate::record::{ALL_RUNS_FILE, all_runs};
 use crate::record::{CAUSES_FILE, ROUTES_FILE, RunRecord, TALLIES_FILE, csv_file, distribution};
-use crate::spec::SweepSpec;
 use crate::spec::description::{Build, Description};
 use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
+use crate::spec::{SweepSpec, command};
 
 fn remove_extension(directory: &Path) -> anyhow::Result<()> {
     let path = directory.join(EXTENSION_FILE);
@@ -509,8 +509,9 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     } else {
         ""
     };
+    let resume = command::resume(spec_in(folder).ok().flatten().as_ref(), folder);
     anyhow::anyhow!(
-        "{name} is unfinished: it stopped before a full run had ended; to resume it: bench-cli sweep --spec {name} --out {name}{flag}{simulated}"
+        "{name} is unfinished: it stopped before a full run had ended; to resume it: {resume}{flag}{simulated}"
     )
 }
 

@@ -28,12 +28,14 @@
 //! | `maelstrom.toml`, `runs/`, `shards/`, `node-copy/` | `folder` |
 //!
 //! `reader` turns all of them into [`SweepRuns`](crate::analysis::SweepRuns). `integrity` checks that they belong
-//! together, `code` and `todays_code` tell which code they have measured, and `resume` which runs are left. The reports,
+//! together, `code` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
+//! and `resume` which runs are left. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
 pub(crate) mod checks;
 pub(crate) mod code;
 pub(crate) mod copy;
+mod defaults;
 mod document;
 pub mod extension;
 pub mod folder;
