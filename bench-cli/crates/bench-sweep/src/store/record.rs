@@ -101,11 +101,14 @@ fn checksum(entries: &[Entry]) -> String {
 }
 
 /// Gives the `rows` of the sweep in `root` the figures that `all-runs.csv` has of them. The side tables may be missing,
-/// or be those of another branch.
+/// be older than the record, or be those of another branch.
 pub(crate) fn add_recorded_figures(rows: &mut [RunRecord], root: &Path) {
     // The bundled node has no branches, and its sweeps may be too large to read twice.
     let is_bundled = rows.first().is_none_or(|row| row.run.node == Node::Bundled);
-    if is_bundled && root.join(LATENCIES_FILE).exists() {
+    let has_all_latencies = rows
+        .iter()
+        .all(|row| !row.is_ok() || row.stable_distribution().is_some());
+    if is_bundled && has_all_latencies && root.join(LATENCIES_FILE).exists() {
         return;
     }
     let Ok(Some(entries)) = all_runs::read(root) else {

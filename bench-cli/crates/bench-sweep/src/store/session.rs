@@ -17,9 +17,10 @@ use super::{
 };
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::Design;
+use crate::record::RunRecord;
 use crate::record::all_runs::{self, ALL_RUNS_FILE};
 use crate::record::csv_file::CsvFile;
-use crate::record::distribution::{LATENCIES_FILE, LatencyFile};
+use crate::record::distribution::{self, LATENCIES_FILE, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::file::SPEC_FILE;
 
@@ -132,21 +133,30 @@ pub(super) fn set_aside_orphans(root: &Path) -> anyhow::Result<()> {
     leftovers.take(&root.join(folder::RUNS_FOLDER))
 }
 
-/// Writes the tables beside `sweep.csv` again, if only the record was copied.
+/// Writes the tables beside `sweep.csv` again, if only the record was copied or committed.
 fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
     let root = &folder.root;
     if folder.has_record() {
         replaced::store(root, folder.replaced()?)?;
     }
     if root.join(ALL_RUNS_FILE).exists()
-        && !root.join(LATENCIES_FILE).exists()
         && let Ok(rows) = folder.rows()
         && !rows.is_empty()
+        && (!root.join(LATENCIES_FILE).exists() || side_tables_lack_runs(root, &rows))
     {
         let parameters = ParameterColumns::of(rows.iter().map(|row| &row.run));
         LatencyFile::open(root, parameters, false)?.rewrite(&rows)?;
     }
     Ok(())
+}
+
+/// Returns `false` for damaged tables, which the sweep repairs with a warning.
+fn side_tables_lack_runs(root: &Path, rows: &[RunRecord]) -> bool {
+    let (stored, unread) = distribution::read_for(root, rows);
+    let mut with_latencies = rows
+        .iter()
+        .filter(|row| row.stable_distribution().is_some());
+    unread == 0 && with_latencies.any(|row| !stored.contains_key(&row.run.identity()))
 }
 
 fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
