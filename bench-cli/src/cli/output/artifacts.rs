@@ -7,14 +7,13 @@ use std::{fs, io};
 use anyhow::{Context as _, bail};
 use bench_report::plot;
 pub(crate) use bench_report::plot::LATENCY_FIT;
+use bench_runner::output::html;
 use bench_runner::text;
 use bench_sweep::campaign::sweep::CSV_FILE;
 use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::store::folder::files_in;
 use bench_sweep::store::is_hidden_from_git;
 use bench_sweep::store::versions::Version;
-
-use super::committed::Committed;
 
 /// The HTML report, with all tables and plots.
 pub(crate) const REPORT: &str = "report.html";
@@ -169,10 +168,12 @@ fn is_patch(name: &str) -> bool {
     USUAL_PATCHES.contains(&name) || is_like_patch(name)
 }
 
-/// Removes the reports and the plots, which a new run may have outdated.
+/// Removes the plots, the reports and the tables, which a new run has outdated.
 pub(crate) fn remove_reports(folder: &Path) -> anyhow::Result<()> {
-    remove_written(folder, |name| [REPORT, SUMMARY].contains(&name))?;
-    remove_plots(folder)
+    remove_plots(folder)?;
+    remove_written(folder, |name| {
+        [REPORT, SUMMARY, SUMMARY_CSV, FITS_CSV].contains(&name)
+    })
 }
 
 /// Returns whether `path` is a [`BENCHMARK`] file that bench-cli wrote. The name alone does not tell, since users'
@@ -276,17 +277,44 @@ pub(crate) fn remove(folder: &Path) -> anyhow::Result<()> {
     if is_own_answer(&folder.join(ANSWER)) {
         remove_matching(folder, |name| name == ANSWER)?;
     }
+    remove_plots(folder)?;
     remove_written(folder, is_artifact)
 }
 
 pub(crate) fn remove_plots(folder: &Path) -> anyhow::Result<()> {
-    remove_plots_except(folder, &Committed::default())
+    remove_plots_except(folder, "", &BTreeSet::new())
 }
 
-pub(super) fn remove_plots_except(folder: &Path, committed: &Committed) -> anyhow::Result<()> {
-    remove_written(folder, |name| {
-        (is_plot(name) || is_like_plot_of_series(name)) && !committed.has(name)
-    })
+/// Removes the plots that bench-cli has written with this `prefix`, except for the files in `kept`.
+///
+/// Call this before the report is replaced. A clone lacks [`WRITTEN`], so only the links of the report tell which of its
+/// plots are not the user's.
+pub(super) fn remove_plots_except(
+    folder: &Path,
+    prefix: &str,
+    kept: &BTreeSet<String>,
+) -> anyhow::Result<()> {
+    let is_outdated = |name: &str| {
+        let plot = name.strip_prefix(prefix).unwrap_or_default();
+        (is_plot(plot) || is_like_plot_of_series(plot)) && !kept.contains(name)
+    };
+    let report = text::read(&folder.join(format!("{prefix}{REPORT}"))).unwrap_or_default();
+    let is_linked = |name: &str| report.contains(&format!("href=\"{}\"", html::relative_url(name)));
+
+    remove_matching(folder, |name| is_outdated(name) && is_linked(name))?;
+    if prefix.is_empty() {
+        remove_written(folder, is_outdated)?;
+    }
+    Ok(())
+}
+
+/// Lists the plots in `folder` that only the user can draw again, since their flags are not stored.
+pub(super) fn custom_plots(folder: &Path) -> Vec<PathBuf> {
+    [FIGURES, COMPARISON, COMPARISON_FOLDER]
+        .into_iter()
+        .map(|name| folder.join(name))
+        .filter(|entry| is_own(entry) && (entry.is_file() || !files_in(entry).is_empty()))
+        .collect()
 }
 
 fn remove_matching(folder: &Path, matches: impl Fn(&str) -> bool) -> anyhow::Result<()> {

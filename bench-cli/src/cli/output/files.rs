@@ -1,5 +1,6 @@
 //! Writes the plots and reports of a sweep next to its CSV.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
@@ -10,13 +11,13 @@ use bench_report::plot::Figures;
 use bench_report::plot::page::Page;
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
-use bench_runner::{errln, out, outln};
+use bench_runner::{errln, out, outln, text};
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
 use bench_sweep::record::{ALL_RUNS_FILE, ROUTES_FILE, RunRecord};
-use bench_sweep::spec::{Limits, Node};
+use bench_sweep::spec::Node;
 use bench_sweep::store::folder::replace_file;
 use bench_sweep::store::versions::{History, read_named};
 use bench_sweep::store::{SweepFolder, is_hidden_from_git, renew_ignore_file};
@@ -25,7 +26,7 @@ use super::artifacts::{
     BENCHMARK, FIGURE_FORMATS, FIGURES, FITS_CSV, JSON, PICTURE_FORMATS, REPORT, SUMMARY,
     SUMMARY_CSV,
 };
-use super::committed::Committed;
+use super::committed::{Committed, Stamps};
 use super::{absolute, answer_files, artifacts, width};
 use crate::cli::flags::display::FormatArgs;
 use crate::cli::flags::limits::LimitArgs;
@@ -39,7 +40,7 @@ pub struct Outputs {
     /// The folder that holds the CSV.
     pub folder: PathBuf,
     /// The CSV's file name.
-    csv: String,
+    pub(super) csv: String,
     /// The sweep's name in reports.
     pub title: String,
     /// Prepended to each output file's name. Empty for `sweep.csv`.
@@ -102,8 +103,12 @@ impl Outputs {
         pictures
     }
 
+    pub(super) fn name(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+
     pub(super) fn file(&self, name: &str) -> PathBuf {
-        self.folder.join(format!("{}{name}", self.prefix))
+        self.folder.join(self.name(name))
     }
 }
 
@@ -131,19 +136,17 @@ pub fn write_all(
     }
     answer_files::update(conclusions, outputs)?;
 
-    let committed = if outputs.prefix.is_empty() && is_usual_view(sweep, formats) {
-        Committed::in_folder(&outputs.folder)
-    } else {
-        Committed::default()
-    };
+    let committed = Committed::in_folder(&outputs.folder);
     let records = sweep.records;
     let pictures = if plots == Plots::Skipped {
-        // Plots from before the sweep was resumed would not show its new runs.
-        artifacts::remove_plots_except(&outputs.folder, &committed)?;
+        remove_outdated_plots(conclusions, outputs)?;
         Vec::new()
     } else {
-        draw(conclusions, outputs)?
+        let pictures = draw(conclusions, outputs, warn_left_out)?;
+        replace_plots(&pictures, outputs, &committed)?;
+        pictures
     };
+
     let title = &outputs.title;
     let csv = &outputs.table_of_runs(conclusions);
     let folder = outputs.absolute_folder();
@@ -159,15 +162,15 @@ pub fn write_all(
         pictures: &shown,
         progress: None,
     };
-    write_pictures(&pictures, &outputs.folder, &PICTURE_FORMATS, &committed)?;
-    let names = pictures
-        .iter()
-        .flat_map(|picture| PICTURE_FORMATS.map(|format| format!("{}.{format}", picture.name)));
-    artifacts::note_written(
-        &outputs.folder,
-        names.filter(|name| !committed.has(name) || is_hidden_from_git(&outputs.folder)),
+    let written = write_texts(
+        &report,
+        conclusions,
+        outputs,
+        formats,
+        &pictures,
+        &committed,
     )?;
-    let written = write_texts(&report, conclusions, outputs, formats, &committed)?;
+
     let has_latencies = records
         .iter()
         .any(|record| record.stable_distribution().is_some());
@@ -192,19 +195,47 @@ pub fn write_all(
     })
 }
 
-/// Returns whether the command shows the sweep with its own limits, axis and range, and so asks for no other reports.
-fn is_usual_view(sweep: Sweep<'_>, formats: &FormatArgs) -> bool {
-    let own_limits = LimitArgs::default().for_runs(sweep.records, sweep.spec);
-    Limits::flags(sweep.limits) == Limits::flags(&own_limits)
-        && sweep.axis.is_none_or(|axis| {
-            sweep
-                .spec
-                .is_some_and(|spec| spec.axis.as_ref() == Some(axis))
-        })
-        && formats.fit_range() == FitRange::ALL
+/// Makes `pictures` the only plots of the sweep.
+fn replace_plots(
+    pictures: &[Picture],
+    outputs: &Outputs,
+    committed: &Committed,
+) -> anyhow::Result<()> {
+    let folder = &outputs.folder;
+    let mut names: BTreeSet<String> = pictures.iter().flat_map(file_names).collect();
+    artifacts::remove_plots_except(folder, &outputs.prefix, &names)?;
+    write_pictures(pictures, folder, &PICTURE_FORMATS)?;
+
+    // The list of written files must not become an untracked file beside committed plots.
+    if !is_hidden_from_git(folder) {
+        names.retain(|name| !committed.has(name));
+    }
+    artifacts::note_written(folder, names)
 }
 
-fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<Picture>> {
+/// Removes each plot that differs from what `conclusions` would draw, for a command that writes no plots.
+fn remove_outdated_plots(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<()> {
+    let folder = &outputs.folder;
+    let mut current = BTreeSet::new();
+    if artifacts::has_plots(folder) {
+        // A plot that cannot be drawn is outdated, and no reason for this command to fail.
+        for picture in draw(conclusions, outputs, |_, _| {}).unwrap_or_default() {
+            let is_current = |name: &String| plot::is_written(&picture.svg, &folder.join(name));
+            current.extend(file_names(&picture).into_iter().filter(is_current));
+        }
+    }
+    artifacts::remove_plots_except(folder, &outputs.prefix, &current)
+}
+
+fn file_names(picture: &Picture) -> [String; PICTURE_FORMATS.len()] {
+    PICTURE_FORMATS.map(|format| format!("{}.{format}", picture.name))
+}
+
+fn draw(
+    conclusions: &Conclusions<'_>,
+    outputs: &Outputs,
+    on_left_out: fn(&str, anyhow::Error),
+) -> anyhow::Result<Vec<Picture>> {
     if !conclusions
         .records()
         .iter()
@@ -214,7 +245,7 @@ fn draw(conclusions: &Conclusions<'_>, outputs: &Outputs) -> anyhow::Result<Vec<
         return Ok(Vec::new());
     }
     let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
-    Ok(outputs.prefixed([figures.draw_all(warn_left_out), figures.draw_separately()?].concat()))
+    Ok(outputs.prefixed([figures.draw_all(on_left_out), figures.draw_separately()?].concat()))
 }
 
 /// Draws the pictures that only the report has.
@@ -321,54 +352,87 @@ impl Written {
     }
 }
 
-/// Writes the report, the summaries and, if needed, the JSON files. Returns the file names.
+/// Writes the reports, the tables and, if needed, the JSON files. Returns the file names.
 fn write_texts(
     report: &SweepReport<'_>,
     conclusions: &Conclusions<'_>,
     outputs: &Outputs,
     formats: &FormatArgs,
+    pictures: &[Picture],
     committed: &Committed,
 ) -> anyhow::Result<Vec<String>> {
-    let records = report.sweep.records;
-    let mut files = vec![(REPORT, html::report::render(report, conclusions, None))];
-    files.push((SUMMARY, markdown::summary::render(conclusions, None)));
-    files.push((SUMMARY_CSV, data::configurations(conclusions)?));
-    match data::fitted_lines(conclusions)? {
+    let configurations = data::configurations(conclusions)?;
+    let fits = data::fitted_lines(conclusions)?;
+    let tables = [configurations.as_str(), fits.as_deref().unwrap_or_default()];
+    let stamps = Stamps::new(report, conclusions, outputs, &tables, pictures);
+    write_reports(report, conclusions, outputs, &stamps, committed)?;
+    warn_of_custom_plots(outputs, &configurations);
+
+    let mut files = vec![(SUMMARY_CSV, configurations)];
+    match fits {
         Some(fits) => files.push((FITS_CSV, fits)),
         // There are no fits for this axis. Remove any file left from fits against another axis, since it
         // would be stale. The file usually does not exist, so ignore errors.
         None => drop(std::fs::remove_file(outputs.file(FITS_CSV))),
     }
     if formats.has_json() || outputs.file(JSON).exists() {
-        files.push((JSON, data::json(records)?));
+        files.push((JSON, data::json(report.sweep.records)?));
     }
     if formats.has_benchmark() || artifacts::is_own_benchmark(&outputs.file(BENCHMARK)) {
         files.push((BENCHMARK, benchmark::json(conclusions)?));
     }
     for (name, text) in &files {
-        let file = outputs.file(name);
-        if !committed.has(name) {
-            replace_file(&file, text)?;
-        } else if *name == REPORT
-            && std::fs::read_to_string(&file).is_ok_and(|stored| stored != *text)
-        {
-            errln!(
-                "note: the committed reports and plots are kept; to draw them again, delete {} first",
-                file.display()
-            );
-        }
+        replace_file(&outputs.file(name), text)?;
     }
-    Ok(files
-        .iter()
-        .map(|(name, _)| format!("{}{name}", outputs.prefix))
-        .collect())
+
+    let names = [REPORT, SUMMARY]
+        .into_iter()
+        .chain(files.iter().map(|(name, _)| *name));
+    Ok(names.map(|name| outputs.name(name)).collect())
+}
+
+/// Writes `summary.md` and `report.html`, unless they are committed and only their surroundings have changed.
+fn write_reports(
+    report: &SweepReport<'_>,
+    conclusions: &Conclusions<'_>,
+    outputs: &Outputs,
+    stamps: &Stamps,
+    committed: &Committed,
+) -> anyhow::Result<()> {
+    let summary = if let Some(kept) = committed.current_summary(outputs, stamps) {
+        kept
+    } else {
+        let summary = markdown::summary::render(conclusions, None);
+        replace_file(&outputs.file(SUMMARY), &summary)?;
+        summary
+    };
+
+    let page = html::report::render(report, conclusions, None);
+    if committed.has_current_report(outputs, stamps, &page) {
+        return Ok(());
+    }
+    replace_file(&outputs.file(REPORT), &stamps.add_to(page, &summary))
+}
+
+/// Names the plots that this command cannot draw again, if `summary.csv` is about to change to `configurations`.
+fn warn_of_custom_plots(outputs: &Outputs, configurations: &str) {
+    let stored = text::read(&outputs.file(SUMMARY_CSV)).unwrap_or_default();
+    if !outputs.prefix.is_empty() || stored.lines().eq(configurations.lines()) {
+        return;
+    }
+    for path in artifacts::custom_plots(&outputs.folder) {
+        errln!(
+            "warning: {} may show earlier runs; repeat the plot command that drew it",
+            path.display()
+        );
+    }
 }
 
 /// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
 pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<()> {
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
-    write_pictures(&pictures, &folder, &FIGURE_FORMATS, &Committed::default())?;
+    write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
     outln!(
         "\nin {}: {}",
         folder.display(),
@@ -394,7 +458,7 @@ pub(crate) fn draw_combined(
     // A plot of an earlier comparison may not apply to this one.
     artifacts::remove_plots(&folder)?;
     let pictures = figures.draw_all(warn_left_out);
-    write_pictures(&pictures, &folder, formats, &Committed::default())?;
+    write_pictures(&pictures, &folder, formats)?;
     Ok(wrap::wrapped(
         &format!("in {}: {}", folder.display(), listed(&pictures, formats)),
         width(),
@@ -441,18 +505,12 @@ fn warn_of_font<'a>(svgs: impl IntoIterator<Item = &'a str>) {
 }
 
 /// Writes each plot in all `formats`. Uses one thread per plot, since rendering takes about 0.1 s.
-fn write_pictures(
-    pictures: &[Picture],
-    folder: &Path,
-    formats: &[&str],
-    committed: &Committed,
-) -> anyhow::Result<()> {
+fn write_pictures(pictures: &[Picture], folder: &Path, formats: &[&str]) -> anyhow::Result<()> {
     warn_of_font(pictures.iter().map(|picture| picture.svg.as_str()));
     let write = |picture: &Picture| {
         formats
             .iter()
             .map(|format| format!("{}.{format}", picture.name))
-            .filter(|name| !committed.has(name))
             .try_for_each(|name| plot::write(&picture.svg, &folder.join(name)))
     };
     std::thread::scope(|scope| {

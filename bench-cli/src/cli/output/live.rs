@@ -10,7 +10,7 @@ use bench_sweep::analysis::{FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::store::folder::replace_file;
 
-use super::artifacts::REPORT;
+use super::artifacts::{self, REPORT};
 use super::files::Outputs;
 use crate::cli::flags::limits::LimitArgs;
 
@@ -28,6 +28,7 @@ pub(crate) struct LiveReport {
     /// The total number of runs in the sweep.
     planned: usize,
     next: Option<Instant>,
+    has_removed_outdated: bool,
 }
 
 impl LiveReport {
@@ -37,11 +38,18 @@ impl LiveReport {
             limits: limits.clone(),
             planned,
             next: None,
+            has_removed_outdated: false,
         }
     }
 
-    /// Rewrites the report after a run has finished, unless the last update was too recent.
+    /// Rewrites the report after a run has finished, unless the last update was too recent. The first run also
+    /// removes the plots and tables, which lack it.
     pub(crate) fn update(&mut self) -> anyhow::Result<()> {
+        // The sweep may be killed before it draws them again.
+        if !std::mem::replace(&mut self.has_removed_outdated, true) {
+            artifacts::remove_reports(&self.directory)?;
+        }
+
         let began = Instant::now();
         if self.next.is_some_and(|next| began < next) {
             return Ok(());

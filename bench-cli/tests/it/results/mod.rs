@@ -2,6 +2,7 @@
 
 mod agreement;
 mod evidence;
+mod outdated;
 mod record;
 mod screen;
 mod second_constant;

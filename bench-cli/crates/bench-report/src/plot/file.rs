@@ -19,17 +19,38 @@ use resvg::usvg::{Options, Tree};
 use super::canvas::{has_glyph, without_notes};
 use super::style::{BOLD, FAMILY, REGULAR};
 
-/// Writes the plot in the format of the file's extension: `.svg`, `.png` or `.pdf`.
+/// Writes the plot in the format of the file's extension: `.svg`, `.png` or `.pdf`. A file that has this plot already is
+/// left alone.
 ///
 /// # Errors
 /// If the extension is none of these, or the file cannot be written.
 pub fn write(svg: &str, path: &Path) -> anyhow::Result<()> {
-    let bytes = match Format::from_path(path)? {
-        Format::Svg => svg.as_bytes().to_vec(),
-        Format::Png => png(svg)?,
-        Format::Pdf => pdf(svg)?,
-    };
+    let bytes = encode(svg, Format::from_path(path)?)?;
+    if has_content(path, &bytes) {
+        return Ok(());
+    }
     std::fs::write(path, bytes).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Returns whether `path` has what [`write()`] would write to it.
+#[doc(hidden)]
+pub fn is_written(svg: &str, path: &Path) -> bool {
+    path.is_file()
+        && Format::from_path(path)
+            .is_ok_and(|format| encode(svg, format).is_ok_and(|bytes| has_content(path, &bytes)))
+}
+
+fn encode(svg: &str, format: Format) -> anyhow::Result<Vec<u8>> {
+    match format {
+        Format::Svg => Ok(svg.as_bytes().to_vec()),
+        Format::Png => png(svg),
+        Format::Pdf => pdf(svg),
+    }
+}
+
+fn has_content(path: &Path, bytes: &[u8]) -> bool {
+    // Reading a named pipe would block.
+    path.is_file() && std::fs::read(path).is_ok_and(|stored| stored == bytes)
 }
 
 /// Returns a warning if PNG and PDF files of these plots would have boxes in place of characters.

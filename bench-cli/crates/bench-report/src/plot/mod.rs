@@ -71,9 +71,9 @@ pub mod versions;
 
 #[doc(hidden)]
 pub use self::figures::Figures;
-#[doc(hidden)]
-pub use self::file::font_warning;
 pub use self::file::{check_output, write};
+#[doc(hidden)]
+pub use self::file::{font_warning, is_written};
 pub use self::heat_map::has_heat_map;
 use self::page::Page;
 pub use self::recommended::Recommended;
