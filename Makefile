@@ -175,7 +175,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= ecd01ef6
+RELEASED ?= e53309a9
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)

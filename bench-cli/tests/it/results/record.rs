@@ -122,6 +122,45 @@ fn slow_a_sweep_of_ecd01ef6_opens_and_resumes_as_it_is() {
 }
 
 #[test]
+fn slow_a_sweep_of_e53309a9_with_control_runs_opens_and_resumes_as_it_is() {
+    let place = &unpack("record-e53309a9.tar.gz");
+    let released = answer(place, "out");
+    let record = read_record(place, "out");
+    assert!(record[2].contains("control,"));
+
+    assert_eq!(status(place, "plot out"), 0);
+    assert_eq!(answer(place, "out"), released);
+    if !has(Tool::Go) {
+        return;
+    }
+
+    assert_eq!(
+        status(place, "sweep --spec out --out out --answer-only --no-plots"),
+        0
+    );
+    assert_eq!(read_record(place, "out"), record);
+    let copy = assert_copy_agrees(place, "out");
+    assert_copy_resumes(place, "out", &copy);
+}
+
+#[test]
+fn logs_that_e53309a9_has_imported_keep_their_figures() {
+    let place = &unpack("record-e53309a9.tar.gz");
+    let read = |name: &str| fs::read_to_string(place.path("imported").join(name)).unwrap();
+    let tables = ["sweep.csv", "summary.csv", "fits.csv"].map(|name| (name, read(name)));
+
+    assert_eq!(status(place, "plot imported"), 0);
+    for (name, before) in tables {
+        let after = read(name);
+        assert_eq!(after.lines().count(), before.lines().count(), "{name}");
+        // Later releases may add columns at the end.
+        for (row, earlier) in after.lines().zip(before.lines()) {
+            assert!(row.starts_with(earlier), "{name}: {row}");
+        }
+    }
+}
+
+#[test]
 fn a_damaged_file_is_not_taken_for_an_absent_one() {
     for (archive, name) in [
         ("record-ecd01ef6.tar.gz", "origin.toml"),
