@@ -11,6 +11,7 @@ use bench_sweep::analysis::{SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::store::versions::{Flaw, History, read_named_with_paths};
 
+use super::grid::Grid;
 use super::screen::{Advice, Screen, claims_change};
 use super::steps::{Engine, Git, Step, Sweep};
 use crate::common::{Place, built_node, called, copy_folder, fixtures, kill, program};
@@ -85,6 +86,8 @@ pub struct Desk {
     /// The code of each commit, by its subject.
     commits: HashMap<String, Code>,
     has_second_branch: bool,
+    /// Absent until its first step.
+    grid: Option<Grid>,
 }
 
 impl Code {
@@ -186,6 +189,7 @@ impl Desk {
             makers: HashSet::new(),
             commits: HashMap::new(),
             has_second_branch: false,
+            grid: None,
         }
     }
 
@@ -213,6 +217,7 @@ impl Desk {
             Step::Compare => self.compare(),
             Step::Paste => self.paste(&screen, ""),
             Step::Git(command) => return self.use_git(command),
+            Step::Grid(step) => return self.grid.get_or_insert_with(Grid::new).take(step),
         }
         self.note_makers(&rows);
         if let Step::Sweep(_) = step {

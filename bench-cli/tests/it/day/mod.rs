@@ -3,13 +3,15 @@
 //! A failing test prints its seed, its steps and the last screen. `make props` runs more days.
 
 mod desk;
+mod figures;
+mod grid;
 mod screen;
 mod steps;
 
 use proptest::prelude::*;
 
 use self::desk::{Design, Desk, Morning};
-use self::steps::{Engine, Git, Step, Sweep};
+use self::steps::{Engine, Git, GridStep, Step, Sweep};
 
 const SWEEP: Sweep = Sweep {
     is_named: true,
@@ -106,6 +108,27 @@ fn slow_an_undone_edit_brings_back_a_version_of_an_earlier_release() {
         // b1f6f35f made no run with a long partition.
         assert!(matches!(morning, Morning::OfB1f6f35f) || !desk.screen.text.contains("\n["));
     }
+}
+
+#[test]
+fn slow_a_grid_that_grows_and_is_shared_has_one_fit_everywhere() {
+    let steps = [
+        GridStep::MoreRuns,
+        GridStep::CommitFigure,
+        GridStep::MoreTimeouts,
+        GridStep::CommitRecord,
+        GridStep::Clone,
+        GridStep::OmitFlags,
+        GridStep::FitRange,
+        GridStep::CommitAll,
+        GridStep::Plot,
+        GridStep::CommitAll,
+        GridStep::EditCell,
+        GridStep::Merge,
+        GridStep::Clone,
+        GridStep::MoreTimeouts,
+    ];
+    live(Morning::Empty, &steps.map(Step::Grid));
 }
 
 #[test]

@@ -42,6 +42,42 @@ pub enum Step {
     /// Runs each command that the last screen has printed.
     Paste,
     Git(Git),
+    Grid(GridStep),
+}
+
+/// Work on a grid of the bundled node. Each `sweep` has only the flag that its step is about.
+#[derive(Clone, Copy, Debug)]
+pub enum GridStep {
+    MoreRuns,
+    MoreTimeouts,
+    /// Repeats the sweep with nothing but its name.
+    OmitFlags,
+    EditCell,
+    Plot,
+    FitRange,
+    CommitAll,
+    CommitRecord,
+    /// Commits one plot, without the report.
+    CommitFigure,
+    Merge,
+    /// Commits the record, and goes on in a clone.
+    Clone,
+}
+
+impl GridStep {
+    const ALL: [GridStep; 11] = [
+        GridStep::MoreRuns,
+        GridStep::MoreTimeouts,
+        GridStep::OmitFlags,
+        GridStep::EditCell,
+        GridStep::Plot,
+        GridStep::FitRange,
+        GridStep::CommitAll,
+        GridStep::CommitRecord,
+        GridStep::CommitFigure,
+        GridStep::Merge,
+        GridStep::Clone,
+    ];
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -72,17 +108,19 @@ pub fn morning() -> impl Strategy<Value = Morning> {
     prop_oneof![2 => Just(Morning::Empty), 1 => Just(Morning::OfF8b020d3), 1 => Just(Morning::OfB1f6f35f), 1 => Just(Morning::OfC2a63c0a)]
 }
 
-/// A day is a few rounds, each of some changes, a sweep, and a look at its results.
+/// A day is a few rounds, each of some changes, a sweep, a look at its results, and some work on the grid.
 pub fn day() -> impl Strategy<Value = Vec<Step>> {
     let commit = prop::option::of(prop::sample::select(&Git::COMMITS[..]).prop_map(Step::Git));
+    let grid_step = prop::sample::select(&GridStep::ALL[..]).prop_map(Step::Grid);
     let round = (
         prop::collection::vec(change(), 1..=2),
         sweep(),
         look(),
         commit,
+        prop::collection::vec(grid_step, 0..=2),
     )
-        .prop_map(|(changes, sweep, look, commit)| {
-            [changes, vec![sweep], look, Vec::from_iter(commit)].concat()
+        .prop_map(|(changes, sweep, look, commit, grid)| {
+            [changes, vec![sweep], look, Vec::from_iter(commit), grid].concat()
         });
     prop::collection::vec(round, 3..=4).prop_map(|rounds| rounds.concat())
 }
