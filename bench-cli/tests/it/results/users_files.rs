@@ -7,7 +7,7 @@ use bench_sweep::record::Status;
 
 use super::truth::{CORRECT, FLAGS, status};
 use crate::common::tool::{Tool, has};
-use crate::common::{Place, repository, stderr, stdout, write_csv};
+use crate::common::{Place, bench, repository, stderr, stdout, write_csv};
 
 const GRID: &str = "sweep --engine simulated --node-count 3 --time-limit 2 --batch-timeout 50,100,300 --seed 1 --no-plots --out out";
 
@@ -96,6 +96,46 @@ fn a_column_of_the_users_stays_with_its_rows() {
         fs::read_to_string(place.path("out/all-runs.csv.bak")).unwrap(),
         extended
     );
+}
+
+#[test]
+fn an_edited_series_gets_advice_that_renames_it() {
+    let place = &Place::new();
+    let names = |file: &str| -> Vec<String> {
+        let mut table = csv::Reader::from_path(place.path("out").join(file)).unwrap();
+        let header = table.headers().unwrap().clone();
+        let column = header.iter().position(|name| name == "series").unwrap();
+        let mut names: Vec<String> = table
+            .records()
+            .map(|row| row.unwrap()[column].to_owned())
+            .collect();
+        names.dedup();
+        names
+    };
+    let warnings_of_plot = || stderr(&bench(place.0.path(), "plot out -o fit.svg"));
+
+    assert_eq!(status(place, &format!("{GRID} --runs 1")), 0);
+    let mut rows = place.records();
+    for row in &mut rows {
+        row.run.label = Some("renamed".to_owned());
+    }
+    write_csv(&place.path("out/sweep.csv"), &rows);
+
+    let warnings = warnings_of_plot();
+    assert!(
+        warnings.contains("--label renamed") && warnings.contains("hub=renamed"),
+        "{warnings}"
+    );
+
+    // The old rows and the new ones must stay one series.
+    for (runs, label) in [(1, "renamed"), (2, "other")] {
+        let command = format!("{GRID} --runs {runs} --label {label}");
+        assert_eq!(status(place, &command), 0);
+        for file in ["sweep.csv", "all-runs.csv", "summary.csv", "fits.csv"] {
+            assert_eq!(names(file), [label], "{file}");
+        }
+        assert!(!warnings_of_plot().contains("--label"));
+    }
 }
 
 #[test]

@@ -21,12 +21,12 @@ use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::folder::{
-    add_distributions, build_in, files_in, label, relocate_log, spec_in, write_spec,
+    add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
 };
 use crate::store::ledger::{self, Ledger};
 use crate::store::origin::Origin;
-use crate::store::replaced;
 use crate::store::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
+use crate::store::{replaced, series_names};
 
 /// The result of merging shards.
 #[derive(Clone, Debug)]
@@ -335,7 +335,7 @@ impl SweepPart {
                 )
             })?;
         let origin = Origin::read(folder)?;
-        label(&mut records, &spec);
+        series_names::apply(&mut records, &spec);
         let has_unread_lines = add_distributions(&mut records, folder) > 0;
         Ok(SweepPart {
             folder: folder.to_owned(),

@@ -1,6 +1,6 @@
 //! The layout of a sweep's folder: its spec, its records, and a directory for each run.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 use std::{fs, io};
@@ -18,7 +18,7 @@ use super::code::Code;
 use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
-use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal};
+use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::Abridged;
 use crate::analysis::runs::{Check, Design};
@@ -168,7 +168,7 @@ impl StoredSweep {
             _ => None,
         };
         if let Some(spec) = &spec {
-            label(&mut records, spec);
+            series_names::apply(&mut records, spec);
         }
         Ok(StoredSweep {
             csv,
@@ -179,7 +179,8 @@ impl StoredSweep {
         })
     }
 
-    /// Returns warnings about a truncated last line, duplicate rows, unreadable latencies or routes, and a damaged record.
+    /// Returns warnings about a truncated last line, duplicate rows, unreadable latencies or routes, an edited name of a
+    /// series, and a damaged record.
     pub fn warnings(&self) -> Vec<String> {
         let csv = self.csv.display();
         let torn = self.torn_line.map(|line| {
@@ -215,8 +216,17 @@ impl StoredSweep {
         torn.into_iter()
             .chain(repeated)
             .chain(unread.into_iter().flatten())
+            .chain(self.warning_about_series())
             .chain(self.warning_about_record())
             .collect()
+    }
+
+    fn warning_about_series(&self) -> Option<String> {
+        let spec = self.spec.as_ref()?;
+        // `self.records` have the names of the spec by now.
+        let mut rows = csv_file::read(&self.csv).ok()?.records;
+        let replaced = series_names::apply(&mut rows, spec)?;
+        Some(replaced.warning(&self.csv))
     }
 
     fn warning_about_record(&self) -> Option<String> {
@@ -397,20 +407,6 @@ pub(crate) fn add_distributions(records: &mut [RunRecord], folder: &Path) -> usi
     }
     add_recorded_figures(records, folder);
     unread
-}
-
-/// Names the series as `spec` does, whose label may have changed since the rows were written. Rows that repeat a run
-/// under another name come from several sweeps, so then all keep their names.
-pub(crate) fn label(records: &mut [RunRecord], spec: &SweepSpec) {
-    let mut labels = HashMap::new();
-    if records.iter().any(|RunRecord { run, .. }| {
-        *labels.entry(run.identity()).or_insert(&run.label) != &run.label
-    }) {
-        return;
-    }
-    for record in records {
-        record.run.label = spec.label_of(record.run.strategy);
-    }
 }
 
 #[doc(hidden)]

@@ -52,6 +52,7 @@ mod record;
 pub(crate) mod removal;
 pub(crate) mod replaced;
 pub(crate) mod resume;
+pub(crate) mod series_names;
 mod session;
 mod sweep_folder;
 mod todays_code;

@@ -5,6 +5,7 @@ pub mod answer;
 pub mod benchmark;
 pub mod comparison;
 pub mod parity;
+mod series_keys;
 
 use std::collections::HashMap;
 
@@ -15,6 +16,8 @@ use bench_sweep::record::columns::{Cell, Column};
 use bench_sweep::record::parameter_columns::ParameterColumns;
 use bench_sweep::record::{Quantile, RunRecord, columns};
 use serde::{Serialize, Serializer};
+
+use self::series_keys::SeriesKeys;
 
 /// Renders `sweep.json`: an array with one object per run. The keys are the columns of `sweep.csv`, in the
 /// same order. A missing metric is `null`.
@@ -44,9 +47,6 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
         .iter()
         .map(|one| (&one.run.run, one.fronts))
         .collect();
-    let is_key = |column: &&Column| {
-        column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
-    };
     let row = |series: &Series<'_>, runs: &[&RunRecord]| {
         let (run, ok) = (runs[0], runs.iter().filter(|run| run.is_ok()).count());
         let counts = [("runs", runs.len()), ("ok", ok)]
@@ -74,7 +74,7 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
             .chain(later.iter().map(median));
         let inner = parameters.names().zip(parameters.cells(&run.run));
         let inner = inner.chain(metrics.map(|(name, cell)| (name.to_owned(), cell)));
-        let keys = columns::all().iter().filter(is_key);
+        let keys = columns::all().iter().filter(|column| is_key(column));
         let mut row = vec![("series".to_owned(), Cell::Text(series.name.clone()))];
         row.extend(columns::arranged(
             keys,
@@ -96,10 +96,22 @@ pub fn configurations(conclusions: &Conclusions<'_>) -> anyhow::Result<String> {
     }))
 }
 
+/// Returns whether `column` describes a configuration, and not one of its runs.
+fn is_key(column: &Column) -> bool {
+    column.is_setting() || ["engine", "strategy", "batch_timeout_ms"].contains(&column.name)
+}
+
 /// Renders `fits.csv`: the lines that the tables and plots show, unrounded. Returns `None` if there are none.
 pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<String>> {
+    let all_series: Vec<&Series<'_>> = conclusions
+        .curves()
+        .iter()
+        .map(|curve| curve.series())
+        .collect();
+    let keys = SeriesKeys::new(&all_series);
+
     let row = |(series, quantile, fit): (&Series<'_>, Quantile, &Fit)| {
-        vec![
+        let line = [
             ("series", Cell::Text(series.name.clone())),
             ("quantile", quantile.name().into()),
             ("x", series.axis.name().into()),
@@ -117,7 +129,11 @@ pub fn fitted_lines(conclusions: &Conclusions<'_>) -> anyhow::Result<Option<Stri
             ("linear", fit.is_linear().map_or(Cell::Empty, Cell::Flag)),
             ("runs", Cell::Count(fit.line.count as u64)),
             ("runs_left_out", Cell::Count(fit.left_out() as u64)),
-        ]
+        ];
+        line.into_iter()
+            .map(|(name, cell)| (name.to_owned(), cell))
+            .chain(keys.cells(series))
+            .collect()
     };
     let curves = conclusions.curves().iter();
     let lines = curves.flat_map(|curve| {

@@ -21,7 +21,7 @@ use crate::store::integrity::Flaw;
 use crate::store::ledger::Ledger;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::resume::{self, Remaining};
-use crate::store::{extension, hide_from_git, receipts, removal, replaced};
+use crate::store::{extension, hide_from_git, receipts, removal, replaced, series_names};
 
 /// A sweep whose folder is prepared, and locked against other writers.
 pub(super) struct Prepared {
@@ -261,7 +261,7 @@ impl Prepared {
         let parameters = ParameterColumns::of(&spec.outline()?);
         let is_new = !path.exists();
         let (
-            csv,
+            mut csv,
             Rows {
                 mut records,
                 torn_line,
@@ -324,7 +324,15 @@ impl Prepared {
             |file| file.warnings().into(),
         );
         warnings.extend(of_files.iter().map(|warning| format!("warning: {warning}")));
-        folder::label(&mut records, &work.spec);
+        if let Some(replaced) = series_names::apply(&mut records, &work.spec) {
+            // With two names in its column, one series would look like two.
+            csv.rewrite(&records)?;
+            let has_same_label =
+                folder::spec_in(directory)?.is_some_and(|stored| stored.label == work.spec.label);
+            if has_same_label {
+                warnings.push(format!("warning: {}", replaced.warning(&path)));
+            }
+        }
         folder::add_distributions(&mut records, directory);
         let build = options
             .kept_node

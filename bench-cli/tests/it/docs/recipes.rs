@@ -1,0 +1,120 @@
+//! The manual's examples in Python give the medians and slopes of bench-cli, whatever tells the series apart.
+
+use std::fs;
+use std::process::Command;
+
+use crate::common::scripts::write_shell_node;
+use crate::common::tool::{Tool, has};
+use crate::common::{Place, bench, built_node, repository, stderr, stdout};
+
+const SWEEP: &str = "sweep --engine simulated --seed 1 --node-count 3 --rate 20 --time-limit 2 --recovery 2 --runs 2 --out out";
+
+/// Collects what an example prints, and compares numbers with a column of one of the sweep's tables.
+const PRELUDE: &str = "
+import numpy, pandas
+printed = []
+def print(*values, **_): printed.append(values)
+def check(found, table, column, quantile=None):
+    rows = pandas.read_csv(table)
+    expected = rows[rows['quantile'] == quantile][column] if quantile else rows[column]
+    assert len(found) == len(expected) and numpy.allclose(sorted(found), sorted(expected)), (found, expected)
+";
+
+/// For each example: its page, a text that only it has, and the check of its results.
+const RECIPES: [(&str, &str, &str); 3] = [
+    (
+        "files.md",
+        "summary.csv",
+        "check(list(medians), 'summary.csv', 'stable_max_ms')",
+    ),
+    (
+        "files.md",
+        "all-runs.csv",
+        "check([slope for _, slope, _ in printed], 'fits.csv', 'slope', 'p50')
+check([median for *_, medians in printed for median in medians], 'summary.csv', 'stable_p50_ms')",
+    ),
+    (
+        "reports.md",
+        "statsmodels",
+        "check([line[x] for _, line, _ in printed], 'fits.csv', 'slope', 'max')
+check([margins[x] for *_, margins in printed], 'fits.csv', 'slope_margin', 'max')",
+    ),
+];
+
+/// Joins the two tables as the manual says, and fits each line to its own runs.
+const JOIN: &str = "
+fits = pandas.read_csv('fits.csv').query('quantile == \"max\"')
+keys = list(fits.loc[:, 'runs_left_out':].columns[1:])
+joined = pandas.read_csv('sweep.csv').merge(fits, on=keys, suffixes=('_of_run', ''))
+assert joined.series.nunique() == len(fits) > 1
+for _, rows in joined.groupby('series'):
+    assert numpy.isclose(numpy.polyfit(rows[x], rows.stable_max_ms, 1)[0], rows.slope.iloc[0])
+";
+
+fn example(page: &str, text: &str) -> String {
+    let manual = fs::read_to_string(repository().join("bench-cli/docs").join(page)).unwrap();
+    manual
+        .split("```")
+        .filter_map(|block| block.strip_prefix("python\n"))
+        .find(|code| code.contains(text))
+        .unwrap()
+        .to_owned()
+}
+
+/// Runs a sweep with `flags`, whose `fits.csv` must end with the columns `keys`, and then the examples.
+fn assert_recipes_agree(place: &Place, flags: &str, keys: &str) {
+    let sweep = bench(place.0.path(), &format!("{SWEEP} {flags}"));
+    assert!(sweep.status.success(), "{}", stderr(&sweep));
+
+    let fits = fs::read_to_string(place.path("out/fits.csv")).unwrap();
+    assert!(fits.contains(&format!(",runs_left_out,{keys}\n")), "{fits}");
+
+    let mut script = PRELUDE.to_owned();
+    for (page, text, check) in RECIPES {
+        script += &format!("printed.clear()\n{}{check}\n", example(page, text));
+    }
+    let python = Command::new("python3")
+        .args(["-c", &(script + JOIN)])
+        .current_dir(place.path("out"))
+        .output()
+        .unwrap();
+    assert!(
+        python.status.success(),
+        "{}{}",
+        stdout(&sweep),
+        stderr(&python)
+    );
+}
+
+#[test]
+fn slow_the_recipes_keep_strategies_and_latencies_apart() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    assert_recipes_agree(
+        &Place::new(),
+        "--strategy tree,hub --latency 10,100 --batch-timeout 100,200,400",
+        "strategy,latency_ms",
+    );
+}
+
+#[test]
+#[cfg(simulated)]
+fn slow_the_recipes_keep_the_values_of_a_parameter_apart() {
+    if !has(Tool::Statsmodels) {
+        return;
+    }
+    for (axis, keys) in [("", "param_factor"), ("--x factor", "batch_timeout_ms")] {
+        let place = Place::new();
+        write_shell_node(
+            &place.path("n"),
+            "",
+            &built_node(),
+            "--batch-timeout $(($1 * BATCH_TIMEOUT_MS))ms",
+        );
+        let flags = format!(
+            "--bin ./n --param factor=1,2,3 --batch-timeout 50,100,200 --skip-preflight {axis} -- {{factor}}"
+        );
+        assert_recipes_agree(&place, &flags, keys);
+    }
+}
