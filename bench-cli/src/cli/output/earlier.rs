@@ -53,6 +53,10 @@ impl Earlier {
             let Ok(runs) = SweepRuns::read_so_far(&member.folder) else {
                 continue;
             };
+            // Its rows were not measured at the values that they name.
+            if runs.ignored_parameter().is_some() {
+                continue;
+            }
             versions.push(Version {
                 name: if is_last {
                     LAST_VERSION.to_owned()

@@ -114,6 +114,15 @@ impl Reports<'_> {
         })
     }
 
+    /// Writes the files of a sweep, and prints only its failed runs.
+    pub fn publish_without_tables(&self, ended: &SweepResult) -> anyhow::Result<()> {
+        signals::mark_runs_finished();
+        self.conclude(ended, |conclusions, write| {
+            print_failures(conclusions, self.directory, self.extent);
+            write().map(drop)
+        })
+    }
+
     /// Concludes from a sweep that has any runs. `show` gets its conclusions, and a function that writes its
     /// files, which takes long for a large sweep.
     pub fn conclude(

@@ -15,6 +15,7 @@ use bench_sweep::store::{SweepFolder, folder};
 use bench_sweep::analysis::plan::{Agenda, Question};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
+use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
 use bench_sweep::spec::defaults::includes_default_timeouts;
 use bench_sweep::spec::{Node, Parameter, SweepSpec};
@@ -74,8 +75,10 @@ impl LocalSweep {
             args.dry_run,
             args.runs.verbosity.quiet,
         )?;
-        let has_versions =
-            existing == Existing::Resume && shard.is_none() && !args.description.has_spec();
+        // A sweep whose node has ignored a parameter makes way for any corrected command.
+        let has_versions = shard.is_none()
+            && (existing == Existing::Resume && !args.description.has_spec()
+                || existing != Existing::Replace && ignored_parameter(&whole).is_some());
         let history = has_versions.then(|| History::read(&whole, args.place.given(), None));
         let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
         resumed.history.clone_from(&history);
@@ -287,17 +290,20 @@ impl LocalSweep {
                 shell::path(&self.whole)
             ));
         } else if self.gets_report(sweep) {
-            let limits = if let End::Futile(Futility::Ignored(_)) = end {
-                &LimitArgs::none()
-            } else {
-                &args.limits
-            };
-            Reports {
-                limits,
+            let reports = Reports {
                 fallback: self.engine_reason.fallback(self.spec.engine),
                 ..args.reports(directory)
+            };
+            if let End::Futile(Futility::Ignored(_)) = end {
+                // The tables would show only noise, and push the cause off the screen.
+                Reports {
+                    limits: &LimitArgs::none(),
+                    ..reports
+                }
+                .publish_without_tables(sweep)?;
+            } else {
+                reports.publish_with_size(sweep, Some(&self.options), self.earlier.as_ref())?;
             }
-            .publish_with_size(sweep, Some(&self.options), self.earlier.as_ref())?;
         }
         Ok(())
     }

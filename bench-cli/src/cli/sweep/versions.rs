@@ -5,14 +5,15 @@ use std::path::Path;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
-use bench_sweep::campaign::sweep::succession::{Reason, Request, Succession};
+use bench_sweep::campaign::sweep::succession::{Reason, Request, Succession, ignored_parameter};
 use bench_sweep::campaign::sweep::{Existing, Options};
-use bench_sweep::spec::SweepSpec;
 use bench_sweep::spec::names::first_names;
+use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::store::folder;
 use bench_sweep::store::versions::{History, Version};
 
 use super::SweepArgs;
+use crate::cli::output::progress::Screen;
 use crate::cli::output::{artifacts, files};
 
 /// Returns what the folder of this command is to store about its version.
@@ -47,7 +48,20 @@ pub(super) fn make_way(
     options: &mut Options,
 ) -> anyhow::Result<()> {
     let description = &args.description;
-    let succession = Succession::new(history, request(args, spec, options))?;
+    let mut succession = Succession::new(history, request(args, spec, options))?;
+    // Every change of a source is noticed without a run.
+    if succession.is_empty()
+        && !args.dry_run
+        && !spec.has_source()
+        && spec.node != Node::Bundled
+        && let Some(parameter) = ignored_parameter(&history.latest)
+    {
+        Screen::new(args.runs.detail()).note(&format!(
+            "checking whether the node still ignores the {}",
+            parameter.words()
+        ));
+        succession.notice_indirect_change(request(args, spec, options))?;
+    }
     if succession.is_empty() {
         return Ok(());
     }
@@ -128,6 +142,7 @@ fn describe(reason: &Reason, aside: &Path) -> String {
         Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
         Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
         Reason::Constants => "other constants of the node are now varied".to_owned(),
+        Reason::Ignored(parameter) => format!("the node ignored the {}", parameter.words()),
         Reason::Engine => "the node now runs on another engine".to_owned(),
         Reason::Challenge => "the node is now measured for another challenge".to_owned(),
     };

@@ -6,6 +6,8 @@ mod bytes;
 mod disk;
 mod engines;
 mod grid;
+#[cfg(simulated)]
+mod ignored_timeout;
 mod interruption;
 #[cfg(linux)]
 mod interruption_table;

@@ -319,6 +319,15 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
         parts.push(Part::Text(format!("The node has changed since this sweep began ({changed}). These results are for the earlier code.")));
     }
 
+    // More runs cannot help, whether the sweep is finished or not.
+    if let Some(parameter) = conclusions.runs().ignored_parameter() {
+        parts.push(Part::Text(format!(
+            "The node ignores the {}, so the figures at its values differ only by chance. Repeat the sweep's command to see the remedies.",
+            parameter.words()
+        )));
+        return parts;
+    }
+
     let is_final = answers
         .iter()
         .any(|answer| matches!(answer.basis, Basis::OnlySimulated));

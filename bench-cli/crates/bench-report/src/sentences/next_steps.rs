@@ -121,6 +121,9 @@ pub fn most_useful(
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;
     }
+    if conclusions.runs().ignored_parameter().is_some() {
+        return None;
+    }
     let is_any_met = conclusions.decisions().any(|(_, decision)| {
         matches!(
             decision.outcome(),

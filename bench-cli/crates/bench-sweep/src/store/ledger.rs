@@ -16,7 +16,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::Abridged;
 use crate::analysis::proof::Blame;
-use crate::analysis::runs::{Attempt, Design, Purpose, Searcher, StoredAttempt};
+use crate::analysis::runs::{Attempt, Design, IgnoredFinding, Purpose, Searcher, StoredAttempt};
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use crate::spec::file::SPEC_FILE;
 
@@ -27,6 +27,7 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 pub(crate) struct Ledger {
     pub unfinished: Option<Searcher>,
     pub abridged: Option<Abridged>,
+    pub ignored: Option<IgnoredFinding>,
     /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
     pub batches: Option<bool>,
     pub timer: Option<String>,
@@ -150,6 +151,7 @@ impl Ledger {
         Ok(Ledger {
             unfinished: runs.gaps.search,
             abridged: runs.gaps.abridged,
+            ignored: runs.ignored.clone(),
             batches: runs.batches,
             timer: runs.timer.clone(),
             former_timeouts_ms: runs.former_timeouts_ms.clone(),
@@ -167,6 +169,11 @@ impl Ledger {
             controls: runs.exculpations().into_iter().map(Entry::new).collect(),
         })
     }
+}
+
+/// Reads the finding that the node of the sweep in `folder` ignores a parameter. Other readers report a damaged table.
+pub(crate) fn ignored_in(folder: &Path) -> Option<IgnoredFinding> {
+    Ledger::read(folder).ok()??.ignored
 }
 
 /// Brings the table of the sweep in `folder` up to date with `runs`.

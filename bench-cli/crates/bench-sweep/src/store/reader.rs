@@ -312,6 +312,7 @@ impl Reader<'_> {
                     .iter_mut()
                     .for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
                 self.runs.timer = ledger.timer;
+                self.runs.ignored = ledger.ignored;
                 self.runs.former_timeouts_ms = ledger.former_timeouts_ms;
             }
             None if self.spec.is_none()

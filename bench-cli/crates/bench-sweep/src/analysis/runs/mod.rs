@@ -27,7 +27,7 @@ use super::series::routes_show_idle_timer;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord, Validity};
 use crate::spec::test_command::Repetition;
-use crate::spec::{Limits, RunSpec, SweepSpec};
+use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
@@ -104,6 +104,33 @@ pub enum Searcher {
     Tune,
 }
 
+/// The finding that the node ignores a swept parameter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct IgnoredFinding {
+    parameter: String,
+    /// The size of the grid for which that was shown. A stored grid can only grow.
+    configurations: usize,
+}
+
+impl IgnoredFinding {
+    pub fn new(parameter: &Parameter, spec: &SweepSpec) -> IgnoredFinding {
+        IgnoredFinding {
+            parameter: parameter.name().to_owned(),
+            configurations: spec.run_count() / spec.grid.repetitions.max(1) as usize,
+        }
+    }
+
+    pub fn parameter(&self) -> Option<Parameter> {
+        Parameter::named(&self.parameter).ok()
+    }
+
+    /// Returns the parameter, unless `spec` has gained values since. The parameter may matter at those.
+    pub fn parameter_in(&self, spec: &SweepSpec) -> Option<Parameter> {
+        self.parameter()
+            .filter(|parameter| *self == IgnoredFinding::new(parameter, spec))
+    }
+}
+
 /// What a folder lacks.
 #[derive(Clone, Debug, Default)]
 pub struct Gaps {
@@ -134,6 +161,7 @@ pub struct SweepRuns {
     grid: Vec<RunRecord>,
     /// The attempts that are neither rows of `sweep.csv` nor of a check.
     others: Vec<StoredAttempt>,
+    pub(crate) ignored: Option<IgnoredFinding>,
     pub design: Design,
     /// The sweeps of other designs. Each is judged like this one.
     pub forecasts: Vec<SweepRuns>,
@@ -178,6 +206,12 @@ pub struct SweepRuns {
 }
 
 impl SweepRuns {
+    /// Returns the swept parameter that the node is known to ignore, if there is one.
+    #[doc(hidden)]
+    pub fn ignored_parameter(&self) -> Option<Parameter> {
+        self.ignored.as_ref()?.parameter_in(self.spec.as_ref()?)
+    }
+
     /// Wraps rows that are all there is, such as those of a typed table.
     pub fn from_rows(rows: &[RunRecord]) -> SweepRuns {
         SweepRuns {

@@ -2,10 +2,11 @@
 
 use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
+use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Agenda, Question, Wave, plan};
-use crate::analysis::runs::Purpose;
+use crate::analysis::runs::{IgnoredFinding, Purpose};
 use crate::campaign::sweep::parts::Preflight;
-use crate::campaign::sweep::{End, Ended, Event, Existing, Options, SweepResult};
+use crate::campaign::sweep::{End, Ended, Event, Existing, Futility, Options, SweepResult};
 use crate::supervise::stop::Stop;
 
 /// With more timeouts that do not build, the build itself is probably broken.
@@ -32,6 +33,7 @@ pub(super) fn run(
 
         let mut attempts = read(&ended.sweep, options);
         attempts.unbuildable_ms.clone_from(&unbuildable_ms);
+        update_ignored(&mut attempts, &ended);
         let next = plan(question, &attempts)?;
         store(question, &next, &mut attempts, options)?;
 
@@ -60,6 +62,17 @@ pub(super) fn run(
             Ok(finished) => ended = finished,
             Err(error) => skip_unbuildable(error, wave, options, &mut unbuildable_ms, narrator)?,
         }
+    }
+}
+
+/// Keeps the finding that the node ignores a parameter for the next command, or drops one that a larger grid has outdated.
+fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
+    match &ended.end {
+        End::Futile(Futility::Ignored(ignored)) => {
+            attempts.ignored = Some(IgnoredFinding::new(ignored.parameter(), &ended.sweep.spec));
+        }
+        End::Finished if attempts.ignored_parameter().is_none() => attempts.ignored = None,
+        _ => {}
     }
 }
 

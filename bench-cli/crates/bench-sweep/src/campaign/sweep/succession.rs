@@ -7,13 +7,14 @@ use std::time::SystemTime;
 
 use anyhow::ensure;
 
-use super::{CSV_FILE, Options, kept_node};
+use super::{CSV_FILE, Options, kept_node, stopping};
 use crate::campaign::confirm::CONFIRM_FOLDER;
 use crate::record::csv_file;
-use crate::spec::{Node, SweepSpec};
+use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
+use crate::store::ledger;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::discard;
@@ -39,6 +40,8 @@ pub enum Reason {
     Challenge,
     /// Other constants of the source are varied.
     Constants,
+    /// The node has ignored this parameter, and is now started or swept in another way.
+    Ignored(Parameter),
     /// The folder does not show which code has made its runs.
     Flaw(Flaw),
 }
@@ -125,6 +128,23 @@ impl<'h> Succession<'h> {
         }
     }
 
+    /// Moves the sweep aside if its node now reads the parameter that it has ignored, although the node's own file is
+    /// unchanged. It may be a script that starts another program. This makes control runs.
+    pub fn notice_indirect_change(&mut self, request: Request<'_>) -> anyhow::Result<()> {
+        let latest = &self.history.latest;
+        let (Some(parameter), Some(stored)) = (ignored_parameter(latest), folder::spec_in(latest)?)
+        else {
+            return Ok(());
+        };
+
+        let records = folder::records_in(latest)?;
+        if stopping::has_gained_effect(&stored, &parameter, request.options, &records)? {
+            let aside = self.history.folder_with(self.history.next_number());
+            self.aside = Some((Reason::Node(Vec::new()), aside));
+        }
+        Ok(())
+    }
+
     pub fn is_empty(&self) -> bool {
         self.aside.is_none() && self.back.is_none() && !self.discards
     }
@@ -202,6 +222,11 @@ impl<'h> Succession<'h> {
     }
 }
 
+/// Returns the parameter that the node of the sweep in `directory` is known to ignore.
+pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
+    ledger::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
+}
+
 impl Request<'_> {
     /// Returns whether `directory` holds the node, or the directory of this command.
     fn works_in(&self, directory: &Path) -> bool {
@@ -228,6 +253,12 @@ impl Request<'_> {
             return Ok(None);
         };
         let mut differing = settings_that_differ(stored, self.spec);
+        if let Some(parameter) = ignored_parameter(directory)
+            && (!differing.is_empty() || self.spec.grid.values(&parameter).is_empty())
+        {
+            return Ok(Some(Reason::Ignored(parameter)));
+        }
+
         let stored_challenge = Version::challenge_in(directory);
         let is_next_challenge = self
             .challenge

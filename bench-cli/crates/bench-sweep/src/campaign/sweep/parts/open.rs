@@ -81,7 +81,10 @@ impl<'p> OpenParts<'p> {
             owners,
         };
         if main.may_be_futile() {
-            recorders.main.recorder.rule = Some(StoppingRule::new(&spec, &main.options));
+            let recorder = &mut recorders.main.recorder;
+            let mut rule = StoppingRule::new(&spec, &main.options);
+            recorder.futility = rule.resume(&recorder.records, &mut recorder.observer)?;
+            recorder.rule = Some(rule);
         }
         if !has_warned_of_disk {
             recorders.main.recorder.unsized_runs = jobs.len();

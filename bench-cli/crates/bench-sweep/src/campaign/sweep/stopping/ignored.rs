@@ -2,7 +2,11 @@
 //!
 //! Any two values with different results show that the node reads the parameter. Similar results only raise a
 //! suspicion, since a real effect can be smaller than the noise, or appear at other values. Control runs decide.
+//!
+//! Two short runs can also differ by chance. So the batch timeout comes under suspicion again whenever the shortest and
+//! the longest one have similar results on average.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use bench_runner::options::engine::EngineKind;
@@ -11,6 +15,7 @@ use bench_runner::runner::probe;
 
 use super::control_runs::{self, Effect};
 use crate::analysis::Metric;
+use crate::analysis::runs::IgnoredFinding;
 use crate::campaign::sweep::{Event, Observer, Options};
 use crate::engine::Backend;
 use crate::record::RunRecord;
@@ -32,70 +37,59 @@ pub struct IgnoredParameter {
 
 impl std::error::Error for IgnoredParameter {}
 
+/// The ways in which a node can get its batch timeout.
+const TIMEOUT_REMEDIES: &str = "  if it reads a variable, add: --node-env 'NAME={batch_timeout_ms}'
+  if it has a flag, add:       --node-args '--NAME={batch_timeout_ms}'
+    with your own NAME; {batch_timeout_ms} gives 50, and {batch_timeout} 50ms
+  if it is a constant, give:   --source FOLDER instead of --bin
+  if it does not batch, add:   --batcher, to see what batching would give
+  to measure it as it is, use: --batch-timeout none";
+
 impl fmt::Display for IgnoredParameter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let IgnoredParameter {
-            parameter,
-            values,
-            received,
-            warning,
-            built_with,
-        } = self;
-        let words = parameter.words();
-        let values = match values.as_slice() {
-            [first, _, .., last] => format!("all {} values from {first} to {last}", values.len()),
-            two => two.join(" and "),
-        };
-        if let Some(warning) = warning {
-            writeln!(f, "{warning}")?;
-        }
-        writeln!(
-            f,
-            "the node ignores the {words}: runs with {values} differ only by chance"
-        )?;
-        if let Some(flags) = built_with {
-            return write!(
-                f,
-                "  the node was built with: {flags}\n  name another constant with --vary, and give another --name"
-            );
-        }
-        writeln!(f, "  the node was started as: {received}")?;
-        if *parameter != Parameter::BatchTimeout {
-            let name = parameter.name();
-            return write!(
-                f,
-                "  check that it reads {{{name}}} where --node-args or --node-env puts it"
-            );
-        }
-        writeln!(
-            f,
-            "  if it is a constant, give:   --source FOLDER instead of --bin"
-        )?;
-        writeln!(
-            f,
-            "  if it has a flag, add:       --node-args '--batch-timeout={{batch_timeout}}'"
-        )?;
-        writeln!(
-            f,
-            "    with your flag's name; {{batch_timeout}} gives 50ms, and {{batch_timeout_ms}} gives 50"
-        )?;
-        writeln!(
-            f,
-            "  if it reads a variable, add: --node-env 'TIMEOUT={{batch_timeout_ms}}'"
-        )?;
-        writeln!(
-            f,
-            "  if it does not batch, add:   --batcher, which shows what batching would give"
-        )?;
-        writeln!(f, "  to measure it as it is, add: --batch-timeout none")?;
-        write!(
-            f,
-            "  or read {BATCH_TIMEOUT_VARIABLE}. After such a change, give another --name"
-        )
+        self.explain(f)?;
+        write!(f, "  After such a change, give another --name")
     }
 }
 
 impl IgnoredParameter {
+    pub(crate) fn parameter(&self) -> &Parameter {
+        &self.parameter
+    }
+
+    /// Writes the cause and its remedies, as whole lines.
+    pub(super) fn explain(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let words = self.parameter.words();
+        let values = match self.values.as_slice() {
+            [first, _, .., last] => format!("from {first} to {last}"),
+            two => format!("with {}", two.join(" and ")),
+        };
+        writeln!(
+            f,
+            "the node ignores the {words}: it behaves the same {values}"
+        )?;
+        if let Some(warning) = &self.warning {
+            writeln!(f, "  this may be why: {warning}")?;
+        }
+
+        if let Some(flags) = &self.built_with {
+            writeln!(f, "  the node was built with: {flags}")?;
+            return writeln!(f, "  name another constant with --vary");
+        }
+
+        writeln!(f, "  the node was started as: {}", self.received)?;
+        if self.parameter == Parameter::BatchTimeout {
+            writeln!(f, "{TIMEOUT_REMEDIES}")?;
+            writeln!(f, "  or make the node read {BATCH_TIMEOUT_VARIABLE}")
+        } else {
+            let name = self.parameter.name();
+            writeln!(
+                f,
+                "  check that it reads {{{name}}} where --node-args or --node-env puts it"
+            )
+        }
+    }
+
     fn new(spec: &SweepSpec, parameter: &Parameter, record: &RunRecord) -> IgnoredParameter {
         let run = &record.run;
         let variables = run
@@ -131,7 +125,9 @@ const MAX_WATCHED_RUNS: usize = 200;
 /// A swept parameter of the node, and what is known of its effect.
 pub(super) struct Suspect {
     parameter: Parameter,
-    /// `None` until the sweep's runs show an effect, or control runs have been tried.
+    /// Whether some two of the sweep's runs have shown an effect.
+    has_differed: bool,
+    /// `None` until control runs have been tried.
     effect: Option<Effect>,
 }
 
@@ -143,6 +139,7 @@ impl Suspect {
         };
         let suspect = |parameter: &Parameter| Suspect {
             parameter: parameter.clone(),
+            has_differed: false,
             effect: None,
         };
         varying(spec).filter(of_node).map(suspect).collect()
@@ -162,30 +159,94 @@ impl Suspect {
         let Some(example) = records.iter().find(|record| record.is_ok()) else {
             return Ok(None);
         };
-        let effect = match (Evidence::new(spec, &self.parameter, records), self.effect) {
-            (Evidence::None, _) => return Ok(None),
-            (Evidence::Different, _) => Effect::Present,
-            (Evidence::Similar, Some(effect)) => effect,
-            (Evidence::Similar, None) if !can_simulate(spec, options, example) => Effect::Unknown,
-            (Evidence::Similar, None) => {
-                let words = self.parameter.words();
-                observer.on(Event::Noted(&format!(
-                    "checking that the {words} has an effect"
-                )))?;
-                control_runs::effect(spec, &self.parameter, options).unwrap_or_else(|error| {
-                    log::warn!("cannot check the effect of the {words}: {error:#}");
-                    Effect::Unknown
-                })
+
+        if !self.has_differed {
+            match Evidence::new(spec, &self.parameter, records) {
+                Evidence::None => return Ok(None),
+                Evidence::Similar => {}
+                Evidence::Different => self.has_differed = true,
             }
+        }
+        let is_timeout = self.parameter == Parameter::BatchTimeout;
+        if self.has_differed && !(is_timeout && are_extreme_timeouts_similar(records)) {
+            return Ok(None);
+        }
+
+        let effect = match self.effect {
+            Some(effect) => effect,
+            None => measure_effect(spec, &self.parameter, options, example, observer)?,
         };
         self.effect = Some(effect);
         let is_ignored = match effect {
             Effect::Present => false,
             Effect::Absent => true,
-            Effect::Unknown => self.parameter == Parameter::BatchTimeout && is_flat(spec, records),
+            Effect::Unknown => is_timeout && !self.has_differed && is_flat(spec, records),
         };
         Ok(is_ignored.then(|| IgnoredParameter::new(spec, &self.parameter, example)))
     }
+
+    /// Returns the parameter if the stored `finding` is about it, and still holds. If the grid has grown, control runs
+    /// decide.
+    pub fn recall(
+        &mut self,
+        finding: &IgnoredFinding,
+        spec: &SweepSpec,
+        options: &Options,
+        records: &[RunRecord],
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<Option<IgnoredParameter>> {
+        if finding.parameter().as_ref() != Some(&self.parameter) {
+            return Ok(None);
+        }
+        let Some(example) = records.iter().find(|record| record.is_ok()) else {
+            return Ok(None);
+        };
+
+        let effect = match finding.parameter_in(spec) {
+            Some(_) => Effect::Absent,
+            None => measure_effect(spec, &self.parameter, options, example, observer)?,
+        };
+        self.effect = Some(effect);
+        Ok((effect == Effect::Absent)
+            .then(|| IgnoredParameter::new(spec, &self.parameter, example)))
+    }
+}
+
+/// Returns whether control runs show an effect of `parameter`, which the node ignored when it made `records`.
+pub(crate) fn has_gained_effect(
+    spec: &SweepSpec,
+    parameter: &Parameter,
+    options: &Options,
+    records: &[RunRecord],
+) -> anyhow::Result<bool> {
+    let Some(example) = records.iter().find(|record| record.is_ok()) else {
+        return Ok(false);
+    };
+    Ok(measure_effect(spec, parameter, options, example, &mut ())? == Effect::Present)
+}
+
+/// Makes control runs, if the node that has made `example` can be simulated.
+fn measure_effect(
+    spec: &SweepSpec,
+    parameter: &Parameter,
+    options: &Options,
+    example: &RunRecord,
+    observer: &mut dyn Observer,
+) -> anyhow::Result<Effect> {
+    if !can_simulate(spec, options, example) {
+        return Ok(Effect::Unknown);
+    }
+
+    let words = parameter.words();
+    observer.on(Event::Noted(&format!(
+        "checking that the {words} has an effect"
+    )))?;
+    Ok(
+        control_runs::effect(spec, parameter, options).unwrap_or_else(|error| {
+            log::warn!("cannot check the effect of the {words}: {error:#}");
+            Effect::Unknown
+        }),
+    )
 }
 
 /// What the pairs of runs that differ only in one parameter show.
@@ -209,7 +270,7 @@ impl Evidence {
             match (a.is_ok(), b.is_ok()) {
                 _ if !is_pair => Evidence::None,
                 (false, false) => Evidence::None,
-                (true, true) if are_similar(a, b) => Evidence::Similar,
+                (true, true) if are_similar(&[a], &[b]) => Evidence::Similar,
                 _ => Evidence::Different,
             }
         };
@@ -268,14 +329,37 @@ pub(super) fn is_flat(spec: &SweepSpec, records: &[RunRecord]) -> bool {
         })
 }
 
-fn are_similar(a: &RunRecord, b: &RunRecord) -> bool {
+/// Returns whether the correct runs with the shortest timeout and those with the longest are similar on average.
+pub(super) fn are_extreme_timeouts_similar(records: &[RunRecord]) -> bool {
+    let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
+    for record in records.iter().filter(|record| record.is_ok()) {
+        if let Some(ms) = record.batch_timeout_ms() {
+            by_timeout.entry(ms).or_default().push(record);
+        }
+    }
+
+    match (by_timeout.pop_first(), by_timeout.pop_last()) {
+        (Some((_, shortest)), Some((_, longest))) => are_similar(&shortest, &longest),
+        _ => false,
+    }
+}
+
+/// Compares the means of two groups of runs, neither of which is empty.
+fn are_similar(first: &[&RunRecord], second: &[&RunRecord]) -> bool {
     // Widen the `NOISE` tolerances by the sampling error, which is inversely proportional to the square root
     // of the number of operations.
-    let sampling = 3.0 / (a.settings().rate * a.settings().time_limit.as_secs_f64()).sqrt();
-    NOISE
-        .into_iter()
-        .all(|(metric, factor)| match metric.of(a).zip(metric.of(b)) {
+    let settings = first[0].settings();
+    let sampling = 3.0 / (settings.rate * settings.time_limit.as_secs_f64()).sqrt();
+
+    NOISE.into_iter().all(
+        |(metric, factor)| match mean(metric, first).zip(mean(metric, second)) {
             Some((a, b)) => a.max(b) <= (factor + sampling) * a.min(b) + metric.resolution(),
             None => true,
-        })
+        },
+    )
+}
+
+fn mean(metric: Metric, runs: &[&RunRecord]) -> Option<f64> {
+    let sum: Option<f64> = runs.iter().map(|record| metric.of(record)).sum();
+    Some(sum? / runs.len() as f64)
 }

@@ -14,9 +14,11 @@ use bench_runner::judge::{Cause, Class};
 
 pub use self::ignored::IgnoredParameter;
 use self::ignored::Suspect;
+pub(super) use self::ignored::has_gained_effect;
 use super::{Event, Observer, Options};
 use crate::record::RunRecord;
 use crate::spec::{Node, SweepSpec};
+use crate::store::ledger;
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;
@@ -34,7 +36,13 @@ pub enum Futility {
 impl fmt::Display for Futility {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Futility::Ignored(ignored) => ignored.fmt(f),
+            Futility::Ignored(ignored) => {
+                ignored.explain(f)?;
+                write!(
+                    f,
+                    "  Keep the --name when you correct it; these runs become an earlier version."
+                )
+            }
             Futility::FailedAlike { runs, reason } => {
                 write!(
                     f,
@@ -71,6 +79,27 @@ impl<'a> StoppingRule<'a> {
             suspects,
             failures: applies.then(Vec::new),
         }
+    }
+
+    /// Returns why the sweep should make no further run, if an earlier command has found that the node ignores a
+    /// parameter. More runs must not decide that anew: sooner or later, two of them differ by chance.
+    pub fn resume(
+        &mut self,
+        records: &[RunRecord],
+        observer: &mut dyn Observer,
+    ) -> anyhow::Result<Option<Futility>> {
+        let Some(finding) = ledger::ignored_in(&self.options.directory) else {
+            return Ok(None);
+        };
+
+        for suspect in &mut self.suspects {
+            if let Some(ignored) =
+                suspect.recall(&finding, self.spec, self.options, records, observer)?
+            {
+                return Ok(Some(Futility::Ignored(ignored)));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns why the sweep should stop, if it should. `records` include those from before it was resumed. The

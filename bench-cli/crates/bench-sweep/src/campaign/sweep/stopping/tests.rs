@@ -1,6 +1,6 @@
 use bench_runner::options::engine::EngineKind;
 
-use super::ignored::{Evidence, is_flat};
+use super::ignored::{Evidence, are_extreme_timeouts_similar, is_flat};
 use super::*;
 use crate::examples::example;
 use crate::record::Status;
@@ -62,6 +62,17 @@ fn a_failure_of_the_node_is_a_different_result_and_one_of_the_runner_is_none() {
         records[1].measured.status = status;
         assert_eq!(Evidence::new(&spec, &k(), &records), expected);
     }
+}
+
+#[test]
+fn one_unusual_run_does_not_clear_the_timeout_of_suspicion() {
+    let spec = spec("k = 1\nbatch_timeout = [100, 500]");
+    let are_similar = |messages: &[f64]| are_extreme_timeouts_similar(&records(&spec, messages));
+
+    assert!(!are_similar(&[5.0]));
+    assert!(!are_similar(&[5.8, 5.0]));
+    assert!(are_similar(&[5.8, 5.0, 5.0, 5.2, 4.9, 5.1]));
+    assert!(!are_similar(&[5.8, 5.0, 5.8, 5.0, 5.8, 5.0]));
 }
 
 #[test]
