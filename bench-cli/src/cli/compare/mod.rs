@@ -448,7 +448,9 @@ pub(super) fn report(
     failed.extend(failed_attempts(all, &limits, args.are_versions));
     // The overview names a sweep that lacks listed runs.
     failed.extend(gaps(all, &limits, |runs| {
-        runs.gaps.grid.is_none() || !runs.changed_files.is_empty()
+        runs.gaps.grid.is_none()
+            || !runs.changed_files.is_empty()
+            || runs.ignored_parameter().is_some()
     }));
     let can_repeat = all.records().all(|record| record.run.has_settings());
     // A gate's answer is the verdict.
@@ -570,7 +572,10 @@ fn change_at_answers(
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
-    // `gaps` names a sweep that nobody can finish.
+    // `gaps` names a sweep that nobody can finish, or should.
+    if sweep.has_ignored_parameter() {
+        return None;
+    }
     let one = sweep
         .unfinished()
         .filter(|one| one.command.obstacle.is_none())?;

@@ -94,6 +94,10 @@ fn slow_a_corrected_command_keeps_its_name() {
         assert_is_corrected(&stopped_sweep(), &format!("{SWEEP} {flags}"), 6);
     }
 
+    // The grid and the settings come from the sweep that moves aside.
+    let short = "sweep --out out --bin ./n --node-args {batch_timeout_ms}";
+    assert_is_corrected(&stopped_sweep(), short, 6);
+
     let as_it_is = SWEEP.replace("100,300,500", "none");
     assert_is_corrected(&stopped_sweep(), &as_it_is, 2);
 }
@@ -103,6 +107,13 @@ fn slow_a_corrected_node_keeps_its_name() {
     let place = stopped_sweep();
     write_node(&place, "n", "BATCH_TIMEOUT_MS");
     assert_is_corrected(&place, SWEEP, 6);
+
+    let (tables, messages) = run(&place, "compare out.v1 out");
+    let compared = tables + &messages;
+    assert!(
+        compared.contains("a node that ignores") && !compared.contains("To finish"),
+        "{compared}"
+    );
 }
 
 #[test]

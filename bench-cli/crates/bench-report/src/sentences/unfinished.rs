@@ -6,9 +6,16 @@ use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
 use bench_sweep::spec::names::distinct;
 
-/// Says in one sentence what the sweep with this `label` lacks.
+/// Says in one sentence what the sweep with this `label` lacks, or why more runs cannot help.
 pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
     let sweep = conclusions.runs();
+    if let Some(parameter) = sweep.ignored_parameter() {
+        return Some(format!(
+            "{label} has measured a node that ignores the {}, so its values differ only by chance.",
+            parameter.words()
+        ));
+    }
+
     let skips_plots = [sweep, sweep.or_simulated()]
         .iter()
         .any(|part| part.freedom.is_some_and(|freedom| freedom.skips_rest));

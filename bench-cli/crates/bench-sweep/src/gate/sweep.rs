@@ -141,6 +141,11 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
+    #[doc(hidden)]
+    pub fn has_ignored_parameter(&self) -> bool {
+        self.runs.ignored_parameter().is_some()
+    }
+
     pub fn unfinished(&self) -> Option<&Unfinished> {
         if let Progress::Unfinished(unfinished) = &self.progress {
             Some(unfinished)
