@@ -130,6 +130,8 @@ fn a_sample_of_a_grid_names_its_size_and_can_be_resumed_and_enlarged() {
         (24, true)
     );
     done(place, &format!("{GRID} --out stopped"));
+    assert_eq!(timeless(&place.join("stopped")), larger);
+    done(place, &format!("{GRID} --sample {RUNS} --out stopped"));
     assert_eq!(timeless(&place.join("stopped")).len(), RUNS);
 
     // The command in the report repeats the same sample.
