@@ -9,6 +9,7 @@ use bench_harness::plural::count;
 use bench_harness::results::Plots;
 use bench_harness::settings::WorkloadKind;
 use bench_report::Sweep;
+use bench_report::plot::Selection;
 use bench_runner::challenge::Challenge;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::{batcher, shell};
@@ -117,7 +118,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     let asks_for_result = own.is_some() || !args.limits.given().is_empty();
     let summary = Summary::new(&conclusions, &args.out, Extent::Brief, asks_for_result);
-    summary.print_tables(None);
+    summary.print_tables(&Selection::whole(&conclusions), None);
     let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
     output::answer_files::update(&conclusions, &outputs)?;
     let written = write_all(

@@ -141,7 +141,7 @@ fn slow_a_default_sweep_ends_with_an_answer_that_resumes_and_that_every_command_
     assert!(
         fs::read_to_string(place.path("fit.svg"))
             .unwrap()
-            .contains(">recommended: passes<")
+            .contains(">fewest messages within the limits")
     );
 
     says(

@@ -138,12 +138,9 @@ fn a_typed_table_is_fitted_and_nothing_else_is_claimed() {
     for (table, fit) in [
         (
             "Timeout (s),max\n0.001,10.5\n0.002,11\n0.003,11.5\n",
-            "max = (0.500 ± 0.000) · timeout",
+            "max = 0.500 · timeout",
         ),
-        (
-            "fanout;p99\n1;10\n2;20\n3;30\n",
-            "p99 = (10.0 ± 0.0) · fanout",
-        ),
+        ("fanout;p99\n1;10\n2;20\n3;30\n", "p99 = 10.0 · fanout"),
         (
             "timeout|msgs/op\n100|5\n200|3\n400|2\n",
             "msgs/op = (400 ± 0) / timeout",

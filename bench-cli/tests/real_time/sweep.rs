@@ -110,7 +110,9 @@ fn slow_every_node_gets_the_same_verdict_from_test_sweep_and_doctor() {
         let agree = match refusal {
             Some(refusal) => {
                 sweep.status.code() == Some(1)
-                    && sweep_says.contains("every run would fail")
+                    && ["error: your node does not", "every run would fail"]
+                        .iter()
+                        .any(|text| sweep_says.contains(text))
                     && finding.starts_with("FAULT")
                     && [&test_says, &sweep_says, &finding]
                         .iter()

@@ -11,7 +11,7 @@ use bench_report::block::{Ending, MAX_BLOCKS};
 use bench_report::formats::{data, markdown};
 use bench_report::plot;
 use bench_report::plot::Figures;
-use bench_report::plot::page::Page;
+use bench_report::plot::{Choices, Selection};
 use bench_report::sentences::standings::{Overview, Unfinished};
 use bench_report::sentences::{bytes, change, failures, slopes, unfinished};
 use bench_report::tables::cells;
@@ -142,10 +142,8 @@ pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     };
     let combined = sweeps.combine(View::new(&sweeps.limits()));
     let outcome = report(args, &sweeps, Some(&combined))?;
-    write_picture(
-        &Figures::from_combined(&combined, Page::SCREEN, &[])?.draw_comparison()?,
-        file,
-    )?;
+    let selection = Selection::from_combined(&combined, Choices::ALL)?;
+    write_picture(&Figures::new(&selection).draw_comparison()?, file)?;
     args.format.note(&format!("drew {}\n", file.display()));
     print_latest_result(args, &sweeps);
     Ok(outcome.finish())
@@ -268,6 +266,21 @@ pub(super) fn caveats(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Ve
     caveats
 }
 
+/// Warns of the late runs and the outliers in the series of each labelled sweep.
+pub(super) fn warn_of_runs(sweeps: &[(String, Vec<Series<'_>>)], fit_range: FitRange) {
+    for (label, series) in sweeps {
+        for warning in [
+            Warning::timing(series),
+            Warning::outliers(series, fit_range),
+        ]
+        .iter()
+        .flatten()
+        {
+            errln!("warning: {label}: {warning}");
+        }
+    }
+}
+
 /// Prints the differences, and the answer of each sweep of `combined`. With `combined`, the sweeps need no pairs.
 pub(super) fn report(
     args: &CompareArgs,
@@ -300,13 +313,9 @@ pub(super) fn report(
         .iter()
         .map(|rows| Series::group_named(&names, rows))
         .collect();
-    for (label, series) in labels.iter().zip(&groups) {
-        let fit_range = combined.map_or(FitRange::ALL, Combined::fit_range);
-        Warning::timing(series)
-            .iter()
-            .chain(&Warning::outliers(series, fit_range))
-            .for_each(|warning| errln!("warning: {label}: {warning}"));
-    }
+    let named: Vec<(String, Vec<Series<'_>>)> =
+        labels.iter().cloned().zip(groups.clone()).collect();
+    warn_of_runs(&named, combined.map_or(FitRange::ALL, Combined::fit_range));
     for (other, label) in stored.iter().zip(labels).skip(1) {
         if have_same_node(&stored[0], other) {
             errln!(
@@ -327,8 +336,6 @@ pub(super) fn report(
     Warning::mixed_engines(all.records())
         .iter()
         .for_each(|warning| errln!("warning: {warning}"));
-    let named: Vec<(String, Vec<Series<'_>>)> =
-        labels.iter().cloned().zip(groups.clone()).collect();
     let others = groups.split_off(1);
     let mut compared = compare(&question, &groups[0], &others);
     let limits = all.limits();
@@ -484,7 +491,9 @@ pub(super) fn report(
             limits_bytes,
         )
     });
-    let size_sections: Vec<_> = size_sections.collect();
+    // `plot` leaves bytes to `compare`, unless they have a limit.
+    let shows_sizes = !args.begins_with_designs || args.all || limits_bytes;
+    let size_sections: Vec<_> = size_sections.take_while(|_| shows_sizes).collect();
     let shown = if args.all {
         Shown::All
     } else {

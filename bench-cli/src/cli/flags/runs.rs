@@ -87,7 +87,7 @@ impl OutputDirArgs {
     /// Returns the output folder: `--out`, else `results/NAME`, else a new `results/COMMAND-TIMESTAMP`.
     pub(crate) fn directory(&self, command: &str) -> anyhow::Result<PathBuf> {
         if let Some(out) = &self.out {
-            warn_if_named_like_file(out);
+            check_if_named_like_file(out)?;
             return Ok(out.clone());
         }
         let results = Path::new("results");
@@ -111,21 +111,27 @@ impl OutputDirArgs {
     }
 }
 
-/// Warns of `--out results.csv`. It is no error, since a folder may have any name.
-fn warn_if_named_like_file(out: &Path) {
+/// Refuses a new folder that is named like a picture. One that is named like a table still gets its table, so scripts may
+/// rely on it, and it is only pointed out.
+fn check_if_named_like_file(out: &Path) -> Result<(), UsageError> {
     static WARNED: Once = Once::new();
-    let extension = out.extension().unwrap_or_default();
-    let is_like_file = ["csv", "json", "html", "png", "svg", "pdf"]
-        .iter()
-        .any(|known| extension.eq_ignore_ascii_case(known));
-    if is_like_file && !out.exists() {
-        WARNED.call_once(|| {
+    let extension = out.extension().unwrap_or_default().to_ascii_lowercase();
+    let shown = bench_runner::options::shell::path(out);
+    match extension.to_str() {
+        _ if out.exists() => {}
+        Some("png" | "svg" | "pdf") => {
+            return Err(UsageError::new(format!(
+                "--out takes a folder, not a figure; leave it out, and then run: bench-cli plot -o {shown}"
+            )));
+        }
+        Some("csv" | "json" | "html") => WARNED.call_once(|| {
             errln!(
-                "warning: --out takes a folder, so the CSV and the plots will be in {}/",
-                out.display()
+                "warning: --out takes a folder, so the CSV will be {shown}/sweep.csv; bench-cli plot -o FILE draws a figure"
             )
-        });
+        }),
+        _ => {}
     }
+    Ok(())
 }
 
 /// The values of `--keep`.

@@ -7,11 +7,10 @@ use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_report::formats::data::{self, benchmark};
 use bench_report::formats::{html, markdown};
-use bench_report::plot::Figures;
-use bench_report::plot::page::Page;
+use bench_report::plot::{Figures, Selection};
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
-use bench_runner::{errln, out, outln, text};
+use bench_runner::{errln, out, text};
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
@@ -244,7 +243,8 @@ fn draw(
     {
         return Ok(Vec::new());
     }
-    let figures = Figures::new(conclusions, Page::SCREEN, &[])?;
+    let selection = Selection::whole(conclusions);
+    let figures = Figures::new(&selection);
     Ok(outputs.prefixed([figures.draw_all(on_left_out), figures.draw_separately()?].concat()))
 }
 
@@ -254,7 +254,7 @@ fn draw_for_report(
     conclusions: &Conclusions<'_>,
     outputs: &Outputs,
 ) -> anyhow::Result<Vec<Picture>> {
-    let for_phone = Figures::new(conclusions, Page::SCREEN, &[])?.draw_for_phone();
+    let for_phone = Figures::new(&Selection::whole(conclusions)).draw_for_phone();
     Ok(for_phone
         .into_iter()
         .chain(draw_versions(sweep, outputs))
@@ -428,17 +428,17 @@ fn warn_of_custom_plots(outputs: &Outputs, configurations: &str) {
     }
 }
 
-/// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched.
-pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<()> {
+/// Draws publication figures into the `figures` subfolder, leaving the report's plots untouched. Returns a note
+/// that names them.
+pub(crate) fn draw_figures(figures: &Figures<'_, '_>, outputs: &Outputs) -> anyhow::Result<String> {
     let folder = figures_folder(outputs)?;
     let pictures = outputs.prefixed(figures.draw_all(warn_left_out));
     write_pictures(&pictures, &folder, &FIGURE_FORMATS)?;
-    outln!(
-        "\nin {}: {}",
+    Ok(format!(
+        "\nin {}: {}\n",
         folder.display(),
         listed(&pictures, &FIGURE_FORMATS)
-    );
-    Ok(())
+    ))
 }
 
 /// Draws every plot of several sweeps into a subfolder of `parent`, which keeps them apart from a sweep's own.
@@ -494,6 +494,10 @@ pub(crate) fn write_picture(svg: &str, file: &Path) -> anyhow::Result<()> {
         .is_some_and(|extension| extension.eq_ignore_ascii_case("svg"))
     {
         warn_of_font([svg]);
+    }
+    if let Some(folder) = file.parent() {
+        std::fs::create_dir_all(folder)
+            .with_context(|| format!("cannot make the folder {}", folder.display()))?;
     }
     plot::write(svg, file)
 }

@@ -23,6 +23,7 @@ use bench_harness::results::Plots;
 use bench_report::Sweep;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step};
 use bench_report::formats::terminal::{WIDEST, failures};
+use bench_report::plot::Selection;
 use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
@@ -81,7 +82,7 @@ impl Reports<'_> {
             let asks_for_result =
                 self.gate.is_some_and(FailIfArgs::given) || !self.limits.given().is_empty();
             let summary = Summary::new(conclusions, self.directory, self.extent, asks_for_result);
-            summary.print_tables(self.fallback);
+            summary.print_tables(&Selection::whole(conclusions), self.fallback);
             let written = write();
             options
                 .iter()

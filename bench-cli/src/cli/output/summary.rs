@@ -5,6 +5,7 @@ use std::path::Path;
 use bench_report::block::{Ending, MAX_BLOCKS, Part, Step, grid};
 use bench_report::formats::terminal::full;
 use bench_report::formats::terminal::short::{self, Content};
+use bench_report::plot::Selection;
 use bench_report::sentences::next_steps::{self, Described};
 use bench_report::sentences::{findings, heading};
 use bench_runner::options::shell;
@@ -62,8 +63,10 @@ impl<'c, 'a> Summary<'c, 'a> {
     }
 
     /// Prints the engine and the measurements. `fallback` says why that engine is not Maelstrom.
-    pub fn print_tables(&self, fallback: Option<&str>) {
-        let short = |content| short::measurements(self.conclusions, self.folder, width(), content);
+    pub fn print_tables(&self, selection: &Selection<'_>, fallback: Option<&str>) {
+        let short = |content| {
+            short::measurements(self.conclusions, selection, self.folder, width(), content)
+        };
         let tables = match self.layout {
             Layout::Fits => short(Content::Fits),
             Layout::Grid => short(Content::TableAndFits),

@@ -1,6 +1,7 @@
 //! `bench-cli plot`: redraws the plots of a sweep, or draws several together.
 
 mod versions;
+mod view;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -8,13 +9,13 @@ use std::process::ExitCode;
 use anyhow::{Context as _, ensure};
 use bench_harness::results::Plots;
 use bench_report::formats::markdown;
-use bench_report::plot::Figures;
-use bench_report::plot::page::{Page, Width};
-use bench_report::plot::rename::Rename;
+use bench_report::formats::terminal::fits;
+use bench_report::plot::{Choices, Figures, Selection};
 use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
-use bench_sweep::analysis::{SweepRuns, View, conclude};
+use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
@@ -24,6 +25,7 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 
 use self::versions::{Figure, Versions};
+use self::view::ViewArgs;
 use super::compare::{CompareArgs, DifferencesFormat};
 use super::flags::display::{AxisArgs, Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
@@ -42,12 +44,14 @@ use super::{compare, latest, output};
 #[command(after_help = "Examples:
   bench-cli plot results/hub
   bench-cli plot results/hub -o hub.png
+  bench-cli plot results/both --y median --series hub,tree -o median.png
+  bench-cli plot results/both --no-limits --format markdown
   bench-cli plot results/mine --versions --format markdown -o versions.png
   bench-cli plot results/hub --plot frontier -o frontier.svg
   bench-cli plot results/hub --width 84mm --font-size 8 --no-title
   bench-cli plot results/hub --title 'Batching' --width 1200px --no-limits
   bench-cli plot results/hub --rename 'hub=Star topology' --no-others
-  bench-cli plot results/hub --plot trade-off --log-x -o wide-range.png
+  bench-cli plot results/hub --plot trade-off --log-x --log-y -o wide-range.png
   bench-cli plot results/hub --limit 3d
   bench-cli plot results/hub --fail-if 'msgs_per_op>2'
   bench-cli plot results/gossip --x period
@@ -91,94 +95,9 @@ pub struct PlotArgs {
     #[command(flatten)]
     formats: FormatArgs,
     #[command(flatten)]
-    paper: PaperArgs,
+    view: ViewArgs,
     #[command(flatten)]
     limits: LimitArgs,
-}
-
-/// The flags for publication figures.
-#[derive(Clone, Debug, Args)]
-#[command(next_help_heading = "Figures for a paper or a blog post")]
-struct PaperArgs {
-    /// Width of a figure, such as 1200px, 84mm, 17.8cm or 3.3in; writes SVG, PNG (600 dpi on paper) and PDF into the folder
-    /// figures next to the CSV, or the file of -o
-    #[arg(long, value_name = "WIDTH")]
-    width: Option<Width>,
-    /// Size of most text in points; the smallest text has at least 6 points [default: 8]
-    #[arg(long, value_name = "POINTS", requires = "width")]
-    font_size: Option<f64>,
-    /// Replace the title. Writes into the folder figures, or the file of -o
-    #[arg(long, value_name = "TEXT", conflicts_with = "no_title", value_parser = parse_title)]
-    title: Option<&'static str>,
-    /// Draw neither limits nor the stars that depend on them. Writes into the folder figures, or the file of -o
-    #[arg(long)]
-    no_limits: bool,
-    /// Leave out the title, how to read the plot, and the settings of the runs
-    #[arg(long)]
-    no_title: bool,
-    /// Give a series another name, or a part of its name such as "fanout 2", or one of several sweeps; may
-    /// be repeated. Writes into the folder figures, or the file of -o
-    #[arg(long, value_name = "OLD=NEW")]
-    rename: Vec<Rename>,
-    /// Leave other people's solutions out of the frontier. Writes into the folder figures, or the file of -o
-    #[arg(long)]
-    no_others: bool,
-    /// Put the batch timeout, or the parameter of --x, on a logarithmic axis. Writes into the folder figures, or the
-    /// file of -o
-    #[arg(long)]
-    log_x: bool,
-    /// Draw the lines of p95 and p99 too. Writes into the folder figures, or the file of -o
-    #[arg(long)]
-    all_quantiles: bool,
-}
-
-fn parse_title(text: &str) -> Result<&'static str, &'static str> {
-    let words: Vec<&str> = text.split_whitespace().collect();
-    if words.is_empty() {
-        return Err("the title is empty; for a figure without one, use --no-title");
-    }
-    // A `Page` is `Copy`, so it cannot own its title, which is needed until the command ends anyway.
-    Ok(words.join(" ").leak())
-}
-
-impl PaperArgs {
-    /// Returns whether publication figures were requested.
-    fn given(&self) -> bool {
-        self.width.is_some()
-            || self.title.is_some()
-            || self.no_limits
-            || self.no_title
-            || self.no_others
-            || self.log_x
-            || self.all_quantiles
-            || !self.rename.is_empty()
-    }
-
-    /// Returns the page layout: a paper's column if `--width` is a length, and the screen otherwise.
-    fn page(&self) -> Result<Page, UsageError> {
-        let page = match self.width {
-            None => Page::screen(!self.no_title),
-            Some(Width::Pixels(_)) if self.font_size.is_some() => {
-                return Err(UsageError::new(
-                    "--font-size needs a width on paper, such as --width 84mm; leave it out for a width in pixels",
-                ));
-            }
-            Some(Width::Pixels(pixels)) => Page::screen(!self.no_title).with_pixel_width(pixels),
-            Some(Width::Millimetres(width)) => {
-                Page::paper(width, self.font_size, !self.no_title).map_err(UsageError::new)?
-            }
-        };
-        let page = page
-            .with_title(self.title)
-            .with_limits(!self.no_limits)
-            .with_log_x(self.log_x)
-            .with_all_quantiles(self.all_quantiles);
-        Ok(if self.no_others {
-            page.without_others()
-        } else {
-            page
-        })
-    }
 }
 
 impl PlotArgs {
@@ -189,6 +108,24 @@ impl PlotArgs {
         let latest = latest::sweep(Path::new("."))?;
         errln!("the latest sweep: {}", latest.display());
         Ok(vec![latest])
+    }
+
+    fn choices(&self) -> Result<Choices<'_>, UsageError> {
+        self.view.choices(!self.limits.given().is_empty())
+    }
+
+    /// Warns of flags that the plot of `--plot` ignores.
+    fn warn_of_idle_flags(&self) {
+        let plot = self.plot.as_deref();
+        if self.view.no_others && self.output.is_some() && plot != Some("frontier") {
+            errln!("warning: --no-others has no effect on this plot; add --plot frontier");
+        }
+        if self.view.log_y && plot.is_some_and(|plot| !["latency-fit", "trade-off"].contains(&plot))
+        {
+            errln!(
+                "warning: --log-y has no effect on this plot; it is for latency-fit and trade-off"
+            );
+        }
     }
 
     fn format(&self) -> DifferencesFormat {
@@ -207,6 +144,7 @@ impl PlotArgs {
 
 /// Redraws the plots and the report of one sweep, or compares several sweeps.
 pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
+    args.warn_of_idle_flags();
     let named = args.named_sweeps()?;
     let versions = if args.versions {
         Versions::read(&named)
@@ -233,10 +171,8 @@ pub fn run(args: &PlotArgs) -> anyhow::Result<ExitCode> {
         Some(simulated) if !args.needs_rows() => {
             if args.formats.has_markdown() {
                 let combined = simulated.combine(View::new(&simulated.limits()));
-                out!(
-                    "{}",
-                    markdown::comparison::designs(&combined, &args.paper.rename)
-                );
+                let selection = Selection::from_combined(&combined, args.choices()?)?;
+                out!("{}", markdown_of_several(args, &combined, &selection));
             }
             Ok(ExitCode::SUCCESS)
         }
@@ -269,14 +205,11 @@ fn ensure_flags_suit_one_sweep(args: &PlotArgs) -> anyhow::Result<()> {
 }
 
 fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Result<ExitCode> {
-    let page = args.paper.page()?;
-    if args.paper.given() && args.formats.given() {
+    let choices = args.choices()?;
+    if args.view.given() && (args.formats.has_json() || args.formats.has_benchmark()) {
         errln!(
-            "warning: --format has no effect on figures for a paper; give it in a command of its own"
+            "warning: --format json and benchmark have no effect beside the flags of a figure; give them in a command of their own"
         );
-    }
-    if args.paper.no_others && args.output.is_some() && args.plot.as_deref() != Some("frontier") {
-        errln!("warning: --no-others has no effect on this plot; add --plot frontier");
     }
     let csv = csv_of(path);
     // `all-runs.csv` stands for its folder, which may have a result without any row in `sweep.csv`.
@@ -305,11 +238,11 @@ fn plot_one(args: &PlotArgs, path: &Path, output_file: OutputFile) -> anyhow::Re
         .as_ref()
         .and_then(|gated| args.fail_if.evaluate(&stored, gated, |sweep| sweep));
     let Some((answer, gated)) = answer.zip(gated) else {
-        return redraw(args, &stored, &runs, own_axis, page, output_file)
+        return redraw(args, &stored, &runs, own_axis, choices, output_file)
             .map(|()| ExitCode::SUCCESS);
     };
     if stored.records.iter().any(RunRecord::is_ok) {
-        redraw(args, &stored, &runs, own_axis, page, output_file)?;
+        redraw(args, &stored, &runs, own_axis, choices, output_file)?;
     }
     if args.formats.has_markdown() {
         errln!("{}", gate::text(&answer).trim_end());
@@ -327,7 +260,7 @@ fn redraw(
     }: &StoredSweep,
     runs: &SweepRuns,
     own_axis: Option<Parameter>,
-    page: Page,
+    choices: Choices<'_>,
     output_file: OutputFile,
 ) -> anyhow::Result<()> {
     let outputs = Outputs::next_to(csv);
@@ -344,7 +277,17 @@ fn redraw(
     };
     let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
         .with_foreign_limits(are_foreign(&limits, runs));
-    let figures = Figures::new(&conclusions, page, &args.paper.rename)?;
+    let selection = Selection::new(&conclusions, choices)?;
+    let figures = Figures::new(&selection);
+    // A figure that is refused must not follow a table that looks like success.
+    let picture = match &args.plot {
+        _ if output_file == OutputFile::HasVersions || !has_figures(&conclusions) => None,
+        Some(name) => Some(figures.draw(name)?),
+        None if args.output.is_some() || args.view.has_height() => Some(figures.draw_main()?),
+        None => None,
+    };
+    note_zeros(&selection);
+
     let extent = if args.output.is_some() && !args.verbose {
         Extent::Files
     } else {
@@ -352,7 +295,7 @@ fn redraw(
     };
     let asks_for_result = args.fail_if.given() || !args.limits.given().is_empty();
     let summary = Summary::new(&conclusions, &outputs.folder, extent, asks_for_result);
-    let is_table = args.formats.has_markdown() && !args.paper.given();
+    let is_table = args.formats.has_markdown();
     if runs.patch_base.is_none()
         && !args.limits.given().is_empty()
         && outputs.folder.join("best.patch").exists()
@@ -362,17 +305,13 @@ fn redraw(
         );
     }
     if is_table {
-        out!("{}", markdown::summary::medians(&conclusions));
+        out!("{}", markdown_of_grid(args, &selection));
     } else {
-        summary.print_tables(None);
+        summary.print_tables(&selection, None);
     }
 
-    let has_figures = records
-        .iter()
-        .chain(conclusions.with_lines().records())
-        .any(RunRecord::is_ok);
     let mut written = Ok(None);
-    if !records.is_empty() && args.output.is_none() && !args.paper.given() {
+    if !records.is_empty() && args.output.is_none() && !args.view.given() {
         written = write_all(sweep, &conclusions, &outputs, &args.formats, Plots::Drawn).map(Some);
     }
     // The table is all that is printed, so that it can be redirected into a file.
@@ -385,26 +324,57 @@ fn redraw(
     }
     written?;
     ensure!(
-        has_figures,
+        has_figures(&conclusions),
         "there is nothing to draw: no run in {} passed",
         csv.display()
     );
 
-    match &args.output {
-        Some(_) if output_file == OutputFile::HasVersions => {}
-        Some(file) => {
-            write_picture(
-                &figures.draw(args.plot.as_deref().unwrap_or(figures.main_plot()))?,
-                file,
-            )?;
+    match (&args.output, picture) {
+        (Some(file), Some(svg)) => {
+            write_picture(&svg, file)?;
             if !is_table {
                 outln!("drew {}", file.display());
             }
         }
-        None if args.paper.given() => draw_figures(&figures, &outputs)?,
-        None => {}
+        (None, _) if args.view.given() => args.format().note(&draw_figures(&figures, &outputs)?),
+        _ => {}
     }
     Ok(())
+}
+
+fn has_figures(conclusions: &Conclusions<'_>) -> bool {
+    let mut records = (conclusions.records().iter()).chain(conclusions.with_lines().records());
+    records.any(RunRecord::is_ok)
+}
+
+fn note_zeros(selection: &Selection<'_>) {
+    if let Some(note) = selection.note_on_zeros() {
+        errln!("note: {note}");
+    }
+}
+
+/// Formats every shown configuration. Without limits, the fitted lines take the place of the verdicts.
+fn markdown_of_grid(args: &PlotArgs, selection: &Selection<'_>) -> String {
+    let table = markdown::grid::medians(selection);
+    if args.view.no_limits {
+        table + &markdown::grid::fitted_lines(selection)
+    } else {
+        table
+    }
+}
+
+/// Formats each sweep at its best configuration, unless the user has left out the limits, series or
+/// metrics that decide that.
+fn markdown_of_several(
+    args: &PlotArgs,
+    combined: &Combined<'_>,
+    selection: &Selection<'_>,
+) -> String {
+    if args.view.no_limits || selection.is_partial() || args.view.y.is_some() {
+        markdown_of_grid(args, selection)
+    } else {
+        markdown::comparison::designs(combined, selection, &args.view.rename)
+    }
 }
 
 /// Draws several sweeps together, names the best configuration of each, and compares those that have pairs. The
@@ -431,7 +401,7 @@ fn compare_all(
         )
     );
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    let page = args.paper.page()?;
+    let choices = args.choices()?;
     let mut sweeps = Sweeps::read(csvs, args.limits.given())?;
     versions.label(&mut sweeps, csvs, args);
     // A sweep that lacks the parameter keeps its own axis.
@@ -452,7 +422,15 @@ fn compare_all(
         limits: &sweeps.limits(),
     };
     let combined = sweeps.combine(view);
-    let figures = Figures::from_combined(&combined, page, &args.paper.rename)?;
+    let selection = Selection::from_combined(&combined, choices)?;
+    let figures = Figures::new(&selection);
+    let svg = match (&args.plot, of_versions) {
+        (Some(name), _) => figures.draw(name)?,
+        (None, Some(figure)) => figure.svg,
+        (None, None) => figures.draw_comparison()?,
+    };
+    note_zeros(&selection);
+
     let format = args.format();
     let compared = CompareArgs {
         csvs: csvs.to_vec(),
@@ -465,11 +443,18 @@ fn compare_all(
         begins_with_designs: true,
         are_versions: args.versions,
     };
-    let outcome = if args.formats.has_markdown() && !args.verbose && !args.fail_on_regression {
-        out!(
-            "{}",
-            markdown::comparison::designs(&combined, &args.paper.rename)
-        );
+    let wants_figure = args.output.is_some() || args.view.given();
+    let instead_of_comparison = match format {
+        _ if args.verbose || args.fail_on_regression => None,
+        DifferencesFormat::Markdown => Some(markdown_of_several(args, &combined, &selection)),
+        _ if wants_figure && !args.versions && selection.has_lines() => {
+            Some(fits::of_selection(&selection, output::width()))
+        }
+        _ => None,
+    };
+    let outcome = if let Some(text) = instead_of_comparison {
+        out!("{text}");
+        compare::warn_of_runs(combined.sweeps(), combined.fit_range());
         compare::caveats(&sweeps, view.limits, args.versions)
             .iter()
             .for_each(|caveat| errln!("warning: {caveat}"));
@@ -483,16 +468,11 @@ fn compare_all(
         }
     }
 
-    let svg = match (&args.plot, of_versions) {
-        (Some(name), _) => figures.draw(name)?,
-        (None, Some(figure)) => figure.svg,
-        (None, None) => figures.draw_comparison()?,
-    };
     let last = csv_of(csvs.last().context("no sweep is given")?);
     write_comparison(args, &svg, &last)?;
     match &args.output {
         Some(_) => {}
-        None if args.paper.given() => {
+        None if args.view.given() => {
             let folder = figures_folder(&Outputs::next_to(&last))?;
             format.note(&draw_combined(&figures, &folder, &FIGURE_FORMATS)?);
         }
@@ -509,7 +489,7 @@ fn compare_all(
 fn write_comparison(args: &PlotArgs, svg: &str, last_csv: &Path) -> anyhow::Result<()> {
     let files = match &args.output {
         Some(file) => vec![file.clone()],
-        None if args.paper.given() => {
+        None if args.view.given() => {
             let file = figures_folder(&Outputs::next_to(last_csv))?.join(COMPARISON);
             FIGURE_FORMATS
                 .iter()

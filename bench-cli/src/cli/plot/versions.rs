@@ -52,11 +52,7 @@ impl Versions {
                 continue;
             };
             let version = &self.named[index];
-            let is_renamed = args
-                .paper
-                .rename
-                .iter()
-                .any(|rename| rename.mentions(label));
+            let is_renamed = args.view.rename.iter().any(|rename| rename.mentions(label));
             let is_unique = self
                 .named
                 .iter()
@@ -107,7 +103,15 @@ impl Versions {
             Some(spec) if !given.is_empty() => Goal::overlaid(&spec.limits, &given),
             _ => given,
         };
-        let svg = plot::versions::draw(named, &limits, &args.paper.rename, args.paper.page()?);
+        args.view.warn_of_flags_that_versions_ignore();
+        let svg = plot::height::fitted(args.view.page()?, |page| {
+            Ok(plot::versions::draw(
+                named,
+                &limits,
+                &args.view.rename,
+                page,
+            ))
+        })?;
         Ok(Some(Figure {
             svg,
             latest: latest.clone(),

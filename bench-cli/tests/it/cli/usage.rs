@@ -218,16 +218,23 @@ fn help_headings_have_only_their_own_flags() {
     }
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
-        group("plot", "Figures for a paper or a blog post"),
+        group(
+            "plot",
+            "What the figure shows (written to -o, or else into the folder figures)"
+        ),
         [
-            "width",
-            "font-size",
-            "title",
-            "no-limits",
-            "no-title",
+            "y",
+            "series",
             "rename",
-            "no-others",
+            "title",
+            "no-title",
+            "no-limits",
             "log-x",
+            "log-y",
+            "width",
+            "height",
+            "font-size",
+            "no-others",
             "all-quantiles"
         ]
     );

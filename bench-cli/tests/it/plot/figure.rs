@@ -66,8 +66,9 @@ fn a_figure_for_a_post_has_its_title_its_width_and_no_limits() {
     assert_eq!(long.matches("gossip").count(), 40);
 
     for name in ["trade-off", "latency-fit", "msgs-per-op", "frontier"] {
-        let args = ["out", "--plot", name, "--no-limits"];
-        assert!(svg(&place, &args[..3]).contains(">3d"), "{name}");
+        let args = ["out", "--plot", name, "--limit", "3d", "--no-limits"];
+        let named = ["out", "--plot", name, "--limit", "3d"];
+        assert!(svg(&place, &named).contains(">3d"), "{name}");
         assert!(!svg(&place, &args).contains(">3d"), "{name}");
     }
 
@@ -135,4 +136,139 @@ fn the_screen_names_an_outlier_among_single_runs() {
             assert_eq!(screen.matches(text).count(), 1, "{screen}");
         }
     }
+}
+
+/// Stores two designs with six runs each in the folder `both`.
+fn store_both(place: &Place) {
+    let mut records = Vec::new();
+    for strategy in [StrategyKind::Tree, StrategyKind::Hub] {
+        records.extend([50, 100, 200, 400, 600, 800].map(|ms| of_strategy(strategy, ms)));
+    }
+    store(place, "both", &records);
+}
+
+fn plot(place: &Place, args: &str) -> std::process::Output {
+    common::bench(place.0.path(), &format!("plot {args}"))
+}
+
+#[test]
+fn the_figure_the_table_and_the_fits_show_the_same_choice() {
+    let place = Place::new();
+    store_both(&place);
+    let choice = "both --y p95 --series hub --rename hub=Star -o img/post.svg";
+
+    let fits = stdout(&plot(&place, choice));
+    let table = stdout(&plot(
+        &place,
+        &format!("{choice} --format markdown --no-limits"),
+    ));
+    let figure = fs::read_to_string(place.path("img/post.svg")).unwrap();
+
+    let equation = fits
+        .lines()
+        .find(|line| line.starts_with("p95 = "))
+        .unwrap();
+    let equation = equation.split("  ").next().unwrap();
+    assert!(
+        table.starts_with("| timeout (ms) | p95 (ms) |\n"),
+        "{table}"
+    );
+    assert!(table.contains(&format!("- Star: {equation}")), "{table}");
+    assert!(figure.contains(&format!(">{equation}<")) && figure.contains(">Star (6 runs)<"));
+    for text in [&fits, &table] {
+        assert!(!text.contains("tree") && !text.contains("median"), "{text}");
+    }
+    assert!(!figure.contains(">median") && !figure.contains("tree"));
+    assert_eq!(fs::read_dir(place.path("both")).unwrap().count(), 1);
+}
+
+#[test]
+fn several_sweeps_print_their_fits_or_their_whole_grids() {
+    let place = Place::new();
+    store_grid(&place, "hub", StrategyKind::Hub);
+    store_grid(&place, "tree", StrategyKind::Tree);
+
+    let fits = stdout(&plot(&place, "hub tree -o two.svg"));
+    assert!(
+        fits.contains("median slope") && fits.ends_with("drew two.svg\n"),
+        "{fits}"
+    );
+    assert!(fits.lines().count() < 12, "{fits}");
+
+    let table = stdout(&plot(
+        &place,
+        "hub tree -o two.svg --format markdown --no-limits",
+    ));
+    assert_eq!(table.matches("\n| hub |").count(), 3, "{table}");
+    assert!(
+        table.contains("- tree: median = ") && !table.contains("3e"),
+        "{table}"
+    );
+}
+
+#[test]
+fn the_fit_has_limits_only_on_request() {
+    let place = Place::new();
+    store_both(&place);
+
+    assert!(!svg(&place, &["both"]).contains("&lt;"));
+    assert!(svg(&place, &["both", "--limit", "3d"]).contains("3d: median &lt; 400 ms"));
+}
+
+#[test]
+fn a_height_is_exact_or_refused_with_the_smallest_that_fits() {
+    let place = Place::new();
+    store_both(&place);
+
+    for (width, small) in [("1200px", "90px"), ("600px", "90px"), ("84mm", "20mm")] {
+        let refused = plot(
+            &place,
+            &format!("both --width {width} --height {small} -o a.svg"),
+        );
+        assert_eq!(refused.status.code(), Some(2));
+        let said = stderr(&refused);
+        let smallest = said
+            .split("fits is ")
+            .nth(1)
+            .unwrap()
+            .split(". ")
+            .next()
+            .unwrap();
+
+        let figure = svg(&place, &["both", "--width", width, "--height", smallest]);
+        assert!(
+            figure.contains(&format!("height=\"{smallest}\" viewBox")),
+            "{said}"
+        );
+    }
+
+    let png = plot_to(&place, "a.png", &["both", "--height", "600px"]);
+    assert_eq!(png[20..24], 600_u32.to_be_bytes());
+}
+
+#[test]
+fn a_latency_of_zero_is_reported_on_a_logarithmic_axis() {
+    let place = Place::new();
+    let mut records = [50, 200, 800].map(|ms| of_strategy(StrategyKind::Hub, ms));
+    records[0].stable_mut().p0 = std::time::Duration::ZERO;
+    records[0].stable_mut().p50 = std::time::Duration::ZERO;
+    store(&place, "zero", &records);
+
+    let said = stderr(&plot(&place, "zero --log-y -o zero.svg"));
+    assert!(
+        said.contains("a latency of 0 ms") && said.contains("(1 run)"),
+        "{said}"
+    );
+    let figure = fs::read_to_string(place.path("zero.svg")).unwrap();
+    assert!(figure.contains("drawn at the lower edge") && figure.contains("log scale"));
+}
+
+#[test]
+fn two_designs_leave_room_for_text_on_a_page() {
+    let place = Place::new();
+    store_both(&place);
+
+    let figure = svg(&place, &["both", "--plot", "trade-off", "--width", "84mm"]);
+    let height = figure.split('"').nth(3).unwrap().trim_end_matches("mm");
+    assert!(height.parse::<f64>().unwrap() < 180.0, "{height}");
 }

@@ -37,7 +37,10 @@ fn one_line_is_drawn_printed_and_exported() {
     let compared = stdout(&place.bench(&["compare", "out", "out"]).output().unwrap());
     assert!(compared.contains("the measured max is"), "{compared}");
     let figure = fs::read_to_string(place.path("whole.svg")).unwrap();
-    assert!(figure.contains("the max leaves its line"), "{figure}");
+    assert!(
+        figure.contains("the line of the max fits poorly"),
+        "{figure}"
+    );
     let verbose = stdout(
         &place
             .bench(&["plot", "out", "-o", "whole.svg", "-v"])

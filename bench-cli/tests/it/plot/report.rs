@@ -275,7 +275,7 @@ fn the_verdicts_are_on_the_screen_of_a_phone() {
 }
 
 #[test]
-fn the_figure_comes_before_its_equations_and_one_table_has_the_fits() {
+fn a_plain_grid_opens_with_its_figure_its_table_and_its_equations() {
     let Some(chromium) = chromium() else { return };
     let place = tempfile::tempdir().unwrap();
     let sweep = "sweep --engine simulated --batch-timeout 100,300,500 --seed 1 --out out";
@@ -285,7 +285,10 @@ fn the_figure_comes_before_its_equations_and_one_table_has_the_fits() {
 
     let script = r#"<script>
         const box = (selector) => document.querySelector(selector).getBoundingClientRect();
-        document.body.dataset.seen = box(".first figure").bottom <= box(".equation").top;
+        document.body.dataset.seen = box(".grid figure").width >= 0.99 * box("main").width
+            && box(".grid figure").bottom <= box(".grid table").top
+            && box(".grid table").bottom <= box(".equation").top
+            && box(".equation").bottom <= box(".result").top;
         </script></body>"#;
     let page = place.path().join("page.html");
     fs::write(&page, report.replace("</body>", script)).unwrap();

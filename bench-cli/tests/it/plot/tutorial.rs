@@ -70,13 +70,13 @@ fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
             "CSV:     out/sweep.csv"
         ]
     );
-    assert!(ending[3].contains(",200 --runs 5"), "{screen}");
+    assert!(ending[3].ends_with(" sweep --out out --runs 5"), "{screen}");
 }
 
 #[test]
 fn a_typed_table_and_a_sweep_get_their_lines_their_differences_and_one_figure() {
     let place = Place::new();
-    let mut plot = place.bench(&["plot", "--plot", "trade-off", "-o", "both.svg"]);
+    let mut plot = place.bench(&["plot", "-v", "--plot", "trade-off", "-o", "both.svg"]);
     plot.arg(published_table())
         .arg(repository().join("results/tutorial/maelstrom"));
     let screen = stdout(&plot.output().unwrap());

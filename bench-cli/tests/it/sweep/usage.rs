@@ -175,7 +175,7 @@ fn skip_preflight_starts_runs_that_would_fail() {
     let looked = sweep(&[]);
     assert_eq!(looked.status.code(), Some(1));
     assert!(
-        stderr(&looked).contains("every run would fail")
+        stderr(&looked).contains("your node does not start")
             && stderr(&looked).contains("--skip-preflight")
     );
     assert!(!place.path("out").exists());

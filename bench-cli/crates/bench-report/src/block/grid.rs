@@ -15,7 +15,13 @@ pub fn lines(conclusions: &Conclusions<'_>) -> Vec<String> {
         .filter(|answer| !is_failure(answer))
         .map(line)
         .collect();
-    lines.extend(untested_partitions(conclusions).map(str::to_owned));
+    // Only a pass could be taken to cover partitions.
+    if answers
+        .iter()
+        .any(|answer| answer.outcome.passed().is_some())
+    {
+        lines.extend(untested_partitions(conclusions).map(str::to_owned));
+    }
     lines
 }
 
@@ -128,15 +134,18 @@ mod tests {
 
     #[test]
     fn partitions_are_called_untested_unless_a_run_had_them() {
-        let mut record = of_program("gossip", 100);
-        let mentions_them = |record: &RunRecord| {
-            shown(std::slice::from_ref(record))
-                .0
-                .concat()
-                .contains("were not tested")
-        };
-        assert!(mentions_them(&record));
-        record.run.settings.nemesis.faults = bench_harness::settings::Faults::partition();
-        assert!(!mentions_them(&record));
+        let mut records = [1, 2, 3].map(|repetition| {
+            of_program("gossip", 100).with(|record| record.run.repetition = repetition)
+        });
+        let mentions_them =
+            |records: &[RunRecord]| shown(records).0.concat().contains("were not tested");
+        assert!(mentions_them(&records));
+        // A single run does not pass.
+        assert!(!mentions_them(&records[..1]));
+
+        for record in &mut records {
+            record.run.settings.nemesis.faults = bench_harness::settings::Faults::partition();
+        }
+        assert!(!mentions_them(&records));
     }
 }

@@ -6,7 +6,9 @@ use bench_harness::plural::count;
 use bench_runner::error::RunError;
 use bench_runner::runner::budget::Ending;
 use bench_runner::runner::early_count::FLOOD_MSGS_PER_OP;
-use bench_sweep::analysis::conclusions::{ChallengeResult, Decision, Remedy, Shortfall};
+use bench_sweep::analysis::conclusions::{
+    ChallengeOutcome, ChallengeResult, Decision, Remedy, Shortfall,
+};
 use bench_sweep::analysis::crossing::Crossing;
 use bench_sweep::analysis::plan::Abridged;
 use bench_sweep::analysis::{MetricDef, SweepRuns};
@@ -124,6 +126,12 @@ fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
         Some(Shortfall::Both) if is_proven => Some(
             "No batch timeout can pass: shorter ones send too much, and longer ones are too slow.",
         ),
+        // An undecided result says that this timeout may yet be fast enough.
+        Some(Shortfall::Latency)
+            if matches!(decision.outcome(), ChallengeOutcome::Undecided(_)) =>
+        {
+            None
+        }
         Some(Shortfall::Latency | Shortfall::Network) => {
             Some("Even the shortest measured timeout is too slow.")
         }

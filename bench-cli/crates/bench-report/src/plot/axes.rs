@@ -11,7 +11,7 @@ use plotters::style::TRANSPARENT;
 use plotters::style::text_anchor::{HPos, Pos, VPos};
 
 use super::backend::{SvgBackend, to_pixels, to_units};
-use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, text_width};
+use super::canvas::{Canvas, DrawError, Font, Position, Root, regular, shortened, text_width};
 use super::page::Page;
 use super::shapes;
 use super::style::{GRID, INK, Look, MUTED};
@@ -128,7 +128,7 @@ impl Axis {
     }
 
     /// Creates a logarithmic axis that has a value of 0 at its start. Negative values need a linear axis.
-    fn logarithmic_from_zero(values: Vec<f64>) -> Axis {
+    pub(super) fn logarithmic_from_zero(values: Vec<f64>) -> Axis {
         if values.iter().any(|value| *value < 0.0) {
             return Axis::spanning(values);
         }
@@ -223,17 +223,17 @@ impl Axis {
         }
     }
 
+    /// Keeps only the grid lines, for a chart that stands above another with the same axis.
+    pub(super) fn unlabelled(mut self) -> Axis {
+        self.ticks.iter_mut().for_each(|tick| tick.label.clear());
+        self.untitled()
+    }
+
     /// Returns `count + 1` values from `start` to `end` that are evenly spaced on the page.
     pub fn steps(&self, count: u32) -> impl Iterator<Item = f64> {
         let (from, to) = (self.position(self.start), self.position(self.end));
         (0..=count)
             .map(move |step| self.value_at(from + (to - from) * f64::from(step) / f64::from(count)))
-    }
-
-    /// Returns the value that lies a `share` of the axis' length after `value`.
-    pub(super) fn shifted(&self, value: f64, share: f64) -> f64 {
-        let length = self.position(self.end) - self.position(self.start);
-        self.value_at(self.position(value) + share * length)
     }
 
     fn value_at(&self, position: f64) -> f64 {
@@ -393,12 +393,8 @@ impl Axes {
                 .map(|tick| tick.label.clone())
                 .unwrap_or_default()
         };
-        let is_too_long = text_width(&y.title, TITLE_FONT) > f64::from(self.height);
-        let y_title = if is_too_long {
-            y.title.replace(MESSAGES, "msgs/op")
-        } else {
-            y.title.clone()
-        };
+        let y_labels = self.y_labels();
+        let y_title = self.y_title();
         canvas.with_root(|root| {
             let mut context = self.context(root)?;
             context
@@ -413,7 +409,7 @@ impl Axes {
                 .axis_style(TRANSPARENT)
                 .label_style(LABEL_FONT.style(INK))
                 .x_label_formatter(&|&value| label(&x_labels, value))
-                .y_label_formatter(&|&value| label(&y.ticks, value))
+                .y_label_formatter(&|&value| label(&y_labels, value))
                 .axis_desc_style(TITLE_FONT.style(INK))
                 .x_desc(&x.title)
                 .y_desc(&y_title)
@@ -433,6 +429,37 @@ impl Axes {
                 INK,
             );
         }
+    }
+
+    /// Returns the title of the vertical axis, in the first form that is no longer than the axis.
+    fn y_title(&self) -> String {
+        let short = self.y.title.replace(MESSAGES, "msgs/op");
+        let shorter = short.replace("stable ", "").replace("log scale", "log");
+        let fits = |title: &String| text_width(title, TITLE_FONT) <= f64::from(self.height);
+        [self.y.title.clone(), short]
+            .into_iter()
+            .find(fits)
+            .unwrap_or_else(|| shortened(&shorter, TITLE_FONT, f64::from(self.height + 30)))
+    }
+
+    /// Chooses the ticks of the vertical axis that have room for a label. Powers of ten are kept longest.
+    fn y_labels(&self) -> Vec<Tick> {
+        const MIN_DISTANCE: f64 = 13.0;
+        let height_of = |tick: &Tick| self.at(self.x.start, tick.value).1;
+        let are_apart = |a: &Tick, b: &Tick| (height_of(a) - height_of(b)).abs() >= MIN_DISTANCE;
+
+        let mut ticks = self.y.ticks.clone();
+        if self.y.is_logarithmic() && !ticks.is_sorted_by(are_apart) {
+            let mut powers = ticks.clone();
+            powers.retain(|tick| {
+                tick.label == "0" || tick.label.trim_matches(['0', '.', '\u{2009}']) == "1"
+            });
+            if powers.len() > 1 {
+                ticks = powers;
+            }
+        }
+        ticks.dedup_by(|tick, kept| !are_apart(tick, kept));
+        ticks
     }
 
     /// Builds the plotters chart whose plotting area is this rectangle.

@@ -29,7 +29,7 @@ pub type Position = (f64, f64);
 const NOTE_RADIUS: f64 = 6.0;
 
 /// The radius of the square that a star fills.
-const STAR_RADIUS: f64 = 7.0;
+const STAR_RADIUS: f64 = 5.0;
 
 /// The tooltip of a point.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +73,8 @@ impl Canvas {
     /// Draws a plot of `width` × `height` pixels for a page and returns its SVG.
     pub fn draw(page: Page, (width, height): (i32, i32), draw: impl FnOnce(&mut Canvas)) -> String {
         let shown = width - 2 * page.crop();
+        let height =
+            (page.height).map_or(height, |exact| height.max(page.layout_height(exact, shown)));
         let visible = Rect {
             left: page.crop().into(),
             top: 0.0,
@@ -187,9 +189,19 @@ impl Canvas {
         self.add([shapes::ring(at)]);
     }
 
-    /// Draws the star that marks a recommended configuration.
+    /// Draws the small star that marks a recommended value above a chart, and in a legend.
     pub fn star(&mut self, at: Position) {
         self.add([shapes::star(at)]);
+        self.mark_star(at);
+    }
+
+    /// Draws the outline of a star around the runs of a recommended configuration.
+    pub(super) fn star_around(&mut self, at: Position, colour: Colour, radius: f64) {
+        self.add([shapes::open_star(at, colour, radius)]);
+        self.mark_star(at);
+    }
+
+    fn mark_star(&mut self, at: Position) {
         self.marks.push(Mark {
             text: None,
             place: Rect::around(at, STAR_RADIUS),

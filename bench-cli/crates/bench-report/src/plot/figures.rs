@@ -1,165 +1,116 @@
 //! The plots of one sweep or of several: which ones apply, and what each shows.
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use bench_runner::options::usage::UsageError;
 use bench_runner::parallel::{cores, in_parallel};
+use bench_sweep::analysis::Series;
 use bench_sweep::analysis::breakdown::Breakdown;
 use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::record::Quantile;
+use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
-use bench_sweep::spec::{Limits, Parameter};
 
 use super::canvas::without_notes;
 use super::levels::Levels;
 use super::page::Page;
-use super::rename::{self, Rename};
+use super::selection::{Selection, figure_series};
+use super::trade_off::several::{self, Charts};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, Recommended, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, latency, messages, trade_off,
+    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, height, latency, messages, trade_off,
 };
 use crate::Picture;
 
 /// The maximum number of series that get their own plots. If a sweep has more, no such plots are drawn.
 const MAX_SEPARATE_PLOTS: usize = 24;
 
-/// A sweep's conclusions, prepared for a page.
+/// The plots of a [`Selection`].
 #[derive(Clone, Debug)]
-pub struct Figures<'c, 'a> {
-    limits: &'c [Limits],
+pub struct Figures<'s, 'a> {
+    selection: &'s Selection<'a>,
     curves: Vec<Curve<'a>>,
     /// The series of the curves, under the user's names.
     series: Vec<Series<'a>>,
-    on_words: Option<Vec<Series<'a>>>,
     /// `series` with the runs that followed the grid.
     extended: Vec<Series<'a>>,
-    /// The node as it is written, if `series` are its forecast.
-    as_written: Vec<Series<'a>>,
-    recommended: Vec<Recommended>,
-    page: Page,
 }
 
-impl<'c, 'a> Figures<'c, 'a> {
-    /// Prepares a sweep, or its forecast if only that has lines.
-    ///
-    /// # Errors
-    /// If a rename has no effect, or two series would get the same name.
-    pub fn new(
-        sweep: &'c Conclusions<'a>,
-        page: Page,
-        renames: &[Rename],
-    ) -> Result<Figures<'c, 'a>, UsageError> {
-        let conclusions = sweep.with_lines();
-        let mut series = conclusions.series().to_vec();
-        let mut on_words = conclusions.on_words().map(<[_]>::to_vec);
-        if !std::ptr::eq(conclusions, sweep) {
-            series.extend_from_slice(sweep.series());
+impl<'s, 'a> Figures<'s, 'a> {
+    pub fn new(selection: &'s Selection<'a>) -> Figures<'s, 'a> {
+        let extended = figure_series(&selection.shown);
+        let mut series = Vec::new();
+        for (shown, in_figure) in selection.shown.iter().zip(&extended) {
+            series.push(Series {
+                name: in_figure.name.clone(),
+                ..shown.series.clone()
+            });
         }
-        rename::apply(renames, &mut series)?;
-        let as_written = series.split_off(conclusions.series().len());
-        if let Some(series) = on_words.as_mut() {
-            // A rename of one of the words has no effect here, and is valid all the same.
-            renames
-                .chunks(1)
-                .for_each(|rename| drop(rename::apply(rename, series)));
-        }
-        mark_forecasts(&mut series);
-        let curves = conclusions.curves().to_vec();
-        let extended = extend(&series, &curves);
-        let recommended = Recommended::from_conclusions(conclusions, &extended);
-        Ok(Figures {
-            limits: conclusions.limits(),
-            curves,
-            series,
-            extended,
-            as_written,
-            on_words,
-            recommended,
-            page,
-        })
-    }
-
-    /// Prepares several sweeps, whose series are named as by [`rename::as_designs`].
-    ///
-    /// # Errors
-    /// As [`Figures::new`].
-    pub fn from_combined(
-        combined: &'c Combined<'a>,
-        page: Page,
-        renames: &[Rename],
-    ) -> Result<Figures<'c, 'a>, UsageError> {
-        let named = |sweeps: &[(String, Vec<Series<'a>>)], renames: &[Rename]| {
-            let names = rename::as_designs(renames, sweeps)?;
-            let all = sweeps.iter().flat_map(|(_, series)| series).zip(names);
-            Ok::<Vec<_>, UsageError>(
-                all.map(|(one, name)| Series {
-                    name,
-                    ..one.clone()
-                })
+        Figures {
+            selection,
+            curves: (selection.shown.iter())
+                .map(|shown| shown.curve.clone())
                 .collect(),
-            )
-        };
-        let mut series = named(combined.sweeps(), renames)?;
-        mark_forecasts(&mut series);
-        let on_words = combined.on_words().map(|sweeps| {
-            // A rename of one of the words has no effect here, and is valid all the same.
-            let applies = |one: &&Rename| named(sweeps, std::slice::from_ref(*one)).is_ok();
-            named(
-                sweeps,
-                &renames.iter().filter(applies).cloned().collect::<Vec<_>>(),
-            )
-        });
-        let sweeps = combined
-            .conclusions()
-            .iter()
-            .map(|(_, conclusions)| conclusions);
-        let curves: Vec<Curve<'a>> = sweeps
-            .clone()
-            .flat_map(Conclusions::curves)
-            .cloned()
-            .collect();
-        let extended = extend(&series, &curves);
-        let mut recommended: Vec<Recommended> = sweeps
-            .flat_map(|conclusions| Recommended::from_conclusions(conclusions, &extended))
-            .collect();
-        // The stars are the rows of the table of designs.
-        recommended.retain(|star| !star.is_unclear);
-        Ok(Figures {
-            limits: combined.limits(),
-            curves,
-            extended,
             series,
-            as_written: Vec::new(),
-            on_words: on_words.transpose()?,
-            recommended,
-            page,
-        })
+            extended,
+        }
     }
 
-    /// Draws the overview of the sweeps from which these figures were prepared: their series on the same axes. If
-    /// they share none, draws the frontier, which needs none.
+    /// Draws the overview of several sweeps: their series on the same axes. If they share none, draws the frontier,
+    /// which needs none.
     pub fn draw_comparison(&self) -> anyhow::Result<String> {
         let (series, curves, levels) = self.split_levels();
         if !Series::share_axis(&series) || series.iter().all(Series::is_unbatched) {
-            return self.draw(FRONTIER);
+            return match self.selection.metrics().chosen() {
+                Some(_) => self.draw_main(),
+                None => self.draw(FRONTIER),
+            };
         }
 
-        let content = Content {
-            series: &series,
-            ..self.content()
+        height::fitted(self.selection.page, |page| {
+            let content = Content {
+                series: &series,
+                ..self.content(page)
+            };
+            several::render(content, &curves, &levels, Charts::All, trade_off::WIDE)
+        })
+    }
+
+    /// Draws what `-o` writes by default: the latencies, unless the user has chosen messages or a table has only those.
+    pub fn draw_main(&self) -> anyhow::Result<String> {
+        let metrics = self.selection.metrics();
+        let wants_messages = metrics.chosen().is_some() && metrics.has_messages();
+        let name = match wants_messages {
+            true if self.applies(TRADE_OFF) => TRADE_OFF,
+            _ if self.applies(LATENCY_FIT) => LATENCY_FIT,
+            _ => MESSAGES,
         };
-        trade_off::several::render(content, &curves, &levels, trade_off::WIDE)
+        height::fitted(self.selection.page, |page| {
+            self.draw_content(name, self.content_of_fits(page))
+        })
     }
 
     /// Draws the plot with this name as SVG.
     pub fn draw(&self, name: &str) -> anyhow::Result<String> {
+        ensure!(
+            self.has_chosen_metrics(name),
+            UsageError::new(format!(
+                "the plot {name} cannot show the metrics of --y; leave out --y or --plot"
+            ))
+        );
+        height::fitted(self.selection.page, |page| match name {
+            LATENCY_FIT => self.draw_content(name, self.content_of_fits(page)),
+            _ => self.draw_content(name, self.content(page)),
+        })
+    }
+
+    fn draw_content(&self, name: &str, whole: Content<'_>) -> anyhow::Result<String> {
+        let on_words = &self.selection.on_words;
         let (_, _, draw) = PLOTS
             .iter()
             .find(|plot| plot.0 == name)
             .with_context(|| format!("there is no plot {name}"))?;
-        let with_written = [&self.extended[..], &self.as_written].concat();
-        let content = match &self.on_words {
+        let with_written = [&self.extended[..], &self.selection.as_written].concat();
+        let content = match on_words {
             // Alternatives are side by side anyway, with their stars.
             Some(series)
                 if [LATENCY_FIT, MESSAGES, BYTES].contains(&name)
@@ -168,21 +119,21 @@ impl<'c, 'a> Figures<'c, 'a> {
                 Content {
                     series,
                     recommended: &[],
-                    ..self.content()
+                    ..whole
                 }
             }
             _ if [MESSAGES, FRONTIER].contains(&name) => Content {
                 series: &with_written,
-                ..self.content()
+                ..whole
             },
             _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => Content {
                 series: &self.extended,
-                ..self.content()
+                ..whole
             },
-            _ => self.content(),
+            _ => whole,
         };
         match name {
-            LATENCY_FIT if self.on_words.is_none() => {
+            LATENCY_FIT if on_words.is_none() => {
                 let (series, curves, levels) = self.split_levels();
                 latency::render(
                     Content {
@@ -194,7 +145,7 @@ impl<'c, 'a> Figures<'c, 'a> {
                 )
             }
             LATENCY_FIT => latency::render(content, &self.curves, &Levels::default()),
-            TRADE_OFF if self.on_words.is_none() => self.draw_trade_off(trade_off::WIDE),
+            TRADE_OFF if on_words.is_none() => self.draw_trade_off(whole, trade_off::WIDE),
             HEAT_MAP => heat_map::render(content, &self.curves),
             _ => draw(content),
         }
@@ -202,7 +153,7 @@ impl<'c, 'a> Figures<'c, 'a> {
 
     /// Separates the series that have an axis, and their curves, from those that are drawn as levels.
     fn split_levels(&self) -> (Vec<Series<'a>>, Vec<Curve<'a>>, Levels<'a>) {
-        let (levels, _) = Levels::split(&[&self.series[..], &self.as_written].concat());
+        let (levels, _) = Levels::split(&[&self.series[..], &self.selection.as_written].concat());
         let with_curves = self.series.iter().cloned().zip(self.curves.iter().cloned());
         let (series, curves) = with_curves
             .filter(|(series, _)| !levels.contains(series))
@@ -210,32 +161,25 @@ impl<'c, 'a> Figures<'c, 'a> {
         (series, curves, levels)
     }
 
-    fn draw_trade_off(&self, screen_width: i32) -> anyhow::Result<String> {
+    fn draw_trade_off(&self, whole: Content<'_>, screen_width: i32) -> anyhow::Result<String> {
         let (series, curves, levels) = self.split_levels();
         let content = Content {
             series: &series,
-            ..self.content()
+            ..whole
         };
         trade_off::render(content, &curves, &levels, screen_width)
     }
 
     /// Draws the trade-off as a report shows it on a phone, if that plot applies.
     pub fn draw_for_phone(&self) -> Option<Picture> {
-        let svg = self.draw_trade_off(trade_off::NARROW).ok()?;
+        let svg = self
+            .draw_trade_off(self.content(self.selection.page), trade_off::NARROW)
+            .ok()?;
         Some(Picture {
             name: STACKED_TRADE_OFF.to_owned(),
             caption: String::new(),
             svg: without_notes(&svg).into_owned(),
         })
-    }
-
-    /// Returns the name of the plot that `-o` writes by default: that of the latencies, unless a table has none.
-    pub fn main_plot(&self) -> &'static str {
-        if self.applies(LATENCY_FIT) {
-            LATENCY_FIT
-        } else {
-            MESSAGES
-        }
     }
 
     /// Draws each plot that applies. One that fails is left out, and passed to `on_error`.
@@ -298,7 +242,7 @@ impl<'c, 'a> Figures<'c, 'a> {
                 svg: latency::render(
                     Content {
                         series,
-                        ..self.content()
+                        ..self.content_of_fits(self.selection.page)
                     },
                     curve,
                     &Levels::default(),
@@ -308,18 +252,34 @@ impl<'c, 'a> Figures<'c, 'a> {
         Ok(pictures)
     }
 
-    fn content(&self) -> Content<'_> {
-        if !self.page.has_limits {
-            return Content {
-                page: self.page,
-                ..Content::of(&self.series)
-            };
-        }
+    fn content(&self, page: Page) -> Content<'_> {
         Content {
             series: &self.series,
-            limits: self.limits,
-            recommended: &self.recommended,
-            page: self.page,
+            limits: &self.selection.limits,
+            recommended: &self.selection.recommended,
+            page,
+        }
+    }
+
+    /// Like [`Figures::content`], without the limits that apply by default. The fit is a figure in its own right.
+    fn content_of_fits(&self, page: Page) -> Content<'_> {
+        if self.selection.are_limits_named {
+            return self.content(page);
+        }
+        Content {
+            page,
+            ..Content::of(&self.series)
+        }
+    }
+
+    /// Returns whether the plot shows some of the metrics of `--y`, and no others.
+    fn has_chosen_metrics(&self, name: &str) -> bool {
+        let metrics = self.selection.metrics();
+        match name {
+            LATENCY_FIT => metrics.has_latency(),
+            MESSAGES => metrics.has_messages(),
+            TRADE_OFF => true,
+            _ => metrics.chosen().is_none(),
         }
     }
 
@@ -334,15 +294,19 @@ impl<'c, 'a> Figures<'c, 'a> {
         let is_imported = runs().all(|run| !run.has_settings());
         let lacks = |quantile| self.series.iter().all(|one| one.lacks(quantile));
         let lacks_messages = is_imported && records().all(|record| record.msgs_per_op().is_none());
+        // Of imported runs, only a stored history has every latency.
+        let is_measured_here = records().any(|record| !record.measured.bench_version.is_empty());
         match name {
+            _ if !self.has_chosen_metrics(name) => false,
             LATENCY_FIT => !Quantile::ALL.into_iter().all(lacks),
             MESSAGES => !lacks_messages,
             TRADE_OFF => {
-                self.on_words.is_none() && trade_off::applies(&Levels::split(&self.series).1)
+                self.selection.on_words.is_none()
+                    && trade_off::applies(&Levels::split(&self.series).1)
             }
             BYTES => messages::has_bytes(&self.series),
             FRONTIER => !(lacks_messages || lacks(Quantile::P50) && lacks(Quantile::Max)),
-            DISTRIBUTION if is_imported => {
+            DISTRIBUTION if is_imported || !is_measured_here => {
                 records().any(|record| record.stable_distribution().is_some())
             }
             EFFECTS => Parameter::varying(runs()).len() > 1,
@@ -357,21 +321,4 @@ impl<'c, 'a> Figures<'c, 'a> {
             _ => true,
         }
     }
-}
-
-/// In a post, the picture of a forecast must not say that the node itself batches.
-fn mark_forecasts(series: &mut [Series<'_>]) {
-    series
-        .iter_mut()
-        .filter(|one| one.is_forecast())
-        .for_each(|one| one.name.push_str(" (forecast)"));
-}
-
-/// Adds to each of `series` the runs that followed the grid of its curve.
-fn extend<'a>(series: &[Series<'a>], curves: &[Curve<'a>]) -> Vec<Series<'a>> {
-    series
-        .iter()
-        .zip(curves)
-        .map(|(series, curve)| series.with_runs(curve.further()))
-        .collect()
 }

@@ -60,8 +60,8 @@ pub fn font_warning<'a>(svgs: impl IntoIterator<Item = &'a str>) -> Option<Strin
     let missing: String = missing.into_iter().take(MAX_SHOWN).collect();
     (!missing.is_empty()).then(|| {
         format!(
-            "the font of PNG and PDF plots lacks {missing}, so they show boxes; use the SVG files, or \
-             bench-cli plot --rename 'OLD=NEW'"
+            "the font of PNG and PDF plots lacks {missing}, so they show boxes; use an SVG file, or \
+             other characters in the title and the names"
         )
     })
 }

@@ -55,6 +55,9 @@ pub(super) enum KeySymbol {
     Level(Look),
     Failed,
     Late,
+    /// A larger, open marker around that of another series.
+    Coinciding,
+    Band,
 }
 
 impl KeySymbol {
@@ -72,6 +75,14 @@ impl KeySymbol {
             KeySymbol::Star => canvas.star(centre),
             KeySymbol::Failed => canvas.add([shapes::failure(centre)]),
             KeySymbol::Late => canvas.add([shapes::frame(centre)]),
+            KeySymbol::Coinciding => {
+                canvas.marker(centre, Look::solid(MUTED), 3.0);
+                canvas.add([shapes::open_marker(centre, Look::solid(MUTED), 6.0)]);
+            }
+            KeySymbol::Band => {
+                let (x, y) = centre;
+                canvas.shade([(x - 8.0, y - 5.0), (x + 8.0, y + 5.0)], MUTED, 0.2);
+            }
         }
     }
 }

@@ -45,7 +45,7 @@ impl Labels {
     /// Keeps all later labels off the star that will be drawn at a point.
     pub(super) fn reserve_star(&mut self, point: Position) {
         /// Pixels around a star's centre that labels leave free.
-        const RADIUS: f64 = 9.0;
+        const RADIUS: f64 = 11.0;
         self.avoid(point, RADIUS);
         self.stars.push(Rect::around(point, RADIUS));
     }

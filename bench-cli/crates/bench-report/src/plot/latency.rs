@@ -1,26 +1,25 @@
-//! Latency against the x parameter (usually the batch timeout): a [panel](super::fitted) with fitted lines for each series.
+//! Latency against the x parameter (usually the batch timeout), with fitted lines. One series has all its latencies in
+//! [one chart](super::fitted), and [several](super::trade_off::several) share a chart for each latency.
 
 use anyhow::ensure;
 use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::{Metric, Series};
+use bench_sweep::analysis::{MetricDef, Series};
 
 use super::axes::{self, Axes};
 use super::chart::Chart;
-use super::fitted::{self, LatencyPanel};
-use super::key::{self, KeyRow};
 use super::layout::{self, Layout, MARGIN};
 use super::levels::Levels;
 use super::runs::nothing_to_draw;
-use super::{Content, side_by_side};
+use super::trade_off::several::{self, Charts};
+use super::{Content, fitted, key, side_by_side, trade_off};
 
-const MAX_COLUMNS: usize = 3;
 const CHART_HEIGHT: i32 = 420;
-/// Pixels to the right of a chart, for the end of its last label.
+/// Pixels to the right of the chart, for the end of its last label.
 const CHART_RIGHT: i32 = 10;
-/// Pixels between two rows of panels.
-const ROW_GAP: i32 = 18;
+/// Pixels above the chart for stars.
+const STAR_ROW: i32 = 10;
 
-/// Draws the plot as SVG, with a panel per series, all on the same axes. `curves` have the lines of the series.
+/// Draws the plot as SVG. `curves` have the lines of the series.
 ///
 /// # Errors
 /// If no run is ok.
@@ -31,80 +30,65 @@ pub(crate) fn render(
 ) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     if side_by_side::applies(series) {
-        return side_by_side::draw(
-            content,
-            "Latency",
-            &[Metric::P50, Metric::P95, Metric::Max].map(Metric::def),
-        );
+        let usual = vec![MetricDef::MEDIAN, MetricDef::P95, MetricDef::MAX];
+        let mut metrics = page.metrics.chosen().unwrap_or(usual);
+        metrics.retain(|metric| metric.is_latency());
+        return side_by_side::draw(content, "Latency", &metrics);
     }
 
-    ensure!(!series.is_empty(), nothing_to_draw(series));
+    match series {
+        [_] => render_one(content, curves, levels),
+        _ => several::render(content, curves, levels, Charts::Latencies, trade_off::WIDE),
+    }
+}
+
+fn render_one(
+    content: Content<'_>,
+    curves: &[Curve<'_>],
+    levels: &Levels<'_>,
+) -> anyhow::Result<String> {
+    let Content { series, page, .. } = content;
     let (panels, scales) = fitted::prepare(content, curves, levels);
-    ensure!(
-        panels.iter().any(LatencyPanel::has_runs),
-        nothing_to_draw(series)
-    );
+    let panel = &panels[0];
+    ensure!(panel.has_runs(), nothing_to_draw(series));
     let layout = Layout {
         page,
-        title: &format!("Latency against {}", axes::parameter_name(&series[0].axis)),
-        subtitle: &scales.subtitle(&panels),
+        title: &trade_off::title(series, &panel.quantiles, false),
+        subtitle: &scales.subtitle(&panels, page),
         footer: layout::settings(series),
     };
 
-    let per_row = if page.width().is_some() {
-        1
-    } else {
-        MAX_COLUMNS
-    };
-    let columns = panels.len().min(per_row) as i32;
-    let rows = panels.len().div_ceil(per_row) as i32;
     let width = layout::width(page, layout::COLUMN);
     let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    let keys: Vec<Vec<KeyRow>> = panels
-        .iter()
-        .map(|panel| panel.key(&scales, width, page))
-        .collect();
-    let key_height = keys.iter().map(|rows| key::height(rows)).max().unwrap_or(0);
-    let height = key_height + chart_height + axes::BELOW;
-    let size = (
-        columns * (width + MARGIN) - MARGIN,
-        rows * (height + ROW_GAP) - ROW_GAP,
-    );
-    ensure!(
-        size.1 < 20_000,
-        "{} series are too many for one plot",
-        panels.len()
-    );
+    let key = panel.key(&scales, width, page);
+    let star_row = if panel.recommended.is_empty() {
+        0
+    } else {
+        STAR_ROW
+    };
+    let above = key::height(&key) + star_row;
 
     let y_title = format!("{} (ms)", Series::latency_name(series));
-    let shown: Vec<_> = panels.iter().flat_map(LatencyPanel::records).collect();
+    let shown: Vec<_> = panel.records().collect();
+    let size = (width, above + chart_height + axes::BELOW);
     Ok(layout.draw_runs(&shown, size, |canvas, top| {
-        for (index, panel) in panels.iter().enumerate() {
-            let column = (index % per_row) as i32;
-            let left = MARGIN + column * (width + MARGIN);
-            let top = top + (index / per_row) as i32 * (height + ROW_GAP);
-            key::draw(canvas, (left, top), width, &panel.title(), &keys[index]);
+        key::draw(canvas, (MARGIN, top), width, &panel.title(), &key);
 
-            let axes = Axes {
-                left: left + axes::LEFT,
-                top: top + key_height,
-                width: width - axes::LEFT - CHART_RIGHT,
-                height: chart_height,
-                x: scales.x.clone(),
-                // The panels of a row share a vertical axis, so one title is enough.
-                y: scales
-                    .y
-                    .clone()
-                    .titled(if column == 0 { &y_title } else { "" }),
-            };
-            let mut chart = Chart::new(canvas, axes);
-            panel.draw(&mut chart, &scales);
-            panel.label_values(&mut chart);
-        }
+        let axes = Axes {
+            left: MARGIN + axes::LEFT,
+            top: top + above,
+            width: width - axes::LEFT - CHART_RIGHT,
+            height: chart_height,
+            x: scales.x.clone(),
+            y: scales.y.clone().titled(&y_title),
+        };
+        let mut chart = Chart::new(canvas, axes);
+        panel.draw(&mut chart, &scales);
+        panel.label_values(&mut chart);
     }))
 }
 
-/// Draws latency with lines through all runs as SVG, with a panel per series, all on the same axes.
+/// Draws latency with lines through all runs as SVG, with all series on the same axes.
 ///
 /// # Errors
 /// If no run is ok.
@@ -189,14 +173,20 @@ mod tests {
     #[test]
     fn an_uncertain_line_has_no_band() {
         let bands = |middle_ms| {
-            let records = [(100, 900), (200, middle_ms), (400, 2100)]
-                .map(|(timeout, ms)| with_max(timeout, 1, ms));
+            let records = [
+                (100, 900),
+                (100, 901),
+                (200, middle_ms),
+                (400, 2100),
+                (400, 2101),
+            ]
+            .map(|(timeout, ms)| with_max(timeout, 1, ms));
             draw(Content::of(&Series::group(&records)))
                 .unwrap()
                 .matches("<polygon")
                 .count()
         };
-        assert!(bands(1100) < bands(1301));
+        assert!(bands(600) < bands(1301));
     }
 
     #[test]
@@ -206,7 +196,7 @@ mod tests {
         }))))
         .unwrap();
         assert!(
-            svg.matches(">the max leaves its line, by up to").count() == 1
+            svg.matches(">the line of the max fits poorly").count() == 1
                 && !svg.contains("not fitted")
         );
     }
@@ -335,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn each_series_has_its_panel() {
+    fn several_series_share_their_axes() {
         let failed = failed(400, 1, Status::TimedOut);
         let records = [
             example(50, 1),
@@ -344,7 +334,8 @@ mod tests {
             of_strategy(StrategyKind::Tree, 50),
         ];
         let svg = draw(Content::of(&Series::group(&records))).unwrap();
-        assert!(svg.contains("hub (2 of 3 runs correct)") && svg.contains("tree (1 run)"));
+        assert_eq!(svg.matches("stable latency (ms)<").count(), 2);
+        assert!(svg.contains(">hub: a run failed at 400 ms<") && svg.contains(">tree<"));
         assert!(svg.contains("a fit needs at least 3 usable runs; there are 2"));
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use bench_harness::plural::{count, were};
+use bench_runner::options::engine::EngineKind;
 use bench_runner::output::wrap;
 use bench_sweep::analysis::{Series, names};
 use bench_sweep::record::RunRecord;
@@ -163,12 +164,12 @@ pub fn width(page: Page, screen: i32) -> i32 {
     page.width().map_or(screen, |width| width - 2 * MARGIN)
 }
 
-/// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper.
+/// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper, or what fills the page's height.
 pub fn height(page: Page, width: i32, screen: i32) -> i32 {
-    if page.width().is_none() {
-        screen
-    } else {
-        width * 3 / 4
+    match (page.chart_height, page.width()) {
+        (Some(height), _) => height,
+        (None, None) => screen,
+        (None, Some(_)) => width * 3 / 4,
     }
 }
 
@@ -207,7 +208,7 @@ fn names_of(series: &[&Series<'_>]) -> String {
 }
 
 pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {
-    let engines: BTreeSet<String> = records.iter().map(|record| record.engine()).collect();
+    let engines: BTreeSet<String> = records.iter().map(|record| engine(record)).collect();
     let engines = engines
         .into_iter()
         .filter(|engine| !engine.is_empty())
@@ -216,8 +217,22 @@ pub(super) fn settings_of_runs(records: Vec<&RunRecord>) -> String {
     let is_forecast = records.iter().any(|record| record.run.has_batcher());
     let mut all = names::main_settings(records);
     all.extend(is_forecast.then(|| "with a batcher: a forecast".to_owned()));
-    all.extend((!engines.is_empty()).then(|| format!("engine {engines}")));
+    all.extend((!engines.is_empty()).then_some(engines));
     all.join("  ·  ")
+}
+
+/// Says what has made a run, as in `simulated by bench-cli 0.2.0`. Empty for a row of a typed table.
+fn engine(record: &RunRecord) -> String {
+    let how = match record.run.engine {
+        _ if !record.run.has_engine() => return String::new(),
+        EngineKind::Maelstrom => "measured by Maelstrom",
+        _ if record.is_simulated() => "simulated by bench-cli",
+        _ => "measured in real time by bench-cli",
+    };
+    let version = record.measured.engine_version.split('+').next();
+    format!("{how} {}", version.unwrap_or_default())
+        .trim_end()
+        .to_owned()
 }
 
 #[cfg(test)]

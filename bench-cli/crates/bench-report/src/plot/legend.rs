@@ -72,7 +72,7 @@ impl Symbol {
             Symbol::Points(look) => canvas.marker(centre, look, RADIUS),
             Symbol::Line(look) => canvas.path(&[(left, middle), (right, middle)], look, 1.3),
             Symbol::Front => canvas.ring(centre),
-            Symbol::Recommended => canvas.star((left + 9.0, middle)),
+            Symbol::Recommended => canvas.star_around((left + 9.0, middle), INK, 8.0),
             Symbol::Others => canvas.cross(centre),
             Symbol::Area(colour) => {
                 canvas.shade([(left, middle - 5.0), (right, middle + 5.0)], colour, 1.0)

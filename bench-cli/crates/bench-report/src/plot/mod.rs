@@ -5,7 +5,8 @@
 //!
 //! | module | part |
 //! |---|---|
-//! | [`figures`] | which plots apply to a sweep, and what each shows |
+//! | [`selection`], [`metrics`] | the series, names, metrics and limits that the user has chosen |
+//! | [`figures`] | which plots apply to that selection, and what each shows |
 //! | [`layout`] | title, subtitle and footer |
 //! | [`legend`] | the legend |
 //! | [`fitted`] | the chart of latencies with fitted lines |
@@ -26,7 +27,7 @@
 //! | [`style`] | colours, markers and fonts |
 //! | [`canvas`] | the SVG document, in pixels |
 //! | [`backend`] | the plotters backend that writes SVG elements |
-//! | [`page`] | the output size: a screen, or a column of a paper |
+//! | [`page`], `height` | the output size: a screen, or a column of a paper |
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
 //! To add a plot, call `Layout::draw_runs`, create a [`chart::Chart`] for each panel, and list the plot in
@@ -46,6 +47,8 @@ mod file;
 mod fitted;
 mod frontier;
 mod heat_map;
+#[doc(hidden)]
+pub mod height;
 mod key;
 mod labels;
 pub mod latency;
@@ -54,12 +57,14 @@ pub mod legend;
 mod levels;
 mod limits;
 mod messages;
+pub(crate) mod metrics;
 mod multiples;
 mod overlaps;
 pub mod page;
 mod recommended;
 pub mod rename;
 mod runs;
+pub(crate) mod selection;
 mod shapes;
 mod short_names;
 mod side_by_side;
@@ -75,8 +80,12 @@ pub use self::file::{check_output, write};
 #[doc(hidden)]
 pub use self::file::{font_warning, is_written};
 pub use self::heat_map::has_heat_map;
+#[doc(hidden)]
+pub use self::metrics::Metrics;
 use self::page::Page;
 pub use self::recommended::Recommended;
+#[doc(hidden)]
+pub use self::selection::{Choices, Selection};
 use crate::Picture;
 pub use crate::compat::overlay;
 use crate::sentences::fitted_lines::has_skipped_lines;

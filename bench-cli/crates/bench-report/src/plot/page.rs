@@ -1,8 +1,13 @@
 //! The output size of a plot: a screen, or a column of a paper.
 
+use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
+use bench_sweep::analysis::Series;
+use bench_sweep::record::Quantile;
+
+use super::metrics::Metrics;
 use super::style::LINE;
 
 /// The font size of most text, in pixels.
@@ -18,6 +23,7 @@ const DEFAULT_FONT_SIZE: f64 = 8.0;
 const POINTS_PER_MM: f64 = 72.0 / 25.4;
 /// The widths that a figure for a screen may be given.
 const PIXEL_WIDTHS: RangeInclusive<i32> = 320..=8000;
+const MAX_PIXEL_HEIGHT: i32 = 8000;
 /// A narrower figure is laid out as a column, because scaling it down would make its text illegible.
 const MIN_SCALED_PIXELS: i32 = 720;
 
@@ -40,6 +46,13 @@ pub struct Page {
     pub(super) title: Option<&'static str>,
     /// The exact width of a figure for a screen.
     pixel_width: Option<i32>,
+    /// The exact height of the figure.
+    pub(super) height: Option<Height>,
+    /// The height of each chart that gives the figure its `height`.
+    pub(super) chart_height: Option<i32>,
+    /// Whether the user wants the metrics on logarithmic axes.
+    pub(super) has_log_y: bool,
+    pub(super) metrics: Metrics,
 }
 
 /// A column's width, and the physical size of a pixel in it.
@@ -64,6 +77,10 @@ impl Page {
             has_limits: true,
             title: None,
             pixel_width: None,
+            height: None,
+            chart_height: None,
+            has_log_y: false,
+            metrics: Metrics::USUAL,
         }
     }
 
@@ -79,6 +96,86 @@ impl Page {
     #[doc(hidden)]
     pub const fn with_log_x(self, has_log_x: bool) -> Page {
         Page { has_log_x, ..self }
+    }
+
+    /// Chooses whether latencies and messages always get logarithmic axes.
+    #[doc(hidden)]
+    pub const fn with_log_y(self, has_log_y: bool) -> Page {
+        Page { has_log_y, ..self }
+    }
+
+    #[doc(hidden)]
+    pub const fn with_metrics(self, metrics: Metrics) -> Page {
+        Page { metrics, ..self }
+    }
+
+    /// Returns the latencies of `series` that a figure with fitted lines shows, in ascending order.
+    pub(super) fn quantiles(self, series: &Series<'_>) -> Vec<Quantile> {
+        if !self.has_all_quantiles {
+            return self.metrics.quantiles(series);
+        }
+        let mut quantiles = Quantile::ALL.to_vec();
+        quantiles.retain(|quantile| !series.lacks(*quantile));
+        quantiles
+    }
+
+    /// Gives every figure this height, unless it is `None`.
+    ///
+    /// # Errors
+    /// If only one of the height and the width is a length on paper.
+    #[doc(hidden)]
+    pub fn with_height(self, height: Option<Height>) -> Result<Page, &'static str> {
+        match (height, self.paper) {
+            (Some(Height::Pixels(_)), Some(_)) => {
+                Err("with a width on paper, --height needs a length on paper too, such as 60mm")
+            }
+            (Some(Height::Millimetres(_)), None) => {
+                Err("a height on paper needs a width on paper; add one such as --width 84mm")
+            }
+            _ => Ok(Page { height, ..self }),
+        }
+    }
+
+    pub(super) const fn with_chart_height(self, pixels: i32) -> Page {
+        Page {
+            chart_height: Some(pixels),
+            ..self
+        }
+    }
+
+    /// Returns a page on which a figure takes the height that it needs with such charts.
+    pub(super) const fn for_measuring(self, chart_height: i32) -> Page {
+        Page {
+            height: None,
+            ..self.with_chart_height(chart_height)
+        }
+    }
+
+    /// Returns the units of the page's size that one pixel of a layout of this `width` takes.
+    fn scale(self, width: i32) -> f64 {
+        match (self.paper, self.pixel_width) {
+            (Some(paper), _) => paper.points_per_pixel / POINTS_PER_MM,
+            (None, Some(pixels)) => f64::from(pixels) / f64::from(width),
+            (None, None) => 1.0,
+        }
+    }
+
+    /// Converts `height` to the pixels of a layout of this `width`.
+    pub(super) fn layout_height(self, height: Height, width: i32) -> i32 {
+        let size = match height {
+            Height::Pixels(pixels) => f64::from(pixels),
+            Height::Millimetres(millimetres) => millimetres,
+        };
+        (size / self.scale(width) + 1e-6).floor() as i32
+    }
+
+    /// The inverse of [`Page::layout_height`], rounded up.
+    pub(super) fn height_of_layout(self, height: i32, width: i32) -> Height {
+        let size = (f64::from(height) * self.scale(width) - 1e-6).ceil();
+        match self.paper {
+            Some(_) => Height::Millimetres(size),
+            None => Height::Pixels(size as i32),
+        }
     }
 
     /// Chooses whether the plots with fitted lines also show the 95th and 99th percentiles.
@@ -164,6 +261,15 @@ impl Page {
 
     /// Formats the attributes `width` and `height` of an SVG whose layout has this size.
     pub(super) fn size(self, width: i32, height: i32) -> [String; 2] {
+        match self.height {
+            Some(exact @ Height::Pixels(_)) => {
+                let width = self.pixel_width.unwrap_or(width);
+                return [format!("{width}px"), exact.to_string()];
+            }
+            Some(exact) => return [self.length(width), exact.to_string()],
+            None => {}
+        }
+
         let Some(pixels) = self.pixel_width else {
             return [self.length(width), self.length(height)];
         };
@@ -210,6 +316,42 @@ impl FromStr for Width {
                 PIXEL_WIDTHS.start(),
                 PIXEL_WIDTHS.end()
             )),
+        }
+    }
+}
+
+/// The value of `plot --height`.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Height {
+    Pixels(i32),
+    Millimetres(f64),
+}
+
+impl FromStr for Height {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Height, String> {
+        let Some(number) = text.strip_suffix("px") else {
+            return width(text).map(Height::Millimetres).map_err(|_| {
+                format!("{text:?} is not a height; write 600px for a screen, or 60mm, 6cm or 2.4in for paper")
+            });
+        };
+
+        match number.trim().parse() {
+            Ok(pixels @ 1..=MAX_PIXEL_HEIGHT) => Ok(Height::Pixels(pixels)),
+            _ => Err(format!(
+                "write a whole number of pixels up to {MAX_PIXEL_HEIGHT}px"
+            )),
+        }
+    }
+}
+
+impl fmt::Display for Height {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Height::Pixels(pixels) => write!(f, "{pixels}px"),
+            Height::Millimetres(length) => write!(f, "{}mm", (length * 1e3).round() / 1e3),
         }
     }
 }

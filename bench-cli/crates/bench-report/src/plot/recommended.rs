@@ -5,14 +5,17 @@ use super::chart::Chart;
 use super::labels::Labels;
 use super::legend::{Entry, Symbol};
 use super::runs::{self, RunPoint};
-use super::shapes::{self, Point};
-use super::style::INK;
+use super::shapes::Point;
+use super::style::{Colour, INK, Look, MUTED, PALE};
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_sweep::analysis::{Conclusions, Series};
 use bench_sweep::spec::Limits;
+use bench_sweep::spec::names::distinct;
 
 pub(super) const LABEL_SIZE: i32 = 15;
 const MAX_NAME_CHARS: usize = 32;
+/// The radius of a star whose inner corners clear the marker of a run, in pixels.
+const OPEN_STAR_RADIUS: f64 = 13.0;
 
 /// The configuration with the fewest messages among those that meet the limits, or a cheaper one that may meet them.
 #[derive(Clone, Debug, PartialEq)]
@@ -120,12 +123,18 @@ impl Recommended {
             .filter(|series| all.iter().any(|one| one.series == series.name))
             .peekable();
         let has_any = starred.peek().is_some();
-        let text = match all.iter().any(|one| one.is_unclear) {
-            _ if starred.all(Series::is_forecast) => "forecast: would pass",
-            true => "recommended; hollow: fewer messages, but undecided",
-            false => "recommended: passes",
+        let text = if starred.all(Series::is_forecast) {
+            "forecast: would pass".to_owned()
+        } else if all.iter().any(|star| star.is_unclear) {
+            format!("{}; grey: undecided", meaning(all))
+        } else {
+            meaning(all)
         };
-        has_any.then(|| Entry::new(Symbol::Recommended, text))
+        has_any.then(|| Entry::new(Symbol::Recommended, &text))
+    }
+
+    fn colour(&self) -> Colour {
+        if self.is_unclear { PALE } else { INK }
     }
 
     /// Finds the recommendation for a series at an x value.
@@ -142,7 +151,7 @@ impl Recommended {
     pub fn draw(&self, canvas: &mut Canvas, labels: &mut Labels, at: Position) {
         labels.reserve_star(at);
         labels.write(canvas, (at, f64::INFINITY), &self.label, LABEL_SIZE, INK);
-        canvas.star(at);
+        canvas.star_around(at, self.colour(), OPEN_STAR_RADIUS);
     }
 
     /// Returns the label, preceded by the parts of the series' name that tell it from the `others` in a chart.
@@ -167,7 +176,54 @@ impl Recommended {
     }
 }
 
-/// Draws labelled stars at data points. `names` are those of all series in the chart.
+/// Says what `stars` stand for, and names their challenge if all have the same.
+fn meaning(stars: &[Recommended]) -> String {
+    let goals = stars.iter().flat_map(|star| &star.goals);
+    match distinct(goals.map(|(limits, _)| limits.challenge()))[..] {
+        [challenge] if !challenge.is_empty() => {
+            format!("fewest messages within the limits of {challenge}")
+        }
+        _ => "fewest messages within the limits".to_owned(),
+    }
+}
+
+/// Draws a vertical line at each of the `recommended` values, below all runs that are drawn later.
+pub(super) fn draw_guides<'r>(
+    chart: &mut Chart<'_>,
+    recommended: impl Iterator<Item = &'r Recommended>,
+) {
+    let look = Look {
+        dash: Some((4, 4)),
+        ..Look::solid(MUTED)
+    };
+    for x in distinct_xs(recommended) {
+        let ends = [(x, chart.axes.y.start), (x, chart.axes.y.end)];
+        chart.line(&ends, look, 0.8);
+        chart.avoid_line(&ends);
+    }
+}
+
+/// Draws a star above the chart at each of the `recommended` values. There, it hides no run, and lies on no limit.
+pub(super) fn draw_above<'r>(
+    chart: &mut Chart<'_>,
+    recommended: impl Iterator<Item = &'r Recommended>,
+) {
+    /// Pixels between the top of the chart and the centre of a star.
+    const RISE: f64 = 7.0;
+    for x in distinct_xs(recommended) {
+        let (x, top) = chart.position((x, chart.axes.y.end));
+        chart.canvas.star((x, top - RISE));
+    }
+}
+
+fn distinct_xs<'r>(stars: impl Iterator<Item = &'r Recommended>) -> Vec<f64> {
+    let mut xs: Vec<f64> = stars.map(|star| star.x).collect();
+    xs.sort_by(f64::total_cmp);
+    xs.dedup();
+    xs
+}
+
+/// Draws labelled stars around data points. `names` are those of all series in the chart.
 pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)], names: &[&str]) {
     // Reserve the places of all stars first, so that no star is drawn over the label of another.
     reserve(chart, stars);
@@ -183,15 +239,12 @@ pub(super) fn draw_stars(chart: &mut Chart<'_>, stars: &[(&Recommended, Point)],
                 .write_important(chart.canvas, at, &one.label, LABEL_SIZE, INK);
         }
     }
-    for &(_, at) in stars {
-        chart.canvas.star(chart.position(at));
+    for &(star, at) in stars {
+        let at = chart.position(at);
+        chart
+            .canvas
+            .star_around(at, star.colour(), OPEN_STAR_RADIUS);
     }
-    chart.draw(
-        stars
-            .iter()
-            .filter(|(one, _)| one.is_unclear)
-            .map(|&(_, at)| shapes::star_hole(at)),
-    );
 }
 
 /// Keeps later labels off the `stars`.
@@ -222,7 +275,7 @@ pub fn mark(chart: &mut Chart<'_>, all: &[Recommended], groups: &[(&Series<'_>, 
 }
 
 /// Returns each recommended configuration that has runs in `groups`, with their median.
-pub(super) fn locate<'r>(
+fn locate<'r>(
     all: &'r [Recommended],
     groups: &[(&Series<'_>, &[RunPoint<'_>])],
 ) -> Vec<(&'r Recommended, Point)> {
@@ -283,7 +336,10 @@ mod tests {
                 .collect::<Vec<_>>()
         };
         for (name, svg) in draw(&Limits::CHALLENGES) {
-            for text in [">300 ms for 3d</text>", ">recommended: "] {
+            for text in [
+                ">300 ms for 3d</text>",
+                ">fewest messages within the limits",
+            ] {
                 assert!(svg.contains(text), "{name}: {text}");
             }
             // The plots with fitted lines show only the limits of 3d here.

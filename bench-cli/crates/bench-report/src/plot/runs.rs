@@ -67,13 +67,24 @@ pub fn draw(
     runs: &[RunPoint<'_>],
     note: impl Fn(&RunRecord) -> Note,
 ) -> Vec<Point> {
+    let shown = add_tooltips(chart, runs, max_points, note);
+    chart.markers(shown.iter().copied(), look, radius);
+    shown
+}
+
+/// Gives up to `max_points` of the runs a tooltip, and returns their points.
+pub(super) fn add_tooltips(
+    chart: &mut Chart<'_>,
+    runs: &[RunPoint<'_>],
+    max_points: usize,
+    note: impl Fn(&RunRecord) -> Note,
+) -> Vec<Point> {
     let points: Vec<Point> = runs.iter().map(|run| run.at).collect();
     let mut shown = Vec::new();
     for index in chart.thin_indices(&points, max_points) {
         chart.tooltip(points[index], &note(runs[index].record));
         shown.push(points[index]);
     }
-    chart.markers(shown.iter().copied(), look, radius);
     shown
 }
 

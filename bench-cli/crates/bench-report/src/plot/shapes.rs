@@ -63,18 +63,40 @@ pub(super) fn rectangle(corners: [Point; 2], colour: Colour, opacity: f64) -> El
 
 /// Builds the marker of `look`, with a white rim. All shapes of one radius cover about the same area.
 pub(super) fn marker(at: Point, look: Look, radius: f64) -> Element {
-    let outline: &[Point] = match look.marker {
-        Marker::Circle => {
-            let disc =
-                |colour, radius: f64| Circle::new(CENTRE, to_units(radius), fill(colour, 1.0));
-            return (EmptyElement::at(at) + disc(WHITE, radius + RIM) + disc(look.colour, radius))
-                .into_dyn();
-        }
-        Marker::Square => &[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],
-        Marker::Diamond => &[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)],
-        Marker::Triangle => &[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)],
+    let Some(outline) = corners(look.marker) else {
+        let disc = |colour, radius: f64| Circle::new(CENTRE, to_units(radius), fill(colour, 1.0));
+        return (EmptyElement::at(at) + disc(WHITE, radius + RIM) + disc(look.colour, radius))
+            .into_dyn();
     };
     rimmed_polygon(at, outline, look.colour, radius, RIM)
+}
+
+/// Builds only the edge of the marker of `look`, which hides nothing that lies inside it.
+pub(super) fn open_marker(at: Point, look: Look, radius: f64) -> Element {
+    let style = stroke(look.colour, 1.3);
+    match corners(look.marker) {
+        Some(outline) => open_polygon(at, outline, style, radius),
+        None => (EmptyElement::at(at) + Circle::new(CENTRE, to_units(radius), style)).into_dyn(),
+    }
+}
+
+/// Returns the corners of a marker with a radius of 1, or `None` for a circle.
+fn corners(marker: Marker) -> Option<&'static [Point]> {
+    match marker {
+        Marker::Circle => None,
+        Marker::Square => Some(&[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)]),
+        Marker::Diamond => Some(&[(0.0, -1.3), (1.3, 0.0), (0.0, 1.3), (-1.3, 0.0)]),
+        Marker::Triangle => Some(&[(0.0, -1.3), (1.2, 0.85), (-1.2, 0.85)]),
+    }
+}
+
+fn open_polygon(at: Point, outline: &[Point], style: ShapeStyle, radius: f64) -> Element {
+    // The first edge is drawn twice, so that the first corner is joined like the others.
+    let closed = outline.iter().chain(&outline[..2]);
+    let corners: Vec<_> = closed
+        .map(|(x, y)| (to_units(x * radius), to_units(y * radius)))
+        .collect();
+    (EmptyElement::at(at) + PathElement::new(corners, style)).into_dyn()
 }
 
 /// Builds the white centre that makes a marker of the same `look` and `radius` hollow.
@@ -96,11 +118,6 @@ pub(super) fn ring(at: Point) -> Element {
         .into_dyn()
 }
 
-/// Builds a ring that is wide enough to surround a star.
-pub(super) fn wide_ring(at: Point) -> Element {
-    (EmptyElement::at(at) + Circle::new(CENTRE, to_units(11.5), stroke(INK, 1.2))).into_dyn()
-}
-
 fn star_outline() -> [Point; 10] {
     std::array::from_fn(|index| {
         let radius = if index % 2 == 0 { 1.0 } else { 0.45 };
@@ -109,14 +126,14 @@ fn star_outline() -> [Point; 10] {
     })
 }
 
-/// Builds the star that marks a recommended configuration.
+/// Builds the star that marks a recommended value above a chart.
 pub(super) fn star(at: Point) -> Element {
-    rimmed_polygon(at, &star_outline(), INK, 9.0, 3.0)
+    rimmed_polygon(at, &star_outline(), INK, 7.0, 0.0)
 }
 
-/// Builds the white centre of the star that marks a cheaper configuration with an unclear verdict.
-pub(super) fn star_hole(at: Point) -> Element {
-    rimmed_polygon(at, &star_outline(), WHITE, 5.5, 0.0)
+/// Builds the outline of a star, through which the runs of its configuration show.
+pub(super) fn open_star(at: Point, colour: Colour, radius: f64) -> Element {
+    open_polygon(at, &star_outline(), stroke(colour, 1.3), radius)
 }
 
 /// Builds the cross that marks a result published by someone else.

@@ -148,8 +148,10 @@ pub(super) fn draw(
     let mut metrics = metrics.to_vec();
     metrics.retain(|metric| records.clone().any(|record| metric.of(record).is_some()));
     let metrics = &metrics[..];
-    let values = records.flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)));
-    let highest = values.fold(f64::NAN, f64::max);
+    let mut values: Vec<f64> = records
+        .flat_map(|record| metrics.iter().filter_map(|metric| metric.of(record)))
+        .collect();
+    let highest = values.iter().copied().fold(f64::NAN, f64::max);
     ensure!(!highest.is_nan(), nothing_to_draw(series));
     let (limits, recommended) = limits_and_stars(content, metrics, 1.25 * highest);
     let (y_title, entries) = match metrics {
@@ -162,8 +164,13 @@ pub(super) fn draw(
                 .collect(),
         ),
     };
-    let y =
-        Axis::linear(limits.iter().map(|line| line.value).fold(highest, f64::max)).titled(y_title);
+    values.extend(limits.iter().map(|line| line.value));
+    let y = if page.has_log_y {
+        Axis::logarithmic_from_zero(values)
+    } else {
+        Axis::linear(values.into_iter().fold(highest, f64::max))
+    };
+    let y = y.titled(y_title);
     let titles = distinct(groups.iter().map(|columns| columns.title.as_str()));
     let title = format!("{what} against {}", titles.join(" or "));
     let charts: Vec<_> = groups
@@ -225,7 +232,8 @@ pub(super) fn draw(
                 for (index, one, first) in (0..columns.words.len())
                     .filter_map(|index| runs.iter().find(|run| run.0 == index))
                 {
-                    let mut last = None;
+                    // On the max, a star could seem to miss the limit of the median.
+                    let mut lowest = None;
                     for (place, &metric) in (0..).zip(metrics) {
                         let x = *index as f64
                             + SPACING * (f64::from(place) - (metrics.len() - 1) as f64 / 2.0);
@@ -245,9 +253,9 @@ pub(super) fn draw(
                         {
                             chart.avoid(at, RADIUS);
                         }
-                        last = runs::medians(&points).pop();
+                        lowest = lowest.or(runs::medians(&points).pop());
                     }
-                    stars.extend(Recommended::at(&recommended, one, one.x(first)).zip(last));
+                    stars.extend(Recommended::at(&recommended, one, one.x(first)).zip(lowest));
                 }
                 recommended::draw_stars(&mut chart, &stars, &names);
                 LimitLine::label_all(&limits, &mut chart);

@@ -91,7 +91,11 @@ impl Comparison<'_> {
             (false, true) => format!("{other} is worse than {first} in {worse}"),
             (true, false) => format!("{other} is better than {first} in {better}"),
             (true, true) if tested.is_empty() => {
-                let advice = if can_repeat { "; add --runs" } else { "" };
+                let advice = if can_repeat {
+                    "; measure more runs"
+                } else {
+                    ""
+                };
                 format!(
                     "undecided: too few runs to tell whether {other} differs from {first}{advice}"
                 )

@@ -1,5 +1,6 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
+use bench_harness::plural::count;
 use bench_sweep::analysis::caveat::{self, Caveat};
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
@@ -21,7 +22,29 @@ pub(crate) fn right_side(series: &Series<'_>, fit: &Fit) -> String {
     let (sign, intercept) = intercept
         .strip_prefix('-')
         .map_or(('+', &*intercept), |rest| ('−', rest));
-    format!("({slope}) · {axis} {sign} ({intercept}) ms")
+    if Rounded::shows_margins(fit) {
+        format!("({slope}) · {axis} {sign} ({intercept}) ms")
+    } else {
+        format!("{slope} · {axis} {sign} {intercept} ms")
+    }
+}
+
+/// Appends the number of runs to an `equation` that has no margins to show how far it can be trusted.
+pub(crate) fn with_few_runs(equation: String, fit: &Fit) -> String {
+    if Rounded::shows_margins(fit) {
+        equation
+    } else {
+        format!("{equation} ({})", quality(fit))
+    }
+}
+
+/// Says how well the line fits. Any line fits a few runs well, so those are only counted.
+pub(crate) fn quality(fit: &Fit) -> String {
+    if Rounded::shows_margins(fit) {
+        format!("R² = {:.3}", fit.line.r_squared)
+    } else {
+        count(fit.line.count, "run")
+    }
 }
 
 /// Fits and formats msgs/op, for a table without latencies. Takes a line in x or, as batching suggests, in 1/x, whichever
@@ -77,10 +100,6 @@ pub(crate) fn interval(value: f64, margin: f64) -> String {
     Rounded::new(value, margin).to_string()
 }
 
-pub(crate) fn r_squared(fit: &Fit) -> String {
-    format!("R² = {:.3}", fit.line.r_squared)
-}
-
 /// Returns the median and the maximum, to which limits apply. A table that lacks one of them shows all that it has.
 pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
     let limited = [Quantile::P50, Quantile::Max];
@@ -94,31 +113,16 @@ pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
     }
 }
 
-/// Says where the runs leave their line, and by which share of their latency. Returns `None` for any other caveat.
+/// Says where a line fits poorly. Returns `None` for any other caveat.
 pub(crate) fn departure(quantile: Quantile, caveat: &Caveat) -> Option<String> {
-    let Caveat::Off {
-        range,
-        at,
-        line_ms,
-        runs_ms,
-    } = caveat
-    else {
+    let Caveat::Off { range, .. } = caveat else {
         return None;
     };
-    let range = range
-        .as_ref()
-        .map(|range| format!(" {range}"))
-        .unwrap_or_default();
-    let excess = runs_ms - line_ms;
-    let share = if *runs_ms >= 1.0 {
-        format!(", by up to {:.0} %", 100.0 * excess.abs() / runs_ms)
-    } else {
-        String::new()
-    };
-    Some(format!(
-        "the {} leaves its line{range}{share} ({excess:+.0} ms at {at})",
-        quantile.label()
-    ))
+    let sentence = format!("the line of the {} fits poorly", quantile.label());
+    Some(match range {
+        Some(range) => format!("{sentence} {range}"),
+        None => sentence,
+    })
 }
 
 /// Says on which range the lines were fitted. Returns `None` if there is no line.
@@ -141,18 +145,36 @@ mod tests {
 
     #[test]
     fn an_uncertain_slope_is_not_rounded_to_zero() {
-        let records = [(1, 3753), (2, 1213), (4, 722), (16, 416)]
+        let records = [(1, 3753), (2, 1213), (3, 900), (4, 722), (16, 416)]
             .map(|(timeout, ms)| with_max(timeout, 1, ms));
         let slope = slope(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
-        assert!(slope.starts_with("-130 ± "), "{slope}");
+        assert!(slope.starts_with("-120 ± "), "{slope}");
     }
 
     #[test]
     fn an_uncertain_intercept_is_not_rounded_to_zero() {
-        let records =
-            [(100, 900), (200, 1100), (400, 2000)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let records = [
+            (100, 1900),
+            (100, 100),
+            (200, 1100),
+            (300, 1500),
+            (400, 2000),
+        ]
+        .map(|(timeout, ms)| with_max(timeout, 1, ms));
         let intercept = intercept(&Fit::of(&Series::group(&records)[0], Quantile::Max).unwrap());
-        assert!(intercept.starts_with("450 ± "), "{intercept}");
+        assert!(intercept.starts_with("610 ± "), "{intercept}");
+    }
+
+    #[test]
+    fn fewer_than_five_runs_give_a_plain_equation() {
+        let records =
+            [(100, 550), (500, 2100), (1000, 4210)].map(|(timeout, ms)| with_max(timeout, 1, ms));
+        let series = &Series::group(&records)[0];
+        let fit = Fit::of(series, Quantile::Max).unwrap();
+        assert_eq!(
+            with_few_runs(equation(series, Quantile::Max, &fit), &fit),
+            "max = 4.07 · timeout + 114 ms (3 runs)"
+        );
     }
 
     #[test]

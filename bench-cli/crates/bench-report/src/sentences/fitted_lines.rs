@@ -28,7 +28,7 @@ impl<'a> Lines<'a> {
                     .filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
                 let mut clauses = vec![
                     equation::equation(series, quantile, fit),
-                    equation::r_squared(fit),
+                    equation::quality(fit),
                 ];
                 clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
                 Some(clauses.join("; "))
@@ -70,8 +70,8 @@ pub(crate) fn has_lines(conclusions: &Conclusions<'_>) -> bool {
     })
 }
 
-/// Describes the first few series. Also returns a sentence about the others, if there are any.
-pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Option<String>) {
+/// Describes the series, or returns `None` if they are so many that a table must show their lines.
+pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> Option<Vec<Lines<'a>>> {
     let has_lines = has_lines(conclusions);
     let mut all: Vec<Lines<'a>> = conclusions
         .curves()
@@ -79,11 +79,7 @@ pub(crate) fn lines<'a>(conclusions: &'a Conclusions<'_>) -> (Vec<Lines<'a>>, Op
         .map(|curve| Lines::new(curve, has_lines))
         .collect();
     all.retain(|lines| !lines.equations.is_empty() || lines.cause.is_some());
-    let file = if has_lines { "fits.csv" } else { "summary.md" };
-    let more = (all.len() > MAX_SERIES)
-        .then(|| format!("{} more series in {file}", all.len() - MAX_SERIES));
-    all.truncate(MAX_SERIES);
-    (all, more)
+    (all.len() <= MAX_SERIES).then_some(all)
 }
 
 /// Returns whether the sweep has no line because of `--answer-only`.

@@ -20,6 +20,7 @@ pub fn node_and_engine(records: &[RunRecord]) -> Option<String> {
     let nodes = match (&names[..], is_bundled) {
         ([name], true) => format!("The bundled {name}"),
         (_, true) => "The bundled node".to_owned(),
+        ([name], false) if name == "node" => "Your node".to_owned(),
         ([name], false) => format!("Your node ({name})"),
         (_, false) => "Your nodes".to_owned(),
     };

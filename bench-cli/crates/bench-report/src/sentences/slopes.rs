@@ -90,7 +90,7 @@ mod tests {
         let [all, one] = runs.each_ref().map(|runs| conclude(runs, View::new(&[])));
         let (heading, lines) = section([("a", &all), ("b", &one)]).unwrap();
         assert_eq!(heading, "Slope of latency against timeout, a → b");
-        assert_eq!(lines[0], "hub, median: 0.500 ± 0.000 → no line");
+        assert_eq!(lines[0], "hub, median: 0.500 → no line");
         assert_eq!(section([("a", &one), ("b", &one)]), None);
     }
 }

@@ -11,6 +11,7 @@ use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::stats::median::Spread;
 
 use super::cells::axis_title;
+use crate::plot::{Metrics, Selection};
 
 /// The title of the column that compares measured messages with the message model.
 pub const ABOVE_MODEL: &str = "above model";
@@ -27,8 +28,47 @@ pub(crate) fn medians(
     conclusions: &Conclusions<'_>,
     format_metric: fn(Option<Spread>, usize) -> String,
 ) -> Sheet {
-    let series = conclusions.series();
-    let metrics = measured_metrics(series);
+    let has_idle_timer = conclusions.runs().batches == Some(false);
+    let curves = conclusions.curves().iter();
+    let rows = curves.map(|curve| (curve.series(), curve, has_idle_timer));
+    build(
+        rows.collect(),
+        conclusions.limits(),
+        Metrics::default(),
+        format_metric,
+    )
+}
+
+/// Like [`medians`], with the series, names, metrics and limits of `selection`.
+pub(crate) fn of_selection(
+    selection: &Selection<'_>,
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
+    let shown = selection.shown.iter();
+    let rows = shown.map(|shown| (&shown.series, &shown.curve, shown.has_idle_timer));
+    build(
+        rows.collect(),
+        &selection.limits,
+        selection.metrics(),
+        format_metric,
+    )
+}
+
+/// Each of `curves` has its series as it is shown, and whether the node's timer holds no value back.
+fn build(
+    curves: Vec<(&Series<'_>, &Curve<'_>, bool)>,
+    limits: &[Limits],
+    chosen: Metrics,
+    format_metric: fn(Option<Spread>, usize) -> String,
+) -> Sheet {
+    let series: Vec<Series<'_>> = curves
+        .iter()
+        .map(|(series, ..)| (*series).clone())
+        .collect();
+    let series = series.as_slice();
+    let mut metrics = measured_metrics(series);
+    metrics.retain(|metric| chosen.allows(metric));
+
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
     sheet
         .header
@@ -36,20 +76,17 @@ pub(crate) fn medians(
     let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
-    sheet
-        .header
-        .extend(conclusions.limits().iter().map(Limits::short));
-    for curve in conclusions.curves() {
+    sheet.header.extend(limits.iter().map(Limits::short));
+    for (shown, curve, has_idle_timer) in curves {
         for row in curve.table_rows() {
-            let is_unbatched =
-                conclusions.runs().batches == Some(false) && curve.table_rows().count() == 1;
+            let is_unbatched = has_idle_timer && curve.table_rows().count() == 1;
             let x = if is_unbatched || row.point.label == NO_BATCHING || row.point.label.is_empty()
             {
                 NO_BATCHING.to_owned()
             } else {
                 row.point.x.to_string()
             };
-            let mut cells = vec![curve.series().name.clone(), x];
+            let mut cells = vec![shown.name.clone(), x];
             for metric in &metrics {
                 cells.push(format_metric(
                     metric.spread(row.runs.iter().copied()),
@@ -68,12 +105,13 @@ pub(crate) fn medians(
             cells.extend(
                 row.verdicts
                     .iter()
+                    .take(limits.len())
                     .map(|verdict| marked_verdict(verdict, curve.series().is_forecast())),
             );
             sheet.rows.push(cells);
         }
     }
-    if series.iter().all(|series| series.message_model().is_none()) {
+    if !chosen.has_messages() || series.iter().all(|series| series.message_model().is_none()) {
         sheet.remove(ABOVE_MODEL);
     }
     if series

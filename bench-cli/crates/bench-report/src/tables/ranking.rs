@@ -133,15 +133,14 @@ fn timeout(entry: &Entry<'_>) -> Option<String> {
     }
 }
 
-/// Returns whether the timeouts alone would hide a strategy, a parameter, a batcher or a topology.
+/// Returns whether the timeouts alone would hide a parameter, a batcher or a topology.
 fn needs_configurations(entries: &[Entry<'_>]) -> bool {
     let runs: Vec<&RunSpec> = entries
         .iter()
         .filter_map(|entry| Some(&entry.runs.first()?.run))
         .collect();
     runs.iter().any(|run| {
-        run.strategy.is_some()
-            || !run.parameters.is_empty()
+        !run.parameters.is_empty()
             || run.has_batcher()
             || run.settings.topology != runs[0].settings.topology
     })

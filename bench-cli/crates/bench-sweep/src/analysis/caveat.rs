@@ -82,16 +82,17 @@ impl Caveat {
         ))
     }
 
-    /// Returns the clause with its remedy. No sweep can add runs to a typed table, so that gets none.
+    /// Returns the clause with its remedy, which names no flag, since every command shows it. A typed table gets none.
     pub fn with_advice(&self, series: &Series<'_>) -> String {
-        let can_repeat = series
-            .records
-            .iter()
-            .all(|record| record.run.has_settings());
-        if can_repeat && !matches!(self, Caveat::Off { .. }) {
-            format!("{self}; add --runs")
-        } else {
+        let mut records = series.records.iter();
+        if matches!(self, Caveat::Off { .. })
+            || !records.clone().all(|record| record.run.has_engine())
+        {
             self.to_string()
+        } else if records.all(|record| record.measured.bench_version.is_empty()) {
+            format!("{self}; import more runs")
+        } else {
+            format!("{self}; measure more runs")
         }
     }
 }

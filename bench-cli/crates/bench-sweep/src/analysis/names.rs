@@ -1,6 +1,10 @@
 //! Text descriptions of runs, their settings, and the differences between sweeps.
 
+use std::collections::BTreeSet;
+use std::time::Duration;
+
 use bench_harness::settings::Settings;
+use bench_runner::options::durations::milliseconds;
 use bench_runner::options::setting_table::{SettingDef, ValueKind};
 use bench_runner::options::value::Value;
 
@@ -102,7 +106,12 @@ fn settings_with<'a>(
             }
             _ => setting.label_of(record.settings()),
         };
-        distinct(records.iter().map(label)).join(" / ")
+        let labels = distinct(records.iter().map(label));
+        if setting.name == "latency" {
+            network_latencies(&records).unwrap_or_else(|| labels.join(" / "))
+        } else {
+            labels.join(" / ")
+        }
     };
     let known = SettingDef::ALL
         .iter()
@@ -112,6 +121,18 @@ fn settings_with<'a>(
     let unknown = (!records.is_empty() && !unknown.is_empty())
         .then(|| "some runs have unknown settings".to_owned());
     known.chain(unknown).collect()
+}
+
+/// Formats several latencies as `network latency 10, 50 or 100 ms`. Returns `None` if all runs have the same.
+fn network_latencies(records: &[&RunRecord]) -> Option<String> {
+    let means: BTreeSet<Duration> = (records.iter())
+        .map(|record| record.settings().latency.mean)
+        .collect();
+    let mut texts: Vec<String> = (means.into_iter())
+        .map(|mean| milliseconds(mean).to_string())
+        .collect();
+    let last = texts.pop()?;
+    (!texts.is_empty()).then(|| format!("network latency {} or {last} ms", texts.join(", ")))
 }
 
 /// Describes a run and its metrics in a few short lines. `settings` is the text for the settings that

@@ -6,11 +6,14 @@ use std::fmt;
 
 use super::Fit;
 
-/// A value and its margin, which `Display` writes as `2.4 ± 0.4`.
+/// With fewer runs, the margins of a line say more about their number than about the line.
+const MIN_RUNS_FOR_MARGINS: usize = 5;
+
+/// A value and its margin, which `Display` writes as `2.4 ± 0.4`, or as `2.41` if the margin is not shown.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rounded {
     pub value: f64,
-    margin: f64,
+    margin: Option<f64>,
     decimals: usize,
 }
 
@@ -26,11 +29,26 @@ impl Rounded {
         }
     }
 
+    /// Returns whether the equation of `fit` is shown with margins. `fits.csv` always has them.
+    #[doc(hidden)]
+    pub fn shows_margins(fit: &Fit) -> bool {
+        fit.line.count >= MIN_RUNS_FOR_MARGINS
+    }
+
+    fn without_margin(value: f64, max_step: f64) -> Rounded {
+        Rounded {
+            margin: None,
+            ..Rounded::in_steps(value, 0.0, max_step)
+        }
+    }
+
     /// Keeps two digits of an uncertain slope, since -130 rounded to `0 ± 4000` would read as no dependence.
     pub fn slope(fit: &Fit) -> Rounded {
         let slope = fit.line.slope;
         let margin = fit.line.slope_margin();
-        if fit.is_uncertain() {
+        if !Rounded::shows_margins(fit) {
+            Rounded::without_margin(slope, (slope.abs() / 100.0).clamp(1e-3, 1.0))
+        } else if fit.is_uncertain() {
             Rounded::in_steps(
                 slope,
                 margin,
@@ -46,7 +64,9 @@ impl Rounded {
         let intercept = fit.line.intercept;
         let margin = fit.line.intercept_margin();
         let max_step = (intercept.abs() / 10.0).max(10.0);
-        if margin / 3.0 > max_step {
+        if !Rounded::shows_margins(fit) {
+            Rounded::without_margin(intercept, 1.0)
+        } else if margin / 3.0 > max_step {
             Rounded::in_steps(intercept, margin, max_step)
         } else {
             Rounded::new(intercept, margin)
@@ -60,7 +80,7 @@ impl Rounded {
         // Adding zero turns -0 into 0.
         Rounded {
             value: (value / step).round() * step + 0.0,
-            margin: (margin / step - 1e-9).ceil() * step + 0.0,
+            margin: Some((margin / step - 1e-9).ceil() * step + 0.0),
             decimals: (-exponent).max(0) as usize,
         }
     }
@@ -73,6 +93,9 @@ impl fmt::Display for Rounded {
             margin,
             decimals,
         } = *self;
-        write!(f, "{value:.decimals$} ± {margin:.decimals$}")
+        match margin {
+            Some(margin) => write!(f, "{value:.decimals$} ± {margin:.decimals$}"),
+            None => write!(f, "{value:.decimals$}"),
+        }
     }
 }

@@ -157,6 +157,11 @@ impl SweepSpec {
             return None;
         }
 
+        // A report may be shared, and so names no path of this machine.
+        if matches!(&self.node, Node::Program(path) if path.is_absolute()) {
+            return None;
+        }
+
         let mut flags = self.program_flags();
         // The stored sweep knows its constants.
         flags.retain(|pair| pair[0] != "--vary");

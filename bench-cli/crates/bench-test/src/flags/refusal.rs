@@ -8,6 +8,11 @@ pub const SIBLINGS: [&str; 5] = ["test", "soak", "doctor", "sweep", "tune"];
 /// Rows of commands, flags and the reason, which continues the sentence that the command's name begins. The first
 /// row that matches counts, and only a command that lacks the flag consults it.
 const REASONS: &[(&str, &str, &str)] = &[
+    (
+        "sweep tune",
+        "--plot",
+        "draws all plots into its folder; to draw one into a file, run bench-cli plot FOLDER -o FILE afterwards",
+    ),
     ("test soak", "--preset", "calls it --challenge"),
     ("test soak", "--repeat", "calls it --runs"),
     (

@@ -224,7 +224,7 @@ mod tests {
             "<a href=\"./fit-a%20b.svg\">",
             "<tr data-run=\"hub 200 ms #1\">",
             "<li>3e (msgs/op &lt; 20.00, ",
-            "0.500 ± 0.000",
+            "median = 0.500 · timeout + 200 ms",
         ] {
             assert!(page.contains(part), "{part}\n{page}");
         }

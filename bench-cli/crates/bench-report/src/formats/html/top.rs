@@ -1,5 +1,6 @@
 //! The top of `report.html`: the result and the fitted lines, next to their plot.
 
+use bench_runner::output::html;
 use bench_runner::output::html::prose;
 use bench_sweep::analysis::Conclusions;
 use maud::{Markup, html};
@@ -8,8 +9,12 @@ use super::figure;
 use crate::block::{Ending, MAX_BLOCKS, Part};
 
 use super::plots::Plots;
+use crate::formats::terminal::fits;
+use crate::plot::Selection;
+use crate::plot::selection::has_named_limits;
 use crate::sentences::findings::Answer;
 use crate::sentences::fitted_lines::{self, Lines, has_skipped_lines};
+use crate::tables::{self, cells};
 
 /// Renders the section. `checked` is the answer of `tune`, which replaces the recommendation of its search.
 pub(crate) fn section(
@@ -24,21 +29,20 @@ pub(crate) fn section(
         },
         None => Ending::new(conclusions, MAX_BLOCKS),
     };
+    if checked.is_none() && is_plain_grid(conclusions) {
+        return html! {
+            section class="grid" aria-label="Summary" {
+                @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
+                (medians(conclusions))
+                (equations(conclusions))
+                (results(&ending, conclusions))
+            }
+        };
+    }
+
     html! {
         section class=[plots.main.map(|_| "first")] aria-label="Summary" {
-            div class="results" {
-                @for block in &ending.blocks {
-                    div class="result" {
-                        h2 {
-                            (block.title) ": "
-                            span class={ "verdict " (block.verdict) } { (block.verdict) }
-                            (prose(&block.reason))
-                        }
-                        @for part in &block.parts { (render_part(part, conclusions)) }
-                    }
-                }
-                @for part in &ending.closing { (render_part(part, conclusions)) }
-            }
+            (results(&ending, conclusions))
             div {
                 @if let Some(plot) = plots.main { (figure::responsive(plot, plots.stacked)) }
                 (equations(conclusions))
@@ -47,18 +51,68 @@ pub(crate) fn section(
     }
 }
 
+/// Returns whether the user has asked only for measurements, and no run has failed, which would matter more.
+fn is_plain_grid(conclusions: &Conclusions<'_>) -> bool {
+    let spec = conclusions.runs().spec.as_ref();
+    let has_question = has_named_limits(conclusions)
+        || spec.is_some_and(|spec| spec.has_source() || spec.has_batcher());
+    !has_question && conclusions.failures().is_empty() && !conclusions.records().is_empty()
+}
+
+fn results(ending: &Ending, conclusions: &Conclusions<'_>) -> Markup {
+    html! {
+        div class="results" {
+            @for block in &ending.blocks {
+                div class="result" {
+                    h2 {
+                        (block.title) ": "
+                        span class={ "verdict " (block.verdict) } { (block.verdict) }
+                        (prose(&block.reason))
+                    }
+                    @for part in &block.parts { (render_part(part, conclusions)) }
+                }
+            }
+            @for part in &ending.closing { (render_part(part, conclusions)) }
+        }
+    }
+}
+
+/// Renders the table of the terminal. The section on measurements adds the ranges, and a large grid has only that one.
+fn medians(conclusions: &Conclusions<'_>) -> Markup {
+    const MAX_ROWS: usize = 120;
+    let mut sheet = tables::medians::medians(conclusions, cells::median);
+    sheet.remove(tables::medians::ABOVE_MODEL);
+    html! {
+        @if sheet.rows.len() <= MAX_ROWS {
+            (html::sheet("Medians of the runs (times in ms)", &sheet))
+        }
+    }
+}
+
 /// Repeats the equations of the figure as text, which can be copied and read aloud.
 fn equations(conclusions: &Conclusions<'_>) -> Markup {
-    let (lines, more) = fitted_lines::lines(conclusions.with_lines());
     html! {
-        @for Lines { series: name, equations, cause } in lines {
-            h3 { (name) }
-            @for equation in &equations { p class="equation" { (prose(equation)) } }
-            @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
+        @match fitted_lines::lines(conclusions.with_lines()) {
+            Some(all) => @for Lines { series: name, equations, cause } in all {
+                h3 { (name) }
+                @for equation in &equations { p class="equation" { (prose(equation)) } }
+                @if let Some(cause) = cause { p { "Why: " (prose(&cause)) "." } }
+            },
+            None => (table_of_fits(conclusions)),
         }
-        @if let Some(more) = more { p { (more) } }
         @if has_skipped_lines(conclusions) {
             p { "For the fitted line, repeat the sweep without " code { "--answer-only" } "." }
+        }
+    }
+}
+
+fn table_of_fits(conclusions: &Conclusions<'_>) -> Markup {
+    let selection = Selection::whole(conclusions);
+    let curves = fits::named_curves(&selection);
+    html! {
+        @if selection.has_lines() {
+            (html::sheet("Fitted lines", &fits::sheet(&curves, selection.metrics())))
+            p class="note" { (prose(&fits::caption(&curves))) }
         }
     }
 }

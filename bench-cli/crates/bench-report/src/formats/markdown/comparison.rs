@@ -7,6 +7,7 @@ use bench_sweep::analysis::advice::describe::describe;
 use bench_sweep::analysis::conclusions::combined::Combined;
 
 use super::escape;
+use crate::plot::Selection;
 use crate::plot::rename::{self, Rename};
 use crate::sentences::standings::Overview;
 use crate::tables::comparison::{Comparison, NUMBERS, Shown, cells};
@@ -65,13 +66,22 @@ pub fn rankings(combined: &Combined<'_>) -> String {
 }
 
 /// Formats one table for a post: each sweep at its answer, for each set of limits and each scenario.
-pub fn designs(combined: &Combined<'_>, renames: &[Rename]) -> String {
+pub fn designs(combined: &Combined<'_>, selection: &Selection<'_>, renames: &[Rename]) -> String {
     let rankings = combined.rankings();
     let mut sheet = ranking::joined(&rankings);
-    for row in &mut sheet.rows {
-        row[..2]
-            .iter_mut()
-            .for_each(|cell| *cell = rename::name(renames, cell));
+    let entries = rankings.iter().flat_map(|ranking| &ranking.entries);
+    for (row, entry) in sheet.rows.iter_mut().zip(entries) {
+        for cell in &mut row[..2] {
+            *cell = rename::name(renames, cell);
+        }
+        // The name of a sweep does not tell the strategy of the bundled node.
+        let of_bundled = entry
+            .runs
+            .first()
+            .filter(|record| record.run.strategy.is_some());
+        if let Some(name) = of_bundled.and_then(|record| selection.name_of(record)) {
+            name.clone_into(&mut row[0]);
+        }
     }
     super::table(&sheet)
 }

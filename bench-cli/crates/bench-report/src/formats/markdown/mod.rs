@@ -3,6 +3,7 @@
 mod block;
 pub mod comparison;
 pub mod confirmation;
+pub mod grid;
 pub mod summary;
 
 use bench_runner::output::sheet::Sheet;

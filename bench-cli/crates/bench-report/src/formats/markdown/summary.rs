@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use bench_runner::output::html;
-use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::{Conclusions, names};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
@@ -12,7 +11,7 @@ use super::{escape, list, table};
 use crate::formats::html::runs;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
-use crate::tables::{self, Part, cells, medians};
+use crate::tables::{self, Part};
 
 /// Renders `summary.md`: the result, the tables, the failed runs and the settings.
 /// `first` precedes the other recommendations.
@@ -96,27 +95,6 @@ fn link(name: &str, record: &RunRecord) -> String {
         Some(path) => format!("[{}]({})", escape(name), html::relative_url(&path)),
         None => escape(name),
     }
-}
-
-/// Formats the medians of each configuration as one table that fits the column of a blog post.
-pub fn medians(conclusions: &Conclusions<'_>) -> String {
-    let (series, limits) = (conclusions.series(), conclusions.limits());
-    let mut sheet = medians::medians(conclusions, cells::median);
-    let mut rows = conclusions.curves().iter().flat_map(Curve::table_rows);
-    let is_all_ok = rows.all(|row| row.point.ok == row.point.runs + row.other_failures);
-    let omitted = [medians::ABOVE_MODEL, "p95", "p99"]
-        .into_iter()
-        .chain(is_all_ok.then_some(medians::CORRECT));
-    omitted
-        .chain((series.len() == 1).then_some("series"))
-        .for_each(|column| sheet.remove(column));
-    for title in &mut sheet.header {
-        if ["timeout", "median", "max"].contains(&title.as_str()) {
-            title.push_str(" (ms)");
-        }
-    }
-    sheet.numbers = usize::from(series.len() > 1)..sheet.header.len() - limits.len();
-    table(&sheet)
 }
 
 #[cfg(test)]

@@ -1,16 +1,15 @@
 //! Adjusts the table of medians in the short summary to the terminal's width, so that no row wraps.
 
 use bench_runner::output::sheet::Sheet;
-use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::spec::Parameter;
 
+use crate::plot::{Metrics, Selection};
 use crate::tables::medians::CORRECT;
 
 /// Moves the user's parameters out of the series names, into columns of their own. `sheet` has a row for
 /// each table row of each curve.
-pub(crate) fn split_parameters(sheet: &mut Sheet, conclusions: &Conclusions<'_>) {
-    let series = conclusions.series();
+pub(crate) fn split_parameters(sheet: &mut Sheet, selection: &Selection<'_>) {
+    let series: Vec<_> = selection.shown.iter().map(|shown| &shown.series).collect();
     let runs = series
         .iter()
         .flat_map(|one| &one.records)
@@ -21,10 +20,10 @@ pub(crate) fn split_parameters(sheet: &mut Sheet, conclusions: &Conclusions<'_>)
     });
     let titles = parameters.iter().map(Parameter::words);
     sheet.header.splice(1..1, titles);
-    let runs = conclusions
-        .curves()
+    let runs = selection
+        .shown
         .iter()
-        .flat_map(Curve::table_rows)
+        .flat_map(|shown| shown.curve.table_rows())
         .map(|row| &row.runs[0].run);
     for (row, run) in sheet.rows.iter_mut().zip(runs) {
         for parameter in &parameters {
@@ -57,14 +56,24 @@ fn has_one_series(sheet: &Sheet) -> bool {
 }
 
 /// Removes the least important columns until the table fits in `width` characters.
-pub(crate) fn narrow(sheet: &mut Sheet, width: usize) {
+pub(crate) fn narrow(sheet: &mut Sheet, metrics: Metrics, width: usize) {
     for title in ["p99", "busiest", "p95", "series", "bytes/op"] {
         // One node needs no name.
         if title == "series" && !has_one_series(sheet) {
             continue;
         }
+        if title.starts_with('p') && metrics.chosen().is_some() {
+            continue;
+        }
         if !fits(sheet, width) {
             sheet.remove(title);
+        }
+    }
+    if !fits(sheet, width) {
+        // The figures in the same row show which limit was missed.
+        let verdicts = sheet.rows.iter_mut().flat_map(|row| &mut row[1..]);
+        for verdict in verdicts.filter(|cell| cell.starts_with("missed: ")) {
+            verdict.truncate("missed".len());
         }
     }
     if !fits(sheet, width) && !has_failures(sheet) {

@@ -4,29 +4,59 @@ use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
+use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::distinct;
 
 use super::columns;
+use crate::plot::{Metrics, Selection};
 use crate::sentences::equation;
 
 const R_SQUARED: &str = "R²";
 
 /// A series, with the name that tells it from the others on the screen.
-pub(super) struct NamedCurve<'a> {
+pub(crate) struct NamedCurve<'a> {
     pub name: String,
     pub curve: &'a Curve<'a>,
 }
 
+/// Names each series of `selection`, without the name of a node that all of them share.
+pub(crate) fn named_curves<'a>(selection: &'a Selection<'_>) -> Vec<NamedCurve<'a>> {
+    let nodes = distinct((selection.shown.iter()).map(|shown| shown.series.records[0].series()));
+    let prefix = match &nodes[..] {
+        [node] => format!("{node}, "),
+        _ => String::new(),
+    };
+
+    let mut named = Vec::new();
+    for shown in &selection.shown {
+        let name = &shown.series.name;
+        named.push(NamedCurve {
+            name: name.strip_prefix(&prefix).unwrap_or(name).to_owned(),
+            curve: &shown.curve,
+        });
+    }
+    named
+}
+
+/// Formats the fitted lines of all series of `selection`.
+pub fn of_selection(selection: &Selection<'_>, width: usize) -> String {
+    render(&named_curves(selection), selection.metrics(), width)
+}
+
 /// Formats the lines of `curves`, and below them what a reader must know about these. Empty if there is nothing to say.
-pub(super) fn render(curves: &[NamedCurve<'_>], width: usize) -> String {
+pub(super) fn render(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) -> String {
+    if !metrics.has_latency() {
+        return String::new();
+    }
+
     let has_lines = curves
         .iter()
         .any(|named| named.curve.lines().next().is_some());
     let mut text = match curves {
         _ if !has_lines => String::new(),
-        [only] => equations(only.curve, width),
-        _ => table(curves, width),
+        [only] => equations(only.curve, metrics, width),
+        _ => table(curves, metrics, width),
     };
 
     // Slopes of different ranges can differ although the nodes do not.
@@ -43,7 +73,7 @@ pub(super) fn render(curves: &[NamedCurve<'_>], width: usize) -> String {
                 equation::range_of_lines(curve).map(|range| format!("The lines are {range}.")),
             );
         }
-        of_curve.extend(remarks(curve, has_lines));
+        of_curve.extend(remarks(curve, metrics, has_lines));
         of_each.push(of_curve);
     }
 
@@ -63,9 +93,9 @@ pub(super) fn render(curves: &[NamedCurve<'_>], width: usize) -> String {
 }
 
 /// Formats the equations of one series, aligned at their equals signs.
-fn equations(curve: &Curve<'_>, width: usize) -> String {
+fn equations(curve: &Curve<'_>, metrics: Metrics, width: usize) -> String {
     let series = curve.series();
-    let quantiles = equation::main_quantiles(series);
+    let quantiles = metrics.quantiles(series);
     let lines: Vec<_> = curve
         .lines()
         .filter(|(quantile, _)| quantiles.contains(quantile))
@@ -88,21 +118,24 @@ fn equations(curve: &Curve<'_>, width: usize) -> String {
     let mut text = String::new();
     for ((quantile, fit), term) in lines.iter().zip(&terms) {
         let label = quantile.label();
-        let r_squared = equation::r_squared(fit);
-        text += &wrapped(
-            &format!("{label:label_width$} = {term:term_width$}     {r_squared}"),
-            width,
-        );
+        let quality = equation::quality(fit);
+        let line = if Rounded::shows_margins(fit) {
+            format!("{label:label_width$} = {term:term_width$}     {quality}")
+        } else {
+            format!("{label:label_width$} = {term} ({quality})")
+        };
+        text += &wrapped(&line, width);
     }
     text
 }
 
-fn table(curves: &[NamedCurve<'_>], width: usize) -> String {
+/// Builds a table with the slopes and intercepts of each series.
+pub(crate) fn sheet(curves: &[NamedCurve<'_>], metrics: Metrics) -> Sheet {
     let mut quantiles = Quantile::ALL.to_vec();
     quantiles.retain(|quantile| {
         curves
             .iter()
-            .any(|named| equation::main_quantiles(named.curve.series()).contains(quantile))
+            .any(|named| metrics.quantiles(named.curve.series()).contains(quantile))
     });
 
     let mut sheet = Sheet::new(&["fit"]);
@@ -120,34 +153,57 @@ fn table(curves: &[NamedCurve<'_>], width: usize) -> String {
                 Ok(fit) => [
                     equation::slope(fit),
                     equation::intercept(fit),
-                    format!("{:.3}", fit.line.r_squared),
+                    equation::quality(fit).replace("R² = ", ""),
                 ],
                 Err(_) => ["–"; 3].map(str::to_owned),
             });
         }
         sheet.rows.push(row);
     }
-    // The margins and the remarks also say how well a line fits.
-    if !columns::fits(&sheet, width) {
-        quantiles.iter().for_each(|_| sheet.remove(R_SQUARED));
-    }
+    sheet
+}
 
+fn table(curves: &[NamedCurve<'_>], metrics: Metrics, width: usize) -> String {
+    let mut sheet = sheet(curves, metrics);
+    // The margins and the remarks also say how well a line fits.
+    if !columns::fits(&sheet, width) && has_only_margins(curves) {
+        Quantile::ALL.iter().for_each(|_| sheet.remove(R_SQUARED));
+    }
+    format!(
+        "{}\n{}",
+        sheet.text(0, width),
+        wrapped(&caption(curves), width)
+    )
+}
+
+fn has_only_margins(curves: &[NamedCurve<'_>]) -> bool {
+    let mut lines = curves.iter().flat_map(|named| named.curve.lines());
+    lines.all(|(_, fit)| Rounded::shows_margins(fit))
+}
+
+/// Says how to read the [`sheet`].
+pub(crate) fn caption(curves: &[NamedCurve<'_>]) -> String {
     let axes = distinct(
         curves
             .iter()
             .map(|named| equation::axis(named.curve.series())),
     );
-    let caption = format!(
-        "Latency in ms = slope · {} + intercept, with 95 % margins.",
+    let mut lines = curves.iter().flat_map(|named| named.curve.lines());
+    let margins = if lines.any(|(_, fit)| Rounded::shows_margins(fit)) {
+        ", with 95 % margins"
+    } else {
+        ""
+    };
+    format!(
+        "Latency in ms = slope · {} + intercept{margins}.",
         axes.join(" or ")
-    );
-    format!("{}\n{}", sheet.text(0, width), wrapped(&caption, width))
+    )
 }
 
 /// Says where the lines of `curve` do not hold, and why one is missing. Unless the screen `has_lines`, a warning says that.
-fn remarks(curve: &Curve<'_>, has_lines: bool) -> Vec<String> {
+fn remarks(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> {
     let series = curve.series();
-    let quantiles = equation::main_quantiles(series);
+    let quantiles = metrics.quantiles(series);
     if quantiles.is_empty() {
         return Vec::from_iter(equation::of_messages(series));
     }

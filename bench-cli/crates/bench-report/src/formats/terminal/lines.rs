@@ -30,7 +30,7 @@ pub fn fits(combined: &Combined<'_>, width: usize) -> String {
             });
         }
     }
-    fits::render(&curves, width)
+    fits::render(&curves, crate::plot::Metrics::default(), width)
 }
 
 /// Formats how the sweep at `index` differs from the first. Empty if they share no timeout.

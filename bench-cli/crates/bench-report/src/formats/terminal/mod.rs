@@ -5,7 +5,7 @@ pub mod block;
 mod columns;
 pub mod comparison;
 pub mod failures;
-mod fits;
+pub mod fits;
 pub mod full;
 pub mod lines;
 pub mod parity;

@@ -14,6 +14,7 @@ use bench_sweep::stats::median::Spread;
 use super::failures::{self, Detail};
 use super::fits::{self, NamedCurve};
 use super::{WIDEST, columns};
+use crate::plot::Selection;
 use crate::sentences::fitted_lines;
 use crate::tables::{cells, medians};
 
@@ -36,13 +37,20 @@ pub enum Content {
 /// configurations, the fits with their cause, warnings, failures, and last the recommendations. Log paths are prefixed
 /// with `directory`.
 pub fn render(conclusions: &Conclusions<'_>, directory: &Path, width: usize) -> String {
-    measurements(conclusions, directory, width, Content::Explained)
-        + &super::block::for_report(conclusions, width)
+    let selection = Selection::whole(conclusions);
+    measurements(
+        conclusions,
+        &selection,
+        directory,
+        width,
+        Content::Explained,
+    ) + &super::block::for_report(conclusions, width)
 }
 
-/// Like [`render`], without the result.
+/// Like [`render`], without the result, and with the table and the fits of `selection`.
 pub fn measurements(
     conclusions: &Conclusions<'_>,
+    selection: &Selection<'_>,
     directory: &Path,
     width: usize,
     content: Content,
@@ -50,7 +58,7 @@ pub fn measurements(
     let mut text = String::new();
     if needs_table(conclusions) {
         // Beside a forecast, the result has the figures of the node itself.
-        text += &table_and_fits(conclusions.with_lines(), width, content);
+        text += &table_and_fits(conclusions.with_lines(), selection, width, content);
     }
 
     text.extend(
@@ -61,15 +69,21 @@ pub fn measurements(
     text + &failures::render(conclusions, directory, width, Detail::Short)
 }
 
-fn table_and_fits(conclusions: &Conclusions<'_>, width: usize, content: Content) -> String {
-    let shown = shown_series(conclusions.curves());
-    let curves = named_curves(conclusions, &shown);
+fn table_and_fits(
+    conclusions: &Conclusions<'_>,
+    selection: &Selection<'_>,
+    width: usize,
+    content: Content,
+) -> String {
+    let total = selection.shown.len();
+    let selection = &within_row_limit(selection);
+    let curves = fits::named_curves(selection);
 
     let mut paragraphs = Vec::new();
     if content != Content::Fits {
-        paragraphs.push(table(conclusions, &shown, width.min(WIDEST)));
+        paragraphs.push(table(conclusions, selection, width.min(WIDEST)));
     }
-    paragraphs.push(fits::render(&curves, width));
+    paragraphs.push(fits::render(&curves, selection.metrics(), width));
     paragraphs.retain(|paragraph| !paragraph.is_empty());
 
     let mut text = paragraphs.join("\n");
@@ -79,11 +93,10 @@ fn table_and_fits(conclusions: &Conclusions<'_>, width: usize, content: Content)
     if content == Content::Explained && curves.len() <= MAX_EXPLAINED_SERIES {
         text.extend(causes(&curves).iter().map(|cause| wrapped(cause, width)));
     }
-    let total = conclusions.curves().len();
-    if shown.len() < total {
+    if curves.len() < total {
         let omitted = format!(
             "These are {} of {total} series. -v and summary.md show all of them.",
-            shown.len()
+            curves.len()
         );
         text += &wrapped(&omitted, width);
     }
@@ -118,22 +131,15 @@ fn has_source(conclusions: &Conclusions<'_>) -> bool {
         .is_some_and(SweepSpec::has_source)
 }
 
-/// Formats the table of medians, with the series whose indices are `shown`, and its caption.
-fn table(conclusions: &Conclusions<'_>, shown: &BTreeSet<usize>, width: usize) -> String {
-    let mut sheet = medians::medians(conclusions, cells::median);
+/// Formats the table of medians, and its caption.
+fn table(conclusions: &Conclusions<'_>, selection: &Selection<'_>, width: usize) -> String {
+    let mut sheet = medians::of_selection(selection, cells::median);
     sheet.remove(medians::ABOVE_MODEL);
-    columns::split_parameters(&mut sheet, conclusions);
-    let mut all_rows = std::mem::take(&mut sheet.rows).into_iter();
-    for (index, curve) in conclusions.curves().iter().enumerate() {
-        let rows: Vec<_> = all_rows.by_ref().take(curve.table_rows().count()).collect();
-        if shown.contains(&index) {
-            sheet.rows.extend(rows);
-        }
-    }
-    if has_source(conclusions) {
+    columns::split_parameters(&mut sheet, selection);
+    if has_source(conclusions) && selection.metrics().chosen().is_none() {
         columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
     }
-    columns::narrow(&mut sheet, width);
+    columns::narrow(&mut sheet, selection.metrics(), width);
 
     let rows = conclusions.curves().iter().flat_map(Curve::table_rows);
     let mut caption = match Spread::of(rows.map(|row| row.point.ok as f64)) {
@@ -147,45 +153,35 @@ fn table(conclusions: &Conclusions<'_>, shown: &BTreeSet<usize>, width: usize) -
         }
         _ => "Medians of the runs; times in ms.".to_owned(),
     };
-    if let Some(marks) = medians::explain_marks(conclusions) {
+    if let Some(marks) = medians::explain_marks(conclusions)
+        && !selection.limits.is_empty()
+    {
         caption = format!("{caption} {marks}");
     }
     format!("{}\n{caption}\n", sheet.text(0, width))
 }
 
-/// Chooses the indices of whole series: those with a recommended row, and then others up to [`MAX_ROWS`].
-fn shown_series(curves: &[Curve<'_>]) -> BTreeSet<usize> {
-    let mut by_importance: Vec<usize> = (0..curves.len()).collect();
-    by_importance.sort_by_key(|&index| !curves[index].table_rows().any(Row::is_recommended));
+/// Keeps whole series: those with a recommended row, and then others up to [`MAX_ROWS`].
+fn within_row_limit<'a>(selection: &Selection<'a>) -> Selection<'a> {
+    let table_rows = |index: usize| selection.shown[index].curve.table_rows();
+    let mut by_importance: Vec<usize> = (0..selection.shown.len()).collect();
+    by_importance.sort_by_key(|&index| !table_rows(index).any(Row::is_recommended));
 
-    let mut shown = BTreeSet::new();
+    let mut kept = BTreeSet::new();
     let mut rows = 0;
     for index in by_importance {
         if rows >= MAX_ROWS {
             break;
         }
-        rows += curves[index].table_rows().count();
-        shown.insert(index);
+        rows += table_rows(index).count();
+        kept.insert(index);
     }
-    shown
-}
 
-/// Names the `shown` series, without the name of a node that all of them share.
-fn named_curves<'a>(
-    conclusions: &'a Conclusions<'_>,
-    shown: &BTreeSet<usize>,
-) -> Vec<NamedCurve<'a>> {
-    let prefix = shared_node(conclusions).map_or_else(String::new, |node| format!("{node}, "));
-    let mut named = Vec::new();
-    for &index in shown {
-        let curve = &conclusions.curves()[index];
-        let name = &curve.series().name;
-        named.push(NamedCurve {
-            name: name.strip_prefix(&prefix).unwrap_or(name).to_owned(),
-            curve,
-        });
-    }
-    named
+    let mut limited = selection.clone();
+    limited.shown = (kept.into_iter())
+        .map(|index| selection.shown[index].clone())
+        .collect();
+    limited
 }
 
 /// Says what causes the latency of each series.
@@ -200,17 +196,6 @@ fn causes(curves: &[NamedCurve<'_>]) -> Vec<String> {
         lines.extend(curve.cause().map(|cause| format!("{label}: {cause}")));
     }
     lines
-}
-
-/// Returns the name of the node, if all series have the same.
-fn shared_node(conclusions: &Conclusions<'_>) -> Option<String> {
-    let mut nodes = conclusions
-        .series()
-        .iter()
-        .map(|series| series.records[0].series());
-    nodes
-        .next()
-        .filter(|first| nodes.all(|node| node == *first))
 }
 
 /// Returns the warnings that the result does not give. Those about fitted lines are left to `-v`, unless they say why there is no line.

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::{Fit, Line};
 
 use crate::plot::axes::{Axes, Axis};
@@ -11,14 +12,20 @@ use crate::plot::style::Look;
 
 /// Draws the line over the range on which it was fitted.
 pub(super) fn draw(chart: &mut Chart<'_>, fit: &Fit, look: Look) {
-    // The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.
-    if !fit.is_uncertain() && fit.holds() == std::slice::from_ref(fit.range()) {
+    if has_band(fit) {
         draw_band(chart, fit, look);
     }
 
     let points = corners(fit, &chart.axes);
     chart.line(&points, look, 2.0);
     chart.avoid_line(&points);
+}
+
+/// The band of an uncertain line would fill the chart, and that of a bent one would not contain the true latency.
+pub(super) fn has_band(fit: &Fit) -> bool {
+    Rounded::shows_margins(fit)
+        && !fit.is_uncertain()
+        && fit.holds() == std::slice::from_ref(fit.range())
 }
 
 /// Returns the points to join for the part of the line that is within `axes`.
@@ -28,7 +35,7 @@ pub(in crate::plot) fn corners(fit: &Fit, axes: &Axes) -> Vec<Point> {
         return Vec::new();
     }
 
-    let xs = if axes.x.is_logarithmic() {
+    let xs = if axes.x.is_logarithmic() || axes.y.is_logarithmic() {
         steps(range, &axes.x)
     } else {
         vec![range.start, range.end]

@@ -7,7 +7,7 @@ mod scales;
 
 use bench_sweep::analysis::conclusions::Curve;
 
-pub(super) use self::panel::{LatencyPanel, Markers};
+pub(super) use self::panel::{LatencyPanel, Markers, OpenMarker};
 pub(super) use self::scales::Scales;
 use super::levels::Levels;
 use super::{Content, Recommended};

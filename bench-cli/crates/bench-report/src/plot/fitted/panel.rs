@@ -2,14 +2,14 @@
 
 use bench_harness::plural::count;
 use bench_runner::options::durations::milliseconds;
-use bench_sweep::analysis::Series;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::{Curve, Row};
+use bench_sweep::analysis::rounding::Rounded;
+use bench_sweep::analysis::{Fit, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 
 use super::{Scales, line};
 use crate::plot::Content;
-use crate::plot::axes::Axes;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
 use crate::plot::key::{INDENT, KeyRow, KeySymbol};
@@ -17,32 +17,52 @@ use crate::plot::limits::LimitLine;
 use crate::plot::page::Page;
 use crate::plot::recommended::{self, LABEL_SIZE, Recommended};
 use crate::plot::runs::{self, RunPoint};
-use crate::plot::shapes::{self, Point, RADIUS};
+use crate::plot::shapes::{self, Element, Point, RADIUS};
 use crate::plot::style::{self, INK, Look, MUTED};
 use crate::sentences::equation;
 
+/// Pixels by which an open marker is larger than the one inside it.
+const OPEN_MARKER_STEP: f64 = 2.4;
+
 /// How the runs of a series are drawn.
 #[derive(Clone, Copy)]
-pub(in crate::plot) struct Markers {
+pub(in crate::plot) struct Markers<'m> {
     pub look: Look,
     pub radius: f64,
-    /// Pixels by which the markers move to the right, so that they do not hide those of another series.
-    pub shift: f64,
+    pub open: &'m [OpenMarker],
     pub max_points: usize,
 }
 
-impl Markers {
-    pub fn new(look: Look, max_points: usize) -> Markers {
+/// A value of the parameter at which the markers of a series are outlines around those of others.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(in crate::plot) struct OpenMarker {
+    pub x: f64,
+    /// The number of other markers inside.
+    pub level: u32,
+}
+
+impl Markers<'_> {
+    pub fn new(look: Look, max_points: usize) -> Markers<'static> {
         Markers {
             look,
             radius: RADIUS,
-            shift: 0.0,
+            open: &[],
             max_points,
         }
     }
 
-    fn place(self, (x, y): Point, axes: &Axes) -> Point {
-        (axes.x.shifted(x, self.shift / f64::from(axes.width)), y)
+    fn open_at(self, x: f64) -> Option<OpenMarker> {
+        self.open.iter().copied().find(|open| open.x == x)
+    }
+
+    fn shape(self, at: Point) -> Element {
+        match self.open_at(at.0) {
+            Some(open) => {
+                let radius = self.radius + OPEN_MARKER_STEP * f64::from(open.level);
+                shapes::open_marker(at, self.look, radius)
+            }
+            None => shapes::marker(at, self.look, self.radius),
+        }
     }
 }
 
@@ -60,12 +80,7 @@ impl<'a> LatencyPanel<'a> {
     pub(super) fn all(content: Content<'a>, curves: &'a [Curve<'a>]) -> Vec<LatencyPanel<'a>> {
         let mut panels = Vec::new();
         for (series, curve) in content.series.iter().zip(curves) {
-            let mut quantiles = if content.page.has_all_quantiles {
-                Quantile::ALL.to_vec()
-            } else {
-                equation::main_quantiles(series)
-            };
-            quantiles.retain(|quantile| !series.lacks(*quantile));
+            let quantiles = content.page.quantiles(series);
             let mut recommended = content.recommended.to_vec();
             recommended.retain(|star| star.series == series.name && !star.is_unclear);
             panels.push(LatencyPanel {
@@ -153,6 +168,7 @@ impl<'a> LatencyPanel<'a> {
         for limit in &scales.lines {
             limit.draw(chart);
         }
+        recommended::draw_guides(chart, self.recommended.iter());
         for &quantile in &self.quantiles {
             if let Ok(fit) = self.curve.fit(quantile) {
                 line::draw(chart, fit, style::of(quantile));
@@ -167,9 +183,7 @@ impl<'a> LatencyPanel<'a> {
             );
         }
         self.draw_failures(chart);
-        for &quantile in &self.quantiles {
-            self.draw_stars(chart, &self.runs(latency(quantile)));
-        }
+        recommended::draw_above(chart, self.recommended.iter());
 
         for &quantile in &self.quantiles {
             self.label_outliers(chart, quantile, style::of(quantile));
@@ -178,13 +192,14 @@ impl<'a> LatencyPanel<'a> {
     }
 
     /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that the line leaves out.
-    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers) {
+    pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers<'_>) {
         self.draw_runs(chart, latency(quantile), markers);
 
         let holes: Vec<_> = chart
             .thin(&self.hollow_points(quantile), markers.max_points)
             .into_iter()
-            .map(|at| shapes::hole(markers.place(at, &chart.axes), markers.look, markers.radius))
+            .filter(|at| markers.open_at(at.0).is_none())
+            .map(|at| shapes::hole(at, markers.look, markers.radius))
             .collect();
         chart.draw(holes);
     }
@@ -194,21 +209,12 @@ impl<'a> LatencyPanel<'a> {
         &self,
         chart: &mut Chart<'_>,
         metric: impl Fn(&RunRecord) -> Option<f64>,
-        markers: Markers,
+        markers: Markers<'_>,
     ) {
-        let Markers {
-            look,
-            radius,
-            max_points,
-            ..
-        } = markers;
-        let mut runs = self.runs(metric);
-        for run in &mut runs {
-            run.at = markers.place(run.at, &chart.axes);
-        }
-        runs::draw(chart, (look, radius, max_points), &runs, |record| {
-            self.tooltip(record)
-        });
+        let max_points = markers.max_points;
+        let runs = self.runs(metric);
+        let points = runs::add_tooltips(chart, &runs, max_points, |record| self.tooltip(record));
+        chart.draw(points.into_iter().map(|at| markers.shape(at)));
 
         let late: Vec<Point> = runs
             .iter()
@@ -237,16 +243,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Draws a star on the median of the recommended configuration's `runs`.
-    pub fn draw_stars(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
-        let stars = recommended::locate(&self.recommended, &[(self.series, runs)]);
-        recommended::reserve(chart, &stars);
-        for (_, at) in stars {
-            chart.canvas.star(chart.position(at));
-        }
-    }
-
-    /// Labels the recommended value and that of the user's code, on the highest latency.
+    /// Labels the recommended value below its star, and that of the user's code on the highest latency.
     pub fn label_values(&self, chart: &mut Chart<'_>) {
         if let Some(&highest) = self.quantiles.last() {
             self.label_values_on(chart, &self.runs(latency(highest)));
@@ -255,31 +252,28 @@ impl<'a> LatencyPanel<'a> {
 
     /// Like [`LatencyPanel::label_values`], on the points of any metric.
     pub fn label_values_on(&self, chart: &mut Chart<'_>, runs: &[RunPoint<'_>]) {
-        let mut labels: Vec<_> = self
-            .recommended
-            .iter()
-            .map(|star| (Some(star.x), star.label.clone(), INK))
-            .collect();
-        if let Some(record) = self.curve.as_written() {
-            let x = self.series.x(record);
-            match labels.iter_mut().find(|label| label.0 == x) {
-                Some((_, of_star, _)) => of_star.insert_str(0, "your "),
-                None => labels.push((
-                    x,
-                    format!("your {}", self.series.axis.label(&record.run)),
-                    MUTED,
-                )),
-            }
+        let as_written = self.curve.as_written();
+        let own_x = as_written.and_then(|record| self.series.x(record));
+
+        let mut labels = Vec::new();
+        for star in &self.recommended {
+            let owner = if own_x == Some(star.x) { "your " } else { "" };
+            let top = (star.x, chart.axes.y.end);
+            labels.push((top, format!("{owner}{}", star.label), INK));
+        }
+        if let Some(record) = as_written
+            && self.recommended.iter().all(|star| own_x != Some(star.x))
+            && let Some(median) = runs::medians(runs)
+                .into_iter()
+                .find(|at| own_x == Some(at.0))
+        {
+            let label = format!("your {}", self.series.axis.label(&record.run));
+            labels.push((median, label, MUTED));
         }
 
-        let medians = runs::medians(runs);
-        for (x, label, colour) in labels {
-            if let Some(&median) = medians.iter().find(|median| Some(median.0) == x) {
-                let at = chart.position(median);
-                chart
-                    .labels
-                    .write_important(chart.canvas, at, &label, LABEL_SIZE, colour);
-            }
+        for (point, label, colour) in labels {
+            let at = chart.position(point);
+            (chart.labels).write_important(chart.canvas, at, &label, LABEL_SIZE, colour);
         }
     }
 
@@ -331,7 +325,7 @@ impl<'a> LatencyPanel<'a> {
             ) {
                 (Ok(fit), _) => (
                     equation::equation(self.series, quantile, fit),
-                    equation::r_squared(fit),
+                    equation::quality(fit),
                 ),
                 (Err(_), Some(constant)) => (constant, String::new()),
                 // The fits of all quantiles usually fail for the same reason.
@@ -350,11 +344,19 @@ impl<'a> LatencyPanel<'a> {
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
             entries.push((KeySymbol::Star, star.name));
         }
+        if self.shown_fits().any(line::has_band) {
+            entries.push((KeySymbol::Band, "95 % confidence band".to_owned()));
+        }
         entries.extend(self.symbols_of_runs());
         if self.failed_rows().next().is_some() {
             entries.push((KeySymbol::Failed, self.meaning_of_cross().to_owned()));
         }
         entries
+    }
+
+    /// Iterates over the lines that the panel draws.
+    pub fn shown_fits(&self) -> impl Iterator<Item = &Fit> {
+        (self.quantiles.iter()).filter_map(|&quantile| self.curve.fit(quantile).ok())
     }
 
     /// Explains the hollow and the framed markers, if there are any.
@@ -404,12 +406,12 @@ impl<'a> LatencyPanel<'a> {
                 return None;
             }
             let caveat = Caveat::of(self.series, quantile, fit)?;
-            Some(
-                equation::departure(quantile, &caveat)
-                    .unwrap_or_else(|| format!("{}: {caveat}", quantile.label())),
-            )
+            // A plain equation has its number of runs in place of a doubt about its margin.
+            equation::departure(quantile, &caveat).or_else(|| {
+                Rounded::shows_margins(fit).then(|| format!("{}: {caveat}", quantile.label()))
+            })
         }));
-        remarks.extend(scales.remark());
+        remarks.extend(scales.remarks());
         remarks
     }
 }

@@ -1,6 +1,7 @@
 //! What the panels of one plot share: their axes and their limits.
 
 use bench_sweep::analysis::MetricDef;
+use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Limits;
 
@@ -8,6 +9,7 @@ use super::LatencyPanel;
 use crate::plot::axes::{self, Axis};
 use crate::plot::levels::Levels;
 use crate::plot::limits::{self, LimitLine};
+use crate::plot::page::Page;
 use crate::plot::{Content, runs, style};
 
 /// A limit that exceeds the highest latency by more than this factor is only named above the chart,
@@ -33,6 +35,10 @@ pub(in crate::plot) struct Scales {
     above: Vec<LimitLine>,
     /// The most points to draw for one metric of one panel.
     pub max_points: usize,
+    /// Whether the user wants every metric on a logarithmic axis.
+    pub has_log_y: bool,
+    /// Whether a latency of 0 lies at the lower edge of such an axis.
+    has_zero_on_edge: bool,
 }
 
 impl Scales {
@@ -51,15 +57,13 @@ impl Scales {
             .iter()
             .flat_map(|panel| panel.recommended.clone())
             .collect();
-        let limits = limits::choose(
-            content.limits,
-            &stars,
-            &LIMITED.map(|(metric, _)| metric),
-            ceiling,
-        );
+        let mut limited = LIMITED.to_vec();
+        limited.retain(|(metric, _)| content.page.metrics.allows(metric));
+        let metrics: Vec<&MetricDef> = limited.iter().map(|(metric, _)| *metric).collect();
+        let limits = limits::choose(content.limits, &stars, &metrics, ceiling);
 
         let mut lines = Vec::new();
-        for (metric, quantile) in LIMITED {
+        for (metric, quantile) in limited {
             let colour = style::of(quantile).colour;
             lines.extend(LimitLine::all(limits.as_slice(), metric, colour));
             lines.extend(levels.lines(metric, &format!("{} ", quantile.label()), colour));
@@ -74,10 +78,23 @@ impl Scales {
             top *= OUTLIER_HEADROOM;
         }
 
+        let has_log_y = content.page.has_log_y;
+        let mut values: Vec<f64> = panels.iter().flat_map(LatencyPanel::latencies).collect();
+        let has_zero_on_edge = has_log_y && values.contains(&0.0);
+        let y = if has_log_y {
+            values.extend(lines.iter().map(|line| line.value));
+            values.extend((top > 0.0).then_some(top));
+            Axis::logarithmic_from_zero(values)
+        } else {
+            Axis::linear(top)
+        };
+
         let xs = panels.iter().flat_map(LatencyPanel::xs).collect();
         Scales {
             x: Axis::for_lines(xs, content.page).titled(axes::parameter_title(&content.series[0])),
-            y: Axis::linear(top),
+            y,
+            has_log_y,
+            has_zero_on_edge,
             limits,
             lines,
             above,
@@ -90,18 +107,36 @@ impl Scales {
         latency_ms > self.y.end || self.above.iter().any(|line| line.value == latency_ms)
     }
 
-    /// Names the limits and levels that are too high to draw.
-    pub fn remark(&self) -> Option<String> {
+    /// Names the limits and levels that are too high to draw, and explains where a latency of 0 is.
+    pub fn remarks(&self) -> Vec<String> {
         let labels: Vec<&str> = self.above.iter().map(|line| line.label.as_str()).collect();
-        (!labels.is_empty()).then(|| format!("above the chart: {}", labels.join("; ")))
+        let mut remarks = Vec::new();
+        if !labels.is_empty() {
+            remarks.push(format!("above the chart: {}", labels.join("; ")));
+        }
+        if self.has_zero_on_edge {
+            remarks.push("a latency of 0 ms is drawn at the lower edge".to_owned());
+        }
+        remarks
     }
 
     /// Says how to read the panels.
-    pub fn subtitle(&self, panels: &[LatencyPanel<'_>]) -> Vec<&'static str> {
-        let mut lines =
-            vec!["Points are runs. Latency is fitted by least squares; ± is 95 % confidence."];
-        if self.x.is_logarithmic() {
-            lines.push("The logarithmic axis makes straight lines look curved.");
+    pub fn subtitle(&self, panels: &[LatencyPanel<'_>], page: Page) -> Vec<&'static str> {
+        let mut fits = panels.iter().flat_map(LatencyPanel::shown_fits).peekable();
+        let has_fits = fits.peek().is_some();
+        let mut lines = vec![match fits.any(Rounded::shows_margins) {
+            _ if !page.metrics.has_latency() => "Points are runs; lines join the medians.",
+            true if page.width().is_some() => {
+                "Points are runs; ± gives the 95 % confidence interval."
+            }
+            true => {
+                "Points are runs, and lines are least-squares fits; ± gives the 95 % confidence interval."
+            }
+            false if has_fits => "Points are runs, and lines are least-squares fits.",
+            false => "Points are runs.",
+        }];
+        if has_fits && (self.x.is_logarithmic() || self.has_log_y) {
+            lines.push("A logarithmic axis makes straight lines look curved.");
         }
         let sizes = panels.iter().map(|panel| panel.records().count());
         lines.push(runs::thinning_notice(sizes, self.max_points));

@@ -193,12 +193,11 @@ pub(super) fn draw(
         let has_star = |run: &RunRecord| {
             Recommended::at(recommended, curve.series, curve.series.x(run)).is_some()
         };
-        let (stars, front): (Vec<_>, Vec<_>) =
-            curve.front(which).partition(|(run, _)| has_star(run));
-        for (_, at) in stars {
-            chart.draw([shapes::wide_ring(at)]);
-            chart.avoid(at, 12.0);
-        }
+        // A star takes the place of the ring, which would cross it.
+        let front: Vec<_> = curve
+            .front(which)
+            .filter(|(run, _)| !has_star(run))
+            .collect();
         let front = chart.thin(
             &front.into_iter().map(|(_, at)| at).collect::<Vec<_>>(),
             max_points,

@@ -10,10 +10,10 @@ use bench_sweep::spec::{Limits, Node};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
-use crate::plot::Figures;
 use crate::plot::canvas::{Canvas, regular};
-use crate::plot::page::Page;
+use crate::plot::page::{Height, Page};
 use crate::plot::style::INK;
+use crate::plot::{Choices, Figures, Selection};
 
 fn write_at(places: &[(i32, i32)]) -> String {
     Canvas::draw(Page::SCREEN, (200, 60), |canvas| {
@@ -144,7 +144,13 @@ fn draw(designs: &[Design], limits: &[Limits], page: Page) -> String {
         })
         .collect();
     let combined = Combined::new(&parts, View::new(limits));
-    let figures = Figures::from_combined(&combined, page, &[]).unwrap();
+    let choices = Choices {
+        page,
+        names_limits: true,
+        ..Choices::ALL
+    };
+    let selection = Selection::from_combined(&combined, choices).unwrap();
+    let figures = Figures::new(&selection);
     assert!(!figures.draw_all(|_, _| {}).is_empty());
     figures.draw_comparison().unwrap()
 }
@@ -168,7 +174,7 @@ fn the_figure_of_designs_has_the_names_of_the_table_and_the_limits_of_its_stars(
         ">naive1: no batching<",
         ">star3<",
         ">Latency and messages against batch timeout<",
-        ">recommended: star3 at 800 ms for 3e<",
+        ">fewest messages: star3 at 800 ms for 3e<",
     ] {
         assert!(svg.contains(text), "{text}");
     }
@@ -192,5 +198,26 @@ proptest! {
     ) {
         let page = if is_on_paper { Page::paper(84.0, None, true).unwrap() } else { Page::SCREEN };
         draw(&designs, &limits, page);
+    }
+
+    #[test]
+    fn no_label_covers_another_for_any_metrics_axes_and_height(
+        designs in vec(designs(), 1..=4),
+        limits in limits(),
+        metrics in proptest::sample::subsequence(vec!["median", "p95", "p99", "max", "msgs"], 1..=3),
+        (has_log_x, has_log_y, is_on_paper) in any::<(bool, bool, bool)>(),
+        extra_height in proptest::option::of(0..200),
+    ) {
+        let page = if is_on_paper { Page::paper(84.0, None, true).unwrap() } else { Page::SCREEN };
+        let page = page.with_metrics(metrics.join(",").parse().unwrap()).with_log_x(has_log_x).with_log_y(has_log_y);
+        let height = extra_height.map(|extra| match is_on_paper {
+            true => Height::Millimetres(f64::from(260 + extra)),
+            false => Height::Pixels(800 + extra),
+        });
+
+        let svg = draw(&designs, &limits, page.with_height(height).unwrap());
+        if let Some(height) = height {
+            prop_assert!(svg.contains(&format!("height=\"{height}\" viewBox")), "{}", &svg[..100]);
+        }
     }
 }

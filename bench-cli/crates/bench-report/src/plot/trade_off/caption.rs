@@ -6,7 +6,7 @@ use crate::plot::layout::{MARGIN, wrap_lines};
 use crate::plot::style::{Colour, INK, Look, MUTED};
 
 // Lengths are in pixels.
-const LINE_HEIGHT: i32 = 20;
+const LINE_HEIGHT: i32 = 19;
 /// Between two entries of one line.
 const GAP: i32 = 18;
 /// Between a symbol and its text.
@@ -85,14 +85,16 @@ impl Caption {
             rows.iter().filter_map(|row| row.equations.last()),
             EQUATION_FONT,
         );
-        let is_beside_name = names_end + column_width + last_width <= self.width;
+        let has_one_column = rows.iter().all(|row| row.equations.len() <= 1);
+        let first_width = if has_one_column { 0 } else { column_width };
+        let is_beside_name = names_end + first_width + last_width <= self.width;
         let first_column = if is_beside_name { names_end } else { indent };
         let columns = 1 + (self.width - first_column - last_width).max(0) / column_width;
 
         for row in rows {
             let name = shortened(&row.name, NAME_FONT, f64::from(self.width - indent));
             self.add(Some(KeySymbol::Curve(row.look)), &name, NAME_FONT, INK);
-            if !is_beside_name {
+            if !is_beside_name && !row.equations.is_empty() {
                 self.end_line();
             }
 
@@ -103,8 +105,8 @@ impl Caption {
                 }
                 self.end_line();
             }
-            self.end_line();
         }
+        self.end_line();
     }
 
     /// Moves to the next line, unless the current one is empty.

@@ -6,14 +6,15 @@ use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::first_names;
 
 use super::caption::{Caption, SeriesRow};
-use super::coincidence::Coincidence;
+use super::coincidence;
 use super::scale::MetricScale;
 use crate::plot::axes::Axes;
 use crate::plot::chart::Chart;
-use crate::plot::fitted::{LatencyPanel, Markers, line};
+use crate::plot::fitted::{LatencyPanel, Markers, OpenMarker, line};
 use crate::plot::key::KeySymbol;
 use crate::plot::limits::LimitLine;
 use crate::plot::multiples::{MAX_SERIES, multiples};
+use crate::plot::recommended::{self, Recommended};
 use crate::plot::runs;
 use crate::plot::shapes::Point;
 use crate::plot::style::{self, Look};
@@ -33,7 +34,6 @@ impl<'p, 'a> Group<'p, 'a> {
         let mut remaining = panels.iter();
         let mut groups = Vec::new();
         for series in divide(&series) {
-            // Dashes are kept for lines that coincide.
             let looks = style::of_series(series)
                 .into_iter()
                 .map(|look| Look { dash: None, ..look });
@@ -50,19 +50,20 @@ impl<'p, 'a> Group<'p, 'a> {
             limit.draw(chart);
         }
 
-        let coincidences = self.coincidences(scale, &chart.axes);
-        for (&(panel, look), coincidence) in self.members.iter().zip(&coincidences) {
+        recommended::draw_guides(chart, self.stars());
+        for &(panel, look) in &self.members {
             let corners = line_of(panel, scale, &chart.axes);
-            let dash = coincidence.dash();
-            chart.line(&corners, Look { dash, ..look }, coincidence.line_width());
+            chart.line(&corners, look, 2.0);
             chart.avoid_line(&corners);
         }
 
-        for (&(panel, look), coincidence) in self.members.iter().zip(coincidences) {
+        // Open markers come last, since the white rims of the others would cut them.
+        let open = self.open_markers(scale, &chart.axes);
+        for (&(panel, look), open) in self.members.iter().zip(&open).rev() {
             let markers = Markers {
                 look,
                 radius: MARKER_RADIUS,
-                shift: coincidence.shift(),
+                open,
                 max_points,
             };
             match scale.quantile {
@@ -73,7 +74,6 @@ impl<'p, 'a> Group<'p, 'a> {
 
         for (panel, _) in &self.members {
             panel.draw_failures(chart);
-            panel.draw_stars(chart, &panel.runs(|record| scale.metric.of(record)));
         }
 
         // Labels come last, since they must avoid all marks.
@@ -85,16 +85,39 @@ impl<'p, 'a> Group<'p, 'a> {
         LimitLine::label_all(&scale.lines, chart);
     }
 
-    /// Returns how the line of each member coincides with the others.
-    pub fn coincidences(&self, scale: &MetricScale, axes: &Axes) -> Vec<Coincidence> {
-        let mut lines = Vec::new();
+    pub fn stars(&self) -> impl Iterator<Item = &Recommended> {
+        self.members
+            .iter()
+            .flat_map(|(panel, _)| &panel.recommended)
+    }
+
+    /// Returns for each member where its markers must surround those of others.
+    pub fn open_markers(&self, scale: &MetricScale, axes: &Axes) -> Vec<Vec<OpenMarker>> {
+        let mut medians = Vec::new();
         for (panel, _) in &self.members {
-            let corners = line_of(panel, scale, axes);
-            lines.push(corners.into_iter().map(|(x, y)| axes.at(x, y)).collect());
+            medians.push(runs::medians(&panel.runs(|record| scale.metric.of(record))));
         }
-        (0..lines.len())
-            .map(|index| Coincidence::new(&lines, index))
-            .collect()
+        coincidence::open_markers(&medians, axes)
+    }
+
+    /// Names the group by what the names of its members share, or else by its first and its last member.
+    pub fn heading(&self) -> String {
+        let names: Vec<&str> = (self.members.iter())
+            .map(|(panel, _)| panel.series.name.as_str())
+            .collect();
+        let (first, last) = (names[0], names[names.len() - 1]);
+
+        let mut shared: Vec<&str> = first.split(", ").collect();
+        shared.retain(|part| {
+            names
+                .iter()
+                .all(|name| name.split(", ").any(|own| own == *part))
+        });
+        if shared.is_empty() {
+            format!("{first} to {last}")
+        } else {
+            shared.join(", ")
+        }
     }
 
     /// Lays out the equations of the members, and the notes that concern only one of them.
@@ -147,7 +170,9 @@ fn equations(panel: &LatencyPanel<'_>) -> Vec<String> {
     let mut equations = Vec::new();
     for &quantile in &panel.quantiles {
         let mut text = match panel.curve.fit(quantile) {
-            Ok(fit) => equation::equation(panel.series, quantile, fit),
+            Ok(fit) => {
+                equation::with_few_runs(equation::equation(panel.series, quantile, fit), fit)
+            }
             Err(error) => {
                 equation::constant(panel.series, quantile).unwrap_or_else(|| error.to_string())
             }
@@ -168,7 +193,13 @@ pub(super) fn footnote(panel: &LatencyPanel<'_>) -> Option<String> {
         .quantiles
         .iter()
         .any(|&quantile| fits_poorly(panel, quantile));
-    has_dagger.then(|| "† misses the runs by more than 10 % in places".to_owned())
+    let axis = equation::axis(panel.series);
+    let places = if axis == "timeout" {
+        "timeouts"
+    } else {
+        "values"
+    };
+    has_dagger.then(|| format!("† poor fit: over 10 % off at some {places}"))
 }
 
 fn fits_poorly(panel: &LatencyPanel<'_>, quantile: Quantile) -> bool {
@@ -187,7 +218,7 @@ fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     let verdict = if panel.series.is_forecast() {
         "would pass"
     } else {
-        "recommended"
+        "fewest messages"
     };
     for star in &panel.recommended {
         caption.add_note(

@@ -2,6 +2,7 @@
 
 mod caption;
 mod coincidence;
+mod grid;
 mod group;
 mod scale;
 pub(super) mod several;
@@ -14,8 +15,9 @@ use bench_sweep::analysis::Series;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::{Quantile, RunRecord};
 
+use self::several::Charts;
 use super::levels::Levels;
-use super::{Content, axes, side_by_side};
+use super::{Content, axes, latency, side_by_side};
 
 /// The width of the contents in pixels, at which a README shows the plot unscaled.
 pub(super) const WIDE: i32 = 784;
@@ -56,7 +58,13 @@ pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
         series: &series,
         ..content
     };
-    several::render(content, content.conclusions().curves(), &levels, WIDE)
+    several::render(
+        content,
+        content.conclusions().curves(),
+        &levels,
+        Charts::All,
+        WIDE,
+    )
 }
 
 /// Draws the plot as SVG. `curves` have the lines of the series.
@@ -75,16 +83,25 @@ pub(super) fn render(
         "trade-off needs latencies and messages at two or more values of a numeric parameter; try --plot frontier"
     );
 
-    if series.len() == 1 {
-        Ok(single::render(content, curves, levels, screen_width))
-    } else {
-        several::render(content, curves, levels, screen_width)
+    let metrics = content.page.metrics;
+    match series {
+        [_] if !metrics.has_messages() => latency::render(content, curves, levels),
+        [_] if metrics.has_latency() => Ok(single::render(content, curves, levels, screen_width)),
+        _ => several::render(content, curves, levels, Charts::All, screen_width),
     }
 }
 
-fn title(series: &[Series<'_>]) -> String {
+/// Names what a figure with these latencies shows.
+pub(super) fn title(series: &[Series<'_>], quantiles: &[Quantile], has_messages: bool) -> String {
+    let subject = match (quantiles, has_messages) {
+        ([], _) => "Messages",
+        (_, true) => "Latency and messages",
+        ([Quantile::P50], false) => "Median latency",
+        ([Quantile::Max], false) => "Max latency",
+        (_, false) => "Latency",
+    };
     format!(
-        "Latency and messages against {}",
+        "{subject} against {}",
         axes::parameter_name(&series[0].axis)
     )
 }

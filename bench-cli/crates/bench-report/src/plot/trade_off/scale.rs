@@ -7,6 +7,7 @@ use crate::plot::axes::Axis;
 use crate::plot::fitted::{LatencyPanel, Scales};
 use crate::plot::levels::Levels;
 use crate::plot::limits::LimitLine;
+use crate::plot::metrics;
 use crate::plot::style::{INK, MUTED};
 
 /// A limit on messages that exceeds all runs by more than this factor is left out, since it would flatten them.
@@ -25,13 +26,7 @@ pub(super) struct MetricScale {
 impl MetricScale {
     /// Creates the scale of a latency. All latencies share one axis, so that their slopes can be compared.
     pub fn from_quantile(quantile: Quantile, scales: &Scales, levels: &Levels<'_>) -> MetricScale {
-        let metric = match quantile {
-            Quantile::P50 => MetricDef::MEDIAN,
-            Quantile::P95 => MetricDef::P95,
-            Quantile::P99 => MetricDef::P99,
-            Quantile::Max => MetricDef::MAX,
-        };
-
+        let metric = metrics::of(quantile);
         let mut lines = LimitLine::all(scales.limits.as_slice(), metric, MUTED);
         lines.extend(levels.lines(metric, "", INK));
         lines.retain(|line| !scales.is_above(line.value));
@@ -65,8 +60,8 @@ impl MetricScale {
         let flattens_a_series = by_series
             .iter()
             .any(|series| !series.is_empty() && top > MAX_LINEAR_RATIO * highest(series));
-        let axis = if flattens_a_series && !values.contains(&0.0) {
-            Axis::logarithmic(values)
+        let axis = if scales.has_log_y || flattens_a_series && !values.contains(&0.0) {
+            Axis::logarithmic_from_zero(values)
         } else {
             Axis::linear(top)
         };

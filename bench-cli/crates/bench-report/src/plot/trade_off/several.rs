@@ -7,31 +7,33 @@ use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::names::distinct;
 
 use super::caption::Caption;
+use super::grid::Grid;
 use super::group::{self, Group};
 use super::scale::MetricScale;
-use super::{MIN_SIDE_BY_SIDE, title};
-use crate::plot::Content;
-use crate::plot::axes::{self, Axes, Axis};
+use super::title;
+use crate::plot::axes::Axis;
+use crate::plot::canvas::{Canvas, bold, text_width};
 use crate::plot::chart::Chart;
 use crate::plot::fitted::{self, LatencyPanel, Scales};
 use crate::plot::key::KeySymbol;
-use crate::plot::layout::{self, CHART_TITLE, Layout, MARGIN};
+use crate::plot::layout::{self, Layout, MARGIN};
 use crate::plot::levels::{self, Levels};
 use crate::plot::runs::nothing_to_draw;
-use crate::plot::style::INK;
+use crate::plot::style::{INK, PALE};
+use crate::plot::{Content, recommended};
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
 
-// Lengths are in pixels.
-const CHART_HEIGHT: i32 = 250;
-/// For a figure with several rows of charts.
-const SMALL_CHART_HEIGHT: i32 = 140;
-/// Left of a chart. Its vertical axis has no title, since the chart has one.
-const TICK_LABELS: i32 = 50;
-/// The part of [`axes::BELOW`] that the title takes. Only the lowest charts of a group have it.
-const AXIS_TITLE: i32 = 26;
-const GROUP_GAP: i32 = 10;
+/// Pixels for the rule and the heading above each of several groups.
+const GROUP_HEADING: i32 = 44;
+
+/// The charts that a figure may have. The user's choice of metrics can leave out more.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::plot) enum Charts {
+    Latencies,
+    All,
+}
 
 /// Draws the plot as SVG. `curves` have the lines of the series.
 ///
@@ -41,6 +43,7 @@ pub(in crate::plot) fn render(
     content: Content<'_>,
     curves: &[Curve<'_>],
     levels: &Levels<'_>,
+    charts: Charts,
     screen_width: i32,
 ) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
@@ -48,32 +51,39 @@ pub(in crate::plot) fn render(
 
     let (mut panels, scales) = fitted::prepare(content, curves, levels);
     let omitted = keep_best(&mut panels);
-    let metrics = measured_metrics(&panels, &scales, levels);
+    let has_messages = charts == Charts::All && page.metrics.has_messages();
+    let metrics = measured_metrics(&panels, &scales, levels, has_messages);
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
 
+    let screen_width = if metrics.len() == 1 {
+        screen_width.min(layout::COLUMN)
+    } else {
+        screen_width
+    };
     let width = layout::width(page, screen_width);
     let groups = Group::all(&panels);
-    let grid = Grid::new(width, metrics.len() as i32, groups.len());
+    let has_stars = groups.iter().any(|group| group.stars().next().is_some());
+    let grid = Grid::new(page, width, metrics.len() as i32, groups.len()).with_stars(has_stars);
+
     let mut captions: Vec<Caption> = groups.iter().map(|group| group.caption(width)).collect();
     if let Some(last) = captions.last_mut() {
-        add_shared_notes(last, &panels, &scales, levels);
-        if groups
-            .iter()
-            .any(|group| moves_points(group, &metrics, &grid, &scales.x))
-        {
-            last.add_note(None, "points of coinciding lines are moved apart");
+        if (groups.iter()).any(|group| has_open_markers(group, &metrics, &grid, &scales.x)) {
+            last.add_note(Some(KeySymbol::Coinciding), "series coincide");
         }
+        add_shared_notes(last, &panels, &scales, levels);
     }
+    let heading_height = if groups.len() > 1 { GROUP_HEADING } else { 0 };
     let height = captions
         .iter()
-        .map(|caption| grid.height() + caption.height())
+        .map(|caption| heading_height + grid.height() + caption.height())
         .sum();
 
-    let mut subtitle = scales.subtitle(&panels);
+    let quantiles: Vec<Quantile> = metrics.iter().filter_map(|scale| scale.quantile).collect();
+    let mut subtitle = scales.subtitle(&panels, page);
     subtitle.extend(omitted.as_deref());
     let layout = Layout {
         page,
-        title: &title(series),
+        title: &title(series, &quantiles, quantiles.len() < metrics.len()),
         subtitle: &subtitle,
         footer: layout::settings(series),
     };
@@ -82,20 +92,34 @@ pub(in crate::plot) fn render(
     Ok(
         layout.draw_runs(&shown, (width, height), |canvas, mut top| {
             for (group, caption) in groups.iter().zip(&captions) {
+                if heading_height > 0 {
+                    draw_heading(canvas, &group.heading(), top, width);
+                }
+                top += heading_height;
+
                 for (index, scale) in (0..).zip(&metrics) {
                     let axes = grid.axes(index, top, &scales.x, &scale.axis);
-                    layout::chart_title(
-                        canvas,
-                        (axes.left, axes.top - 4),
-                        &chart_title(scale, series),
-                    );
-                    group.draw(&mut Chart::new(canvas, axes), scale, scales.max_points);
+                    let title = chart_title(scale, series, axes.width);
+                    layout::chart_title(canvas, grid.title_corner(index, &axes), &title);
+
+                    let mut chart = Chart::new(canvas, axes);
+                    group.draw(&mut chart, scale, scales.max_points);
+                    if grid.is_in_first_row(index) {
+                        recommended::draw_above(&mut chart, group.stars());
+                    }
                 }
                 caption.draw(canvas, top + grid.height());
                 top += grid.height() + caption.height();
             }
         }),
     )
+}
+
+/// Draws a rule, which ends the legend of the group before, and the heading below it.
+fn draw_heading(canvas: &mut Canvas, heading: &str, top: i32, width: i32) {
+    let ends = [MARGIN, MARGIN + width].map(|x| (f64::from(x), f64::from(top + 12)));
+    canvas.line(&ends, PALE, 1.0);
+    canvas.write((MARGIN, top + 32), heading, bold(19), INK);
 }
 
 /// Keeps up to [`MAX_SERIES`] panels, the recommended ones first. Returns a notice if it has dropped any.
@@ -117,6 +141,7 @@ fn measured_metrics(
     panels: &[LatencyPanel<'_>],
     scales: &Scales,
     levels: &Levels<'_>,
+    has_messages: bool,
 ) -> Vec<MetricScale> {
     let mut metrics = Vec::new();
     for quantile in Quantile::ALL {
@@ -127,27 +152,43 @@ fn measured_metrics(
             metrics.push(MetricScale::from_quantile(quantile, scales, levels));
         }
     }
-    if panels
-        .iter()
-        .any(|panel| !panel.runs(RunRecord::msgs_per_op).is_empty())
+    if has_messages
+        && panels
+            .iter()
+            .any(|panel| !panel.runs(RunRecord::msgs_per_op).is_empty())
     {
         metrics.push(MetricScale::from_messages(panels, scales, levels));
     }
     metrics
 }
 
-fn moves_points(group: &Group<'_, '_>, metrics: &[MetricScale], grid: &Grid, x: &Axis) -> bool {
+fn has_open_markers(group: &Group<'_, '_>, metrics: &[MetricScale], grid: &Grid, x: &Axis) -> bool {
     metrics
         .iter()
-        .flat_map(|scale| group.coincidences(scale, &grid.axes(0, 0, x, &scale.axis)))
-        .any(|coincidence| coincidence.shift() != 0.0)
+        .flat_map(|scale| group.open_markers(scale, &grid.axes(0, 0, x, &scale.axis)))
+        .any(|open| !open.is_empty())
 }
 
-fn chart_title(scale: &MetricScale, series: &[Series<'_>]) -> String {
-    match scale.quantile {
-        Some(quantile) => format!("{} {} (ms)", quantile.label(), Series::latency_name(series)),
-        None if scale.axis.is_logarithmic() => "msgs/op, log scale".to_owned(),
-        None => "messages per operation".to_owned(),
+/// Returns the title of a chart, in its short form if the long one exceeds `width` pixels.
+fn chart_title(scale: &MetricScale, series: &[Series<'_>], width: i32) -> String {
+    let (long, short) = match scale.quantile {
+        Some(quantile) => (
+            format!("{} {} (ms)", quantile.label(), Series::latency_name(series)),
+            format!("{} (ms)", quantile.label()),
+        ),
+        None => ("messages per operation".to_owned(), "msgs/op".to_owned()),
+    };
+    let suffix = if scale.axis.is_logarithmic() {
+        ", log scale"
+    } else {
+        ""
+    };
+
+    let long = long + suffix;
+    if text_width(&long, bold(16)) <= f64::from(width) {
+        long
+    } else {
+        short + suffix
     }
 }
 
@@ -176,62 +217,8 @@ fn add_shared_notes(
 
     let mut remarks = distinct(panels.iter().filter_map(LatencyPanel::fitted_range));
     remarks.extend(panels.iter().find_map(group::footnote));
-    remarks.extend(scales.remark());
+    remarks.extend(scales.remarks());
     for remark in remarks {
         caption.add_note(None, &remark);
-    }
-}
-
-/// The places of the charts of one group.
-struct Grid {
-    columns: i32,
-    rows: i32,
-    column_width: i32,
-    chart_height: i32,
-}
-
-impl Grid {
-    fn new(width: i32, charts: i32, groups: usize) -> Grid {
-        let columns = if width < MIN_SIDE_BY_SIDE {
-            1
-        } else {
-            charts.min(3)
-        };
-        let rows = (charts + columns - 1) / columns;
-        Grid {
-            columns,
-            rows,
-            column_width: width / columns,
-            chart_height: if rows == 1 && groups == 1 {
-                CHART_HEIGHT
-            } else {
-                SMALL_CHART_HEIGHT
-            },
-        }
-    }
-
-    fn row_height(&self) -> i32 {
-        CHART_TITLE + self.chart_height + axes::BELOW - AXIS_TITLE
-    }
-
-    fn height(&self) -> i32 {
-        GROUP_GAP + self.rows * self.row_height() + AXIS_TITLE
-    }
-
-    /// Places the chart at `index`, in a group that begins at `top`.
-    fn axes(&self, index: i32, top: i32, x: &Axis, y: &Axis) -> Axes {
-        let is_lowest = index / self.columns + 1 == self.rows;
-        Axes {
-            left: MARGIN + index % self.columns * self.column_width + TICK_LABELS,
-            top: top + GROUP_GAP + index / self.columns * self.row_height() + CHART_TITLE,
-            width: self.column_width - TICK_LABELS,
-            height: self.chart_height,
-            x: if is_lowest {
-                x.clone()
-            } else {
-                x.clone().untitled()
-            },
-            y: y.clone(),
-        }
     }
 }

@@ -13,8 +13,12 @@ use crate::plot::fitted::{self, LatencyPanel, Markers, Scales};
 use crate::plot::layout::{self, CHART_TITLE, Layout, MARGIN};
 use crate::plot::levels::Levels;
 use crate::plot::limits::LimitLine;
+use crate::plot::page::Page;
 use crate::plot::style::{GREEN, Look};
-use crate::plot::{Content, runs};
+use crate::plot::{Content, recommended, runs};
+
+/// Pixels above the charts for stars.
+const STAR_ROW: i32 = 6;
 
 /// Draws the only series of `content` as SVG.
 pub(super) fn render(
@@ -34,14 +38,20 @@ pub(super) fn render(
         .clone()
         .titled(format!("{} (ms)", Series::latency_name(series)));
     let message_axis = messages.axis.clone().titled(axes::MESSAGES);
-    let charts = arrange(width, &scales.x, latency_axis, message_axis);
-    let charts_height = CHART_TITLE + charts[1].top + charts[1].height + axes::BELOW;
+    let charts = arrange(page, width, &scales.x, [latency_axis, message_axis]);
+    let star_row = if panel.recommended.is_empty() {
+        0
+    } else {
+        STAR_ROW
+    };
+    let above = CHART_TITLE + star_row;
+    let charts_height = above + charts[1].top + charts[1].height + axes::BELOW;
     let caption = caption(panel, &scales, width);
 
     let layout = Layout {
         page,
-        title: &title(series),
-        subtitle: &scales.subtitle(&panels),
+        title: &title(series, &panel.quantiles, true),
+        subtitle: &scales.subtitle(&panels, page),
         footer: layout::settings(series),
     };
     let shown: Vec<_> = panel.records().collect();
@@ -50,10 +60,14 @@ pub(super) fn render(
         (width, charts_height + caption.height()),
         |canvas, top| {
             let [of_latency, of_messages] = charts.map(|axes| Axes {
-                top: top + CHART_TITLE + axes.top,
+                top: top + above + axes.top,
                 ..axes
             });
-            layout::chart_title(canvas, (MARGIN, of_latency.top - 4), &panel.title());
+            layout::chart_title(
+                canvas,
+                (MARGIN, of_latency.top - star_row - 4),
+                &panel.title(),
+            );
             panel.draw(&mut Chart::new(canvas, of_latency), &scales);
             draw_messages(
                 &mut Chart::new(canvas, of_messages),
@@ -82,15 +96,18 @@ fn caption(panel: &LatencyPanel<'_>, scales: &Scales, width: i32) -> Caption {
 }
 
 /// Places the charts of latency and of messages within `width` pixels, from a top edge of 0.
-fn arrange(width: i32, x: &Axis, latency: Axis, messages: Axis) -> [Axes; 2] {
+fn arrange(page: Page, width: i32, x: &Axis, [latency, messages]: [Axis; 2]) -> [Axes; 2] {
     const GAP: i32 = 16;
     let is_stacked = width < MIN_SIDE_BY_SIDE;
     let latency_width = if is_stacked { width } else { width * 3 / 5 } - axes::LEFT;
+    let usual_share = if is_stacked { 60 } else { 80 };
     let first = Axes {
         left: MARGIN + axes::LEFT,
         top: 0,
         width: latency_width,
-        height: latency_width * 4 / 5,
+        height: page
+            .chart_height
+            .unwrap_or(latency_width * usual_share / 100),
         x: x.clone(),
         y: latency,
     };
@@ -101,7 +118,7 @@ fn arrange(width: i32, x: &Axis, latency: Axis, messages: Axis) -> [Axes; 2] {
     };
     if is_stacked {
         second.top = first.height + axes::BELOW;
-        second.height = first.height * 2 / 3;
+        second.height = page.chart_height.unwrap_or(first.height * 2 / 3);
     } else {
         second.left = first.left + first.width + GAP + axes::LEFT;
         second.width = MARGIN + width - second.left;
@@ -119,6 +136,8 @@ fn draw_messages(
         line.draw(chart);
     }
 
+    recommended::draw_guides(chart, panel.recommended.iter());
+
     let look = Look::solid(GREEN);
     let runs = panel.runs(RunRecord::msgs_per_op);
     let medians = runs::medians(&runs);
@@ -131,7 +150,7 @@ fn draw_messages(
         Markers::new(look, max_points),
     );
     panel.draw_failures(chart);
-    panel.draw_stars(chart, &runs);
+    recommended::draw_above(chart, panel.recommended.iter());
     LimitLine::label_all(&scale.lines, chart);
     panel.label_values_on(chart, &runs);
 }
@@ -139,7 +158,6 @@ fn draw_messages(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plot::page::Page;
     use crate::plot::trade_off::{NARROW, WIDE};
 
     #[test]
@@ -147,7 +165,8 @@ mod tests {
         let column = layout::width(Page::paper(84.0, None, true).unwrap(), WIDE);
         for (width, is_stacked) in [(WIDE, false), (NARROW, true), (column, true)] {
             let axis = Axis::linear(1.0);
-            let [latency, messages] = arrange(width, &axis, axis.clone(), axis.clone());
+            let [latency, messages] =
+                arrange(Page::SCREEN, width, &axis, [axis.clone(), axis.clone()]);
             assert_eq!(messages.top > latency.height, is_stacked);
             assert_eq!(messages.left > latency.left + latency.width, !is_stacked);
             assert_eq!(messages.left + messages.width, MARGIN + width);

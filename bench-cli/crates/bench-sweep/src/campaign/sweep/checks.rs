@@ -17,19 +17,35 @@ use crate::spec::{Parameter, RunSpec, SweepSpec};
 
 /// Problems that would make every run fail.
 #[derive(Debug, thiserror::Error)]
-#[error("every run would fail:\n{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
+#[error("{}\n{others}--skip-preflight starts the runs anyway", shown(.faults))]
 pub struct PreflightError {
     faults: Vec<Finding>,
     /// A hint about an engine that avoids the problems, or `""`.
     others: &'static str,
 }
 
-fn shown(findings: &[Finding]) -> String {
-    findings
-        .iter()
-        .map(Finding::to_string)
-        .collect::<Vec<_>>()
-        .join("\n")
+fn shown(faults: &[Finding]) -> String {
+    match faults {
+        [
+            Finding {
+                subject,
+                text,
+                remedy: Some(remedy),
+                ..
+            },
+        ] if subject == "node" => {
+            let lead = if text.starts_with("your node") {
+                ""
+            } else {
+                "your node does not start: "
+            };
+            format!("{lead}{text}\n      to fix it: {remedy}")
+        }
+        _ => {
+            let lines: Vec<String> = faults.iter().map(Finding::to_string).collect();
+            format!("every run would fail:\n{}", lines.join("\n"))
+        }
+    }
 }
 
 /// Fails with a [`UsageError`] if a setting would have no effect, or the engine cannot run the node as

@@ -1,0 +1,432 @@
+//! What `plot` shows of one sweep or of several: which series and metrics, under which names, and with which limits.
+//! The figures, the Markdown table and the printed fits all read this one decision.
+
+use bench_harness::plural::count;
+use bench_runner::options::usage::UsageError;
+use bench_sweep::analysis::conclusions::combined::Combined;
+use bench_sweep::analysis::conclusions::{Curve, default_limits_at};
+use bench_sweep::analysis::{Conclusions, MetricDef, Series};
+use bench_sweep::record::{Quantile, RunRecord};
+use bench_sweep::spec::Limits;
+use bench_sweep::spec::names::first_names;
+
+use super::Recommended;
+use super::metrics::{self, Metrics};
+use super::page::Page;
+use super::rename::{self, Rename};
+
+/// The most names that an error lists.
+const MAX_LISTED: usize = 24;
+
+/// What the user has asked to see.
+#[derive(Clone, Copy, Debug)]
+pub struct Choices<'c> {
+    pub page: Page,
+    pub renames: &'c [Rename],
+    /// The values of `--series`. If there are none, all series are shown.
+    pub series: &'c [String],
+    /// Whether the command names a challenge or a limit.
+    pub names_limits: bool,
+}
+
+impl Choices<'_> {
+    /// Everything, on a screen.
+    pub const ALL: Choices<'static> = Choices {
+        page: Page::SCREEN,
+        renames: &[],
+        series: &[],
+        names_limits: false,
+    };
+}
+
+/// A series that is shown.
+#[derive(Clone, Debug)]
+pub(crate) struct ShownSeries<'a> {
+    /// The series of `curve`, under the user's name.
+    pub series: Series<'a>,
+    pub curve: Curve<'a>,
+    /// Other names by which `--series` may choose it: that before `--rename`, and that of its sweep.
+    aliases: Vec<String>,
+    /// Whether its sweep has shown that the node's timer holds no value back.
+    pub has_idle_timer: bool,
+}
+
+impl<'a> ShownSeries<'a> {
+    fn new(curve: &Curve<'a>, name: String, sweep: &Conclusions<'a>) -> ShownSeries<'a> {
+        ShownSeries {
+            series: Series {
+                name,
+                ..curve.series().clone()
+            },
+            curve: curve.clone(),
+            aliases: vec![curve.series().name.clone()],
+            has_idle_timer: sweep.runs().batches == Some(false),
+        }
+    }
+
+    /// Returns the series with the runs that followed its grid.
+    pub fn extended(&self) -> Series<'a> {
+        self.series.with_runs(self.curve.further())
+    }
+
+    fn names(&self) -> impl Iterator<Item = &String> {
+        std::iter::once(&self.series.name).chain(&self.aliases)
+    }
+
+    /// Returns whether each comma-separated part of `wanted` is a part of one of its names.
+    fn has_parts(&self, wanted: &str) -> bool {
+        let parts: Vec<&str> = self.names().flat_map(|name| name.split(", ")).collect();
+        wanted.split(", ").all(|part| parts.contains(&part))
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct Selection<'a> {
+    pub(crate) shown: Vec<ShownSeries<'a>>,
+    /// The series for plots with words side by side, if the axis has words.
+    pub(super) on_words: Option<Vec<Series<'a>>>,
+    /// The node as it is written, if the shown series are its forecast.
+    pub(super) as_written: Vec<Series<'a>>,
+    /// Empty with `--no-limits`.
+    pub(crate) limits: Vec<Limits>,
+    /// Whether the user has asked for the limits, in this command or in that of a sweep.
+    pub(super) are_limits_named: bool,
+    pub(super) recommended: Vec<Recommended>,
+    pub(super) page: Page,
+    /// Whether `--series` has left out any.
+    is_partial: bool,
+}
+
+impl<'a> Selection<'a> {
+    /// Selects from a sweep, or from its forecast if only that has lines.
+    ///
+    /// # Errors
+    /// If a choice names something that the sweep lacks, or two series would get the same name.
+    pub fn new(sweep: &Conclusions<'a>, choices: Choices<'_>) -> Result<Selection<'a>, UsageError> {
+        let conclusions = sweep.with_lines();
+        let mut series = conclusions.series().to_vec();
+        if !std::ptr::eq(conclusions, sweep) {
+            series.extend_from_slice(sweep.series());
+        }
+        rename::apply(choices.renames, &mut series)?;
+        let as_written = series.split_off(conclusions.series().len());
+
+        let mut on_words = conclusions.on_words().map(<[_]>::to_vec);
+        if let Some(series) = on_words.as_mut() {
+            // A rename of one of the words has no effect here, and is valid all the same.
+            for rename in choices.renames.chunks(1) {
+                let _ = rename::apply(rename, series);
+            }
+        }
+
+        let shown: Vec<ShownSeries<'a>> = (conclusions.curves().iter().zip(series))
+            .map(|(curve, series)| ShownSeries::new(curve, series.name, conclusions))
+            .collect();
+        let selection = Selection {
+            recommended: Recommended::from_conclusions(conclusions, &figure_series(&shown)),
+            shown,
+            on_words,
+            as_written,
+            limits: conclusions.limits().to_vec(),
+            are_limits_named: choices.names_limits || has_named_limits(sweep),
+            page: choices.page,
+            is_partial: false,
+        };
+        selection.narrowed(choices)
+    }
+
+    /// Selects all of a sweep.
+    pub fn whole(sweep: &Conclusions<'a>) -> Selection<'a> {
+        Selection::new(sweep, Choices::ALL).expect("no choice can be wrong")
+    }
+
+    /// Selects from several sweeps, whose series are named as by [`rename::as_designs`].
+    ///
+    /// # Errors
+    /// As [`Selection::new`].
+    pub fn from_combined(
+        combined: &Combined<'a>,
+        choices: Choices<'_>,
+    ) -> Result<Selection<'a>, UsageError> {
+        let mut names = rename::as_designs(choices.renames, combined.sweeps())?.into_iter();
+        let mut plain_names = rename::as_designs(&[], combined.sweeps())?.into_iter();
+        let mut shown = Vec::new();
+        for (label, sweep) in combined.conclusions() {
+            for (curve, name) in sweep.curves().iter().zip(names.by_ref()) {
+                let mut series = ShownSeries::new(curve, name, sweep);
+                series.aliases.push((*label).to_owned());
+                series.aliases.extend(plain_names.next());
+                shown.push(series);
+            }
+        }
+
+        let sweeps = combined.conclusions().iter().map(|(_, sweep)| sweep);
+        let in_figures = figure_series(&shown);
+        let mut recommended: Vec<Recommended> = sweeps
+            .clone()
+            .flat_map(|sweep| Recommended::from_conclusions(sweep, &in_figures))
+            .collect();
+        // The stars are the rows of the table of designs.
+        recommended.retain(|star| !star.is_unclear);
+
+        let selection = Selection {
+            shown,
+            on_words: combined
+                .on_words()
+                .map(|sweeps| named_on_words(sweeps, choices.renames))
+                .transpose()?,
+            as_written: Vec::new(),
+            limits: combined.limits().to_vec(),
+            are_limits_named: choices.names_limits || sweeps.clone().any(has_stored_limits),
+            recommended,
+            page: choices.page,
+            is_partial: false,
+        };
+        selection.narrowed(choices)
+    }
+
+    /// Leaves out the series and the limits that the user does not want.
+    fn narrowed(mut self, choices: Choices<'_>) -> Result<Selection<'a>, UsageError> {
+        if !choices.series.is_empty() {
+            self.keep_series(choices.series)?;
+        }
+        if !choices.page.has_limits {
+            self.limits.clear();
+            self.recommended.clear();
+        }
+
+        let is_measured = |metric: &&MetricDef| self.records().any(|run| metric.of(run).is_some());
+        let chosen = self.metrics().chosen().unwrap_or_default();
+        match chosen.into_iter().find(|metric| !is_measured(metric)) {
+            Some(metric) if self.records().any(RunRecord::is_ok) => Err(UsageError::new(format!(
+                "--y: no run has a value for {}; leave it out",
+                metric.label
+            ))),
+            _ => Ok(self),
+        }
+    }
+
+    fn keep_series(&mut self, lists: &[String]) -> Result<(), UsageError> {
+        let mut is_wanted = vec![false; self.shown.len()];
+        for wanted in lists.iter().flat_map(|list| self.split_list(list)) {
+            let matching = self.find(&wanted);
+            if matching.is_empty() {
+                return Err(self.unknown_series(&wanted));
+            }
+            for index in matching {
+                is_wanted[index] = true;
+            }
+        }
+
+        self.is_partial = is_wanted.contains(&false);
+        let mut is_wanted = is_wanted.into_iter();
+        self.shown.retain(|_| is_wanted.next() == Some(true));
+        if self.is_partial {
+            self.as_written.clear();
+        }
+
+        let records: Vec<&RunRecord> = self.records().collect();
+        if let Some(on_words) = &mut self.on_words {
+            for series in on_words.iter_mut() {
+                series
+                    .records
+                    .retain(|run| records.iter().any(|shown| std::ptr::eq(*shown, *run)));
+            }
+            on_words.retain(|series| !series.records.is_empty());
+        }
+        Ok(())
+    }
+
+    /// Splits a list at its commas. One that is followed by a space stays, if the text around it names a series.
+    fn split_list(&self, list: &str) -> Vec<String> {
+        let mut names: Vec<String> = Vec::new();
+        for item in list.split(',') {
+            match names.last_mut() {
+                Some(name) if item.starts_with(' ') && self.knows(&format!("{name},{item}")) => {
+                    *name = format!("{name},{item}");
+                }
+                _ => names.push(item.trim().to_owned()),
+            }
+        }
+        names
+    }
+
+    fn knows(&self, name: &str) -> bool {
+        !self.find(name).is_empty()
+    }
+
+    /// Returns the indices of the series that are shown under this name, or else of those that have it as a part.
+    fn find(&self, wanted: &str) -> Vec<usize> {
+        let indices = 0..self.shown.len();
+        match self
+            .shown
+            .iter()
+            .position(|shown| shown.series.name == wanted)
+        {
+            Some(index) => vec![index],
+            None => indices
+                .filter(|&index| self.shown[index].has_parts(wanted))
+                .collect(),
+        }
+    }
+
+    fn unknown_series(&self, wanted: &str) -> UsageError {
+        let names: Vec<String> = (self.shown.iter())
+            .map(|shown| format!("{:?}", shown.series.name))
+            .collect();
+        UsageError::new(format!(
+            "--series: no series is called {wanted:?}; the series are {}",
+            first_names(&names, MAX_LISTED)
+        ))
+    }
+
+    pub(crate) fn metrics(&self) -> Metrics {
+        self.page.metrics
+    }
+
+    /// Returns whether `--series` has left out a series.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
+    }
+
+    /// Returns whether any shown series has a fitted line.
+    pub fn has_lines(&self) -> bool {
+        (self.shown.iter()).any(|shown| shown.curve.lines().next().is_some())
+    }
+
+    /// Returns the name of the series that has `run`.
+    pub(crate) fn name_of(&self, run: &RunRecord) -> Option<&str> {
+        let has_run = |shown: &&ShownSeries<'_>| {
+            (shown.extended().records.iter()).any(|own| std::ptr::eq(*own, run))
+        };
+        Some(&self.shown.iter().find(has_run)?.series.name)
+    }
+
+    fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
+        self.shown.iter().flat_map(|shown| shown.extended().records)
+    }
+
+    /// Says how many latencies are 0, if the axis is logarithmic and so has no true place for them.
+    pub fn note_on_zeros(&self) -> Option<String> {
+        let mut zeros = 0;
+        for shown in self.shown.iter().filter(|_| self.page.has_log_y) {
+            let quantiles: Vec<Quantile> = self.page.quantiles(&shown.series);
+            for run in shown.extended().records {
+                let is_zero = |quantile: &Quantile| metrics::of(*quantile).of(run) == Some(0.0);
+                zeros += usize::from(quantiles.iter().any(is_zero));
+            }
+        }
+        (zeros > 0).then(|| {
+            format!(
+                "a latency of 0 ms has no logarithm, and is drawn at the lower edge ({})",
+                count(zeros, "run")
+            )
+        })
+    }
+}
+
+/// Returns the series as figures show them, with all their runs. In a post, the picture of a forecast must not say that
+/// the node itself batches.
+pub(super) fn figure_series<'a>(shown: &[ShownSeries<'a>]) -> Vec<Series<'a>> {
+    let mut all: Vec<Series<'a>> = shown.iter().map(ShownSeries::extended).collect();
+    for series in all.iter_mut().filter(|series| series.is_forecast()) {
+        series.name.push_str(" (forecast)");
+    }
+    all
+}
+
+fn named_on_words<'a>(
+    sweeps: &[(String, Vec<Series<'a>>)],
+    renames: &[Rename],
+) -> Result<Vec<Series<'a>>, UsageError> {
+    // A rename of one of the words has no effect here, and is valid all the same.
+    let mut renames = renames.to_vec();
+    renames.retain(|rename| rename::as_designs(std::slice::from_ref(rename), sweeps).is_ok());
+
+    let all = sweeps.iter().flat_map(|(_, series)| series).cloned();
+    let names = rename::as_designs(&renames, sweeps)?;
+    Ok(all
+        .zip(names)
+        .map(|(series, name)| Series { name, ..series })
+        .collect())
+}
+
+fn has_stored_limits(sweep: &Conclusions<'_>) -> bool {
+    let runs = sweep.runs();
+    runs.tuned.is_some() || (runs.spec.as_ref()).is_some_and(|spec| !spec.limits.is_empty())
+}
+
+/// Returns whether someone has asked for the limits of `sweep`. Those of the challenges also apply by default.
+pub(crate) fn has_named_limits(sweep: &Conclusions<'_>) -> bool {
+    let defaults = default_limits_at(sweep.records().iter().map(RunRecord::settings));
+    let are_default = Limits::flags(sweep.limits()) == Limits::flags(defaults);
+    has_stored_limits(sweep) || !sweep.limits().is_empty() && !are_default
+}
+
+#[cfg(test)]
+mod tests {
+    use bench_sweep::analysis::{SweepRuns, View, conclude};
+    use bench_sweep::examples::with_nodes;
+    use node::StrategyKind;
+
+    use super::*;
+
+    /// Returns the names that remain of two strategies with 5 and 25 nodes.
+    fn shown(series: &str, renames: &[&str]) -> Result<Vec<String>, String> {
+        let mut rows = Vec::new();
+        for nodes in [5, 25] {
+            for strategy in [StrategyKind::Hub, StrategyKind::Tree] {
+                let run = with_nodes(nodes, 50, 1);
+                rows.push(run.with(|record| record.run.strategy = Some(strategy)));
+            }
+        }
+        let runs = SweepRuns::from_rows(&rows);
+        let renames: Vec<Rename> = renames.iter().map(|text| text.parse().unwrap()).collect();
+        let choices = Choices {
+            series: &[series.to_owned()],
+            renames: &renames,
+            ..Choices::ALL
+        };
+
+        let selection = Selection::new(&conclude(&runs, View::new(&[])), choices);
+        let shown = selection.map_err(|error| error.to_string())?.shown;
+        let mut names: Vec<String> = shown.into_iter().map(|shown| shown.series.name).collect();
+        names.sort();
+        Ok(names)
+    }
+
+    #[test]
+    fn series_are_chosen_by_their_names_or_by_a_part() {
+        for (list, expected) in [
+            ("hub", &["hub, 25 nodes", "hub, 5 nodes"][..]),
+            ("5 nodes", &["hub, 5 nodes", "tree, 5 nodes"]),
+            ("hub, 5 nodes", &["hub, 5 nodes"]),
+            (
+                "hub, 5 nodes,tree, 25 nodes",
+                &["hub, 5 nodes", "tree, 25 nodes"],
+            ),
+        ] {
+            assert_eq!(shown(list, &[]).unwrap(), expected, "{list}");
+        }
+        assert_eq!(shown("hub, tree", &[]).unwrap().len(), 4);
+    }
+
+    #[test]
+    fn a_renamed_series_answers_to_both_names() {
+        for name in ["hub", "Star"] {
+            assert_eq!(
+                shown(name, &["hub=Star"]).unwrap(),
+                ["Star, 25 nodes", "Star, 5 nodes"]
+            );
+        }
+    }
+
+    #[test]
+    fn an_unknown_name_is_refused_with_the_known_ones() {
+        let error = shown("hub,ring", &[]).unwrap_err();
+        assert!(
+            error.contains("\"ring\"") && error.contains("\"tree, 25 nodes\""),
+            "{error}"
+        );
+    }
+}
