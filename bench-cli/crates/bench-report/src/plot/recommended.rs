@@ -199,7 +199,6 @@ pub(super) fn draw_guides<'r>(
     for x in distinct_xs(recommended) {
         let ends = [(x, chart.axes.y.start), (x, chart.axes.y.end)];
         chart.line(&ends, look, 0.8);
-        chart.avoid_line(&ends);
     }
 }
 

@@ -224,7 +224,7 @@ mod tests {
             "<a href=\"./fit-a%20b.svg\">",
             "<tr data-run=\"hub 200 ms #1\">",
             "<li>3e (msgs/op &lt; 20.00, ",
-            "median = 0.500 · timeout + 200 ms",
+            "<td>0.500</td>",
         ] {
             assert!(page.contains(part), "{part}\n{page}");
         }

@@ -259,6 +259,7 @@ impl<'a> LatencyPanel<'a> {
         for star in &self.recommended {
             let owner = if own_x == Some(star.x) { "your " } else { "" };
             let top = (star.x, chart.axes.y.end);
+            chart.avoid_line(&[top, (star.x, chart.axes.y.start)]);
             labels.push((top, format!("{owner}{}", star.label), INK));
         }
         if let Some(record) = as_written
