@@ -100,6 +100,13 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
             count(unchecked, "excerpt")
         );
     }
+    let without_operations = runs.iter().filter(|run| run.lacks_operations()).count();
+    if without_operations > 0 {
+        errln!(
+            "note: {} without all operations can have only Maelstrom's verdict, which may overlook lost values",
+            count(without_operations, "excerpt")
+        );
+    }
     warn_of_order(&runs, &timeouts);
     import::write(&args.out, &records)?;
     let own = args.challenge.and_then(|it| {

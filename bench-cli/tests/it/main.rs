@@ -27,6 +27,7 @@ mod every_failure;
 mod family;
 mod gate;
 mod import;
+mod import_routes;
 mod import_saved;
 mod library;
 mod net_journal;

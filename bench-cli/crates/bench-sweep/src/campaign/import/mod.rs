@@ -23,9 +23,9 @@ use crate::engine::child::stored;
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
 use crate::record::parameter_columns::ParameterColumns;
-use crate::record::saved_output::{self, Content, SavedRun};
+use crate::record::saved_output::{self, Content, SavedRun, StoreFiles};
 use crate::record::{
-    MaybeMissing as _, Measured, Outcome, RunRecord, Status, number_repetitions, results,
+    MaybeMissing as _, Measured, Outcome, RunRecord, Status, Validity, number_repetitions, results,
     results_edn,
 };
 use crate::spec::{Node, RunSpec};
@@ -180,11 +180,14 @@ impl StoredRun {
     pub fn record(&self) -> anyhow::Result<RunRecord> {
         let run = self.spec()?;
         let mut measured = match &self.saved {
+            Some(SavedRun {
+                store: Some(files), ..
+            }) => measure_restored(&run, files)?,
             Some(saved) => measure_saved(&saved.content),
             None => self.measure_files(&run)?,
         };
 
-        let log = if self.saved.is_some() {
+        let log = if self.saved.is_some() && !self.is_folder {
             self.path.clone()
         } else {
             self.path.join(LOG_FILE)
@@ -214,10 +217,38 @@ impl StoredRun {
         })
     }
 
+    /// Returns the run of a folder that has lost its history, if its log can replace that.
+    fn with_history_from_log(&self) -> Option<StoredRun> {
+        let folder = self.folder()?;
+        if folder.join("history.edn").exists() || !self.results().exists() {
+            return None;
+        }
+        let log = folder.join(LOG_FILE);
+        let [run] = <[SavedRun; 1]>::try_from(saved_output::read(&log).ok()?).ok()?;
+        run.store.is_some().then(|| StoredRun {
+            saved: Some(run),
+            ..self.clone()
+        })
+    }
+
+    /// Returns whether only Maelstrom's own verdict is known of a broadcast run, which may overlook lost values.
+    #[doc(hidden)]
+    pub fn lacks_operations(&self) -> bool {
+        self.saved.as_ref().is_some_and(|saved| {
+            saved.workload == WorkloadKind::Broadcast
+                && saved.store.is_none()
+                && matches!(&saved.content, Content::Results(metrics) if metrics.validity == Validity::Valid)
+        })
+    }
+
     /// Returns the runs in the file if it is saved output, and else this run.
     fn or_saved_runs(self) -> anyhow::Result<Vec<StoredRun>> {
         let results = self.results();
         let has_log = self.path.join(LOG_FILE).exists();
+        if let Some(from_log) = self.with_history_from_log() {
+            return Ok(vec![from_log]);
+        }
+
         let is_stored = ["history.edn", "settings.edn", "node-logs"]
             .iter()
             .any(|name| self.path.join(name).exists());
@@ -253,6 +284,27 @@ impl StoredRun {
             })
             .collect())
     }
+}
+
+/// Gives the files that a whole log has restored to the judge of stored runs.
+fn measure_restored(run: &RunSpec, files: &StoreFiles) -> anyhow::Result<Measured> {
+    let store = tempfile::tempdir().context("cannot make a temporary folder")?;
+    for (name, text) in [
+        (RESULTS_FILE, &files.results),
+        ("history.edn", &files.history),
+        (LOG_FILE, &files.log),
+    ] {
+        let file = store.path().join(name);
+        fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+    }
+
+    let result = stored::measure(run, Some(store.path()), &store.path().join(RESULTS_FILE))?;
+    let mut measured = measured_from(&result.outcome);
+    // The clock of a log is too coarse to give the figures that the store would.
+    if let Some(metrics) = &mut measured.figures {
+        metrics.operation_latencies = None;
+    }
+    Ok(measured)
 }
 
 fn measure_saved(content: &Content) -> Measured {

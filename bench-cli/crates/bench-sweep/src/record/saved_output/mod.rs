@@ -5,6 +5,7 @@
 mod excerpt;
 #[cfg(test)]
 mod tests;
+mod whole_log;
 
 use std::path::Path;
 
@@ -14,6 +15,7 @@ use bench_runner::store::invocation::{COMMAND_HEADING, Invocation};
 use bench_runner::store::maelstrom_log;
 use bench_runner::text;
 
+pub use self::whole_log::StoreFiles;
 use super::{Metrics, results, results_edn};
 
 /// Maelstrom's results begin with its first checker.
@@ -29,6 +31,8 @@ pub struct SavedRun {
     pub invocation: Invocation,
     pub workload: WorkloadKind,
     pub content: Content,
+    /// Present if the output has all operations of a broadcast run, and so can be judged as its store is.
+    pub store: Option<StoreFiles>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -53,7 +57,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<SavedRun>> {
 
 /// Like `read`, for the text of a file.
 pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
-    let text = console::strip_ansi_codes(text);
+    let text = console::strip_ansi_codes(text).replace("\r\n", "\n");
     for mark in [
         COMMAND_HEADING,
         START_OF_RESULTS,
@@ -76,39 +80,69 @@ pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
 
 /// Reads a part of `file` that has at most one command line, at its start.
 fn runs_of_log(log: &str, file: &str) -> anyhow::Result<Vec<SavedRun>> {
-    let mut invocation = Invocation::from_log(log);
+    let invocation = Invocation::from_log(log);
     let logged_workload = invocation.flag("workload");
+    let run = |content| SavedRun {
+        invocation: Invocation::default(),
+        workload: logged_workload.unwrap_or_default(),
+        content,
+        store: None,
+    };
 
-    let mut found = Vec::new();
+    let mut runs = Vec::new();
+    let mut before = "";
     for mut part in split_before(log, START_OF_RESULTS) {
-        if part.starts_with(START_OF_RESULTS)
-            && let Ok((results, rest)) = results_edn::parse_first(part)
-            && let Some(workload) = results::workload_of(&results).or(logged_workload)
-            && let Ok(metrics) = results::metrics(&results, workload)
-        {
-            found.push((workload, Content::Results(metrics)));
+        if let Some((finished, rest)) = finished_run(before, part, logged_workload) {
+            runs.push(finished);
             part = rest;
         }
-        for excerpt in excerpt::find(part, file)? {
-            found.push((logged_workload.unwrap_or_default(), excerpt));
-        }
+        runs.extend(excerpt::find(part, file)?.into_iter().map(run));
+        before = part;
     }
-    if let Some(workload) = logged_workload
-        && found.is_empty()
-    {
-        let crash = maelstrom_log::node_crash_in(log, Path::new(""));
-        found.push((workload, crash.map_or(Content::Unfinished, Content::Crash)));
+
+    // In a write-up, a crash without its command line may be the prelude to the figures that follow.
+    let until_results = log.split(START_OF_RESULTS).next().unwrap_or_default();
+    match maelstrom_log::crash_in(until_results, Path::new("")) {
+        Some(reason) if logged_workload.is_some() || runs.is_empty() => {
+            runs.insert(0, run(Content::Crash(reason)))
+        }
+        None if logged_workload.is_some() && runs.is_empty() => runs.push(run(Content::Unfinished)),
+        _ => {}
     }
 
     // The command line is only known to be that of the first run.
-    Ok(found
-        .into_iter()
-        .map(|(workload, content)| SavedRun {
-            invocation: std::mem::take(&mut invocation),
-            workload,
-            content,
-        })
-        .collect())
+    if let Some(first) = runs.first_mut() {
+        first.invocation = invocation;
+    }
+    Ok(runs)
+}
+
+/// Reads the whole results with which `text` begins, if it does, and returns the text after them too. `log` is what
+/// precedes them.
+fn finished_run<'a>(
+    log: &str,
+    text: &'a str,
+    logged_workload: Option<WorkloadKind>,
+) -> Option<(SavedRun, &'a str)> {
+    if !text.starts_with(START_OF_RESULTS) {
+        return None;
+    }
+    let (results, rest) = results_edn::parse_first(text).ok()?;
+    let workload = results::workload_of(&results).or(logged_workload)?;
+    let metrics = results::metrics(&results, workload).ok()?;
+
+    let store = if workload == WorkloadKind::Broadcast {
+        StoreFiles::restore(log, &text[..text.len() - rest.len()], metrics.operations)
+    } else {
+        None
+    };
+    let run = SavedRun {
+        invocation: Invocation::default(),
+        workload,
+        content: Content::Results(metrics),
+        store,
+    };
+    Some((run, rest))
 }
 
 /// Splits `text` so that every part but the first begins with `mark`.
