@@ -19,6 +19,7 @@ use bench_sweep::analysis::{FitRange, SweepRuns, conclude, names};
 use bench_sweep::campaign::import::{self, StoredRun};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::{RunRecord, Status, Validity, typed};
+use bench_sweep::spec::file::SPEC_FILE;
 use bench_sweep::spec::{Limits, Parameter};
 use bench_sweep::store::folder::{csv_of, files_in};
 use clap::Args;
@@ -26,6 +27,7 @@ use clap::builder::NonEmptyStringValueParser;
 
 use super::flags::display::{Extent, FormatArgs};
 use super::flags::limits::LimitArgs;
+use super::flags::runs::named_folder;
 use super::output::files::{Outputs, write_all};
 use super::output::summary::Summary;
 use super::{check, output};
@@ -56,6 +58,9 @@ pub(super) struct ImportArgs {
     /// Make all runs one series with this name, whatever their programs and arguments
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     label: Option<String>,
+    /// Save the sweep in results/NAME
+    #[arg(long, value_name = "NAME", conflicts_with = "out")]
+    name: Option<String>,
     /// The folder for the sweep, which must be new or empty
     #[arg(short, long, alias = "output", value_name = "DIR", default_value = DEFAULT_OUT)]
     out: PathBuf,
@@ -63,14 +68,24 @@ pub(super) struct ImportArgs {
     limits: LimitArgs,
 }
 
+impl ImportArgs {
+    fn folder(&self) -> Result<PathBuf, UsageError> {
+        match &self.name {
+            Some(name) => named_folder(name),
+            None => Ok(self.out.clone()),
+        }
+    }
+}
+
 pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
+    let out = args.folder()?;
     let given = args
         .batch_timeout
         .as_deref()
         .map(parse_timeouts)
         .transpose()?;
     let stored = of_one_workload(import::find(&args.runs)?)?;
-    ensure_free(&args.out, &stored)?;
+    ensure_free(&out, &stored)?;
     let mut found = Found::read(stored, given)?;
     if let Some(challenge) = args.challenge {
         found.keep_challenge(challenge)?;
@@ -108,7 +123,7 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
         );
     }
     warn_of_order(&runs, &timeouts);
-    import::write(&args.out, &records)?;
+    import::write(&out, &records)?;
     let own = args.challenge.and_then(|it| {
         Limits::CHALLENGES
             .into_iter()
@@ -124,9 +139,9 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
     let runs = SweepRuns::from_rows(&records);
     let conclusions = conclude(&runs, sweep.view(FitRange::ALL));
     let asks_for_result = own.is_some() || !args.limits.given().is_empty();
-    let summary = Summary::new(&conclusions, &args.out, Extent::Brief, asks_for_result);
+    let summary = Summary::new(&conclusions, &out, Extent::Brief, asks_for_result);
     summary.print_tables(&Selection::whole(&conclusions), None);
-    let outputs = Outputs::next_to(&args.out.join(CSV_FILE));
+    let outputs = Outputs::next_to(&out.join(CSV_FILE));
     output::answer_files::update(&conclusions, &outputs)?;
     let written = write_all(
         sweep,
@@ -268,7 +283,7 @@ impl Found {
             "{problem}; give one for each of {}, in this order:\n{}\n{}{} --batch-timeout {}\nA run without a batch timeout takes `none`.{}",
             count(runs.len(), "run"),
             listing(runs, records),
-            command(&args.runs, &args.out),
+            command(&args.runs, &args.folder()?),
             args.challenge
                 .map(|challenge| format!(" --challenge {}", challenge.name))
                 .unwrap_or_default(),
@@ -354,8 +369,12 @@ fn of_one_workload(runs: Vec<StoredRun>) -> anyhow::Result<Vec<StoredRun>> {
 
 /// Checks that writing to `out` changes neither earlier results nor a store.
 fn ensure_free(out: &Path, runs: &[StoredRun]) -> anyhow::Result<()> {
-    let refusal =
-        |why: &str| UsageError::new(format!("{} {why}; give another --out", out.display()));
+    let refusal = |why: &str| {
+        UsageError::new(format!(
+            "{} {why}; give another --out or --name",
+            out.display()
+        ))
+    };
     ensure!(
         !out.is_file() && files_in(out).is_empty(),
         refusal("exists already")
@@ -460,22 +479,63 @@ fn command(runs: &[PathBuf], out: &Path) -> String {
     )
 }
 
+/// Returns the command that imports `runs` into a folder that does not exist yet.
+pub(super) fn suggested_command(runs: &[PathBuf]) -> String {
+    let mut out = PathBuf::from(DEFAULT_OUT);
+    let mut number = 1;
+    while out.exists() {
+        number += 1;
+        out = format!("{DEFAULT_OUT}-{number}").into();
+    }
+    command(runs, &out)
+}
+
+/// Refuses those of `paths` that have Maelstrom's runs instead of a sweep or a table, with the command that imports them.
+pub(super) fn ensure_no_runs(paths: &[PathBuf]) -> anyhow::Result<()> {
+    let runs: Vec<PathBuf> = paths
+        .iter()
+        .filter(|path| needs_import(path))
+        .cloned()
+        .collect();
+    let subject = match runs.as_slice() {
+        [] => return Ok(()),
+        [path] => format!("{} has", path.display()),
+        [path, others @ ..] => format!("{} and {} more have", path.display(), others.len()),
+    };
+
+    for path in runs.iter().filter(|path| typed::has_known_headings(path)) {
+        if let Err(error) = typed::read(path) {
+            errln!("warning: {error:#}");
+        }
+    }
+    bail!(
+        "{subject} Maelstrom's results, but no sweep or table; to make a sweep of them:\n  {}",
+        suggested_command(&runs)
+    )
+}
+
+fn needs_import(path: &Path) -> bool {
+    if path.is_dir() {
+        let is_sweep = csv_of(path).exists() || path.join(SPEC_FILE).exists();
+        return !is_sweep && !StoredRun::all_in(path).is_empty();
+    }
+    if path.is_file() && path.extension().is_some_and(|extension| extension == "edn") {
+        return true;
+    }
+
+    // The reason of a failed run in a sweep may quote Maelstrom.
+    typed::has_saved_output(path)
+        && !matches!(typed::read(path), Ok(Some(_)))
+        && StoredSweep::read(path).is_err()
+}
+
 /// Reads `path` if it is a typed table, with its horizontal axis, and says how. Returns `None` if it may be a sweep.
 ///
 /// # Errors
 /// If it holds stored runs, with the command that imports them; or if the table is incomplete.
 pub(super) fn read_table(path: &Path) -> anyhow::Result<Option<(StoredSweep, Option<Parameter>)>> {
+    ensure_no_runs(&[path.to_owned()])?;
     let csv = csv_of(path);
-    let may_be_runs = path.is_dir() && !csv.exists()
-        || path
-            .extension()
-            .is_some_and(|it| it == "edn" || it == "log" && typed::read(path).is_err());
-    ensure!(
-        !may_be_runs || StoredRun::all_in(path).is_empty(),
-        "{} has no {CSV_FILE}, but stored runs; to make a sweep of them: {}",
-        path.display(),
-        command(&[path.to_owned()], Path::new(DEFAULT_OUT))
-    );
     let Some(typed::TypedTable {
         records,
         axis,

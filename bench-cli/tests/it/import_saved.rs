@@ -78,6 +78,51 @@ fn an_excerpt_passes_only_with_its_verdict() {
 }
 
 #[test]
+fn other_commands_print_the_command_that_imports_saved_output() {
+    let place = &Place::new();
+    let log = fs::read_to_string(fixtures().join("maelstrom/pass/stdout")).unwrap();
+    let excerpt = ":servers {:msgs-per-op 3.25}\n:stable-latencies {0 0,\n 0.5 840,\n 1 1300}\n";
+    let table = "| timeout | median |\n|---|---|\n| 50 | 200 |\n| 100 | 300 |\n| 150 | 400 |\n";
+    fs::write(place.path("whole"), &log).unwrap();
+    fs::write(place.path("cut.csv"), &log[..log.find("{:perf").unwrap()]).unwrap();
+    fs::write(place.path("excerpt.md"), excerpt).unwrap();
+    fs::write(place.path("both.md"), format!("{excerpt}\n{table}")).unwrap();
+
+    for (command, expected_status, files) in [
+        (
+            "plot whole both.md cut.csv excerpt.md",
+            1,
+            "whole cut.csv excerpt.md",
+        ),
+        ("plot excerpt.md", 1, "excerpt.md"),
+        ("compare whole excerpt.md", 1, "whole excerpt.md"),
+        ("check whole", 254, "whole"),
+        ("check excerpt.md --challenge 3e", 254, "excerpt.md"),
+    ] {
+        let (status, text) = run(place, command);
+        let advice = format!(" import {files} --out results/imported\n");
+        assert!(
+            status == expected_status && text.ends_with(&advice),
+            "{command}: {status}: {text}"
+        );
+    }
+    assert!(succeed(place, "plot both.md -o both.svg").contains("2.00 · timeout"));
+
+    let text = succeed(
+        place,
+        "import excerpt.md --batch-timeout 100 --name imported",
+    );
+    assert!(!text.contains("latencies.csv"), "{text}");
+    assert_eq!(records(&place.path("results/imported")).len(), 1);
+    assert!(
+        run(place, "plot whole")
+            .1
+            .contains("--out results/imported-2")
+    );
+    assert_eq!(run(place, "import whole --name a/b").0, 2);
+}
+
+#[test]
 fn named_designs_are_drawn_side_by_side() {
     let place = &Place::new();
     let table =
@@ -116,6 +161,8 @@ fn slow_plot_reads_every_table_that_it_prints() {
         folders.push(name.to_owned());
     }
     folders.push("sweep-0 sweep-1 --limit 3e".to_owned());
+    folders.push("sweep-1 --no-limits".to_owned());
+    folders.push("sweep-0 sweep-1 --no-limits".to_owned());
 
     for folder in folders {
         let command = format!("plot {folder} --format markdown");

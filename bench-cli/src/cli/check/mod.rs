@@ -4,7 +4,7 @@ mod figures;
 
 use std::fs;
 use std::io::IsTerminal as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
@@ -24,6 +24,7 @@ use bench_runner::routes::{self, Routes};
 use bench_runner::store::net_journal;
 use bench_runner::store::recorded::RecordedRun;
 use bench_runner::{errln, explain, outln};
+use bench_sweep::record::typed;
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 use clap::Args;
 
@@ -124,6 +125,14 @@ pub(super) fn check(
 ) -> anyhow::Result<u8> {
     let mut run = match RecordedRun::read(&args.history, args.workload) {
         Ok(run) => run,
+        Err(_) if is_saved_output(&args.history) => {
+            errln!(
+                "error: {} is Maelstrom's output, not a history; to get its verdict and figures:\n  {}",
+                args.history.display(),
+                super::import::suggested_command(std::slice::from_ref(&args.history))
+            );
+            return Ok(BAD_ARGUMENTS_STATUS);
+        }
         Err(error) => {
             errln!("error: {error:#}");
             return Ok(BAD_ARGUMENTS_STATUS);
@@ -264,6 +273,13 @@ pub(super) fn check(
         Answer::Undecided(_) => Validity::Unknown,
     };
     Ok(validity.exit_status())
+}
+
+/// Returns whether `path` has Maelstrom's output. The reader of histories says best what is wrong with a run's own files.
+fn is_saved_output(path: &Path) -> bool {
+    let is_of_run = path.ends_with("history.edn")
+        || path.with_file_name("history.edn").exists() && path.ends_with("results.edn");
+    !is_of_run && typed::has_saved_output(path)
 }
 
 /// Describes a finding, unless the explanation of the anomalies or the checker's notes do.

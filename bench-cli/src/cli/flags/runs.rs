@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Once, OnceLock};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use anyhow::Context as _;
 use bench_runner::errln;
 use bench_runner::options::durations;
 use bench_runner::options::durations::DefaultUnit;
@@ -56,6 +56,8 @@ pub struct RunArgs {
     pub(crate) verbosity: VerbosityArgs,
 }
 
+const RESULTS_FOLDER: &str = "results";
+
 /// The flags that say where results go.
 #[derive(Clone, Debug, Args)]
 pub struct OutputDirArgs {
@@ -90,7 +92,7 @@ impl OutputDirArgs {
             check_if_named_like_file(out)?;
             return Ok(out.clone());
         }
-        let results = Path::new("results");
+        let results = Path::new(RESULTS_FOLDER);
         let Some(name) = &self.name else {
             let name = format!(
                 "{command}-{}",
@@ -102,13 +104,18 @@ impl OutputDirArgs {
                 .path()
                 .to_owned());
         };
-        if name.is_empty() || name.starts_with('.') || name.contains(['/', '\\']) {
-            bail!(UsageError::new(format!(
-                "--name {name:?} is not a plain folder name; --out takes a path"
-            )));
-        }
-        Ok(results.join(name))
+        Ok(named_folder(name)?)
     }
+}
+
+/// Returns the folder that `--name` stands for.
+pub(crate) fn named_folder(name: &str) -> Result<PathBuf, UsageError> {
+    if name.is_empty() || name.starts_with('.') || name.contains(['/', '\\']) {
+        return Err(UsageError::new(format!(
+            "--name {name:?} is not a plain folder name; --out takes a path"
+        )));
+    }
+    Ok(Path::new(RESULTS_FOLDER).join(name))
 }
 
 /// Refuses a new folder that is named like a picture. One that is named like a table still gets its table, so scripts may

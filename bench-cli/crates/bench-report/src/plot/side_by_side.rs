@@ -97,7 +97,10 @@ impl<'a> Columns<'a> {
             .flat_map(|one| &one.records)
             .map(|record| &record.run)
             .collect();
-        all.sort_by_cached_key(|run| axis.of(run));
+        // The words of a typed table keep their order.
+        if all.iter().any(|run| run.has_settings()) {
+            all.sort_by_cached_key(|run| axis.of(run));
+        }
         let words = distinct(all.into_iter().map(|run| axis.shown(run)));
         let chart = |one: &'a Series<'a>| {
             let index = |record: &RunRecord| {

@@ -146,7 +146,11 @@ impl<'a> Series<'a> {
         records: impl IntoIterator<Item = &'a RunRecord>,
     ) -> Vec<Series<'a>> {
         let mut series: HashMap<String, Series<'a>> = HashMap::new();
-        for record in records {
+        let mut typed_positions = HashMap::new();
+        for (position, record) in records.into_iter().enumerate() {
+            if !record.run.has_settings() {
+                typed_positions.insert(std::ptr::from_ref(record), position);
+            }
             let new = |name: &String| Series {
                 name: name.clone(),
                 subject: names.subject(&record.run),
@@ -167,9 +171,16 @@ impl<'a> Series<'a> {
         for Series { axis, records, .. } in &mut series {
             records.sort_by_cached_key(|record| axis_value(axis, record));
         }
-        // Sort the series, so that the result does not depend on the order in which runs ended.
+        // Sort the series, so that the result does not depend on the order in which runs ended. Rows without
+        // settings are in the order in which a person gave them, and keep it.
         let key = |series: &Series<'a>| {
+            let typed_position = series
+                .records
+                .iter()
+                .filter_map(|record| typed_positions.get(&std::ptr::from_ref(*record)))
+                .min();
             (
+                typed_position.copied().unwrap_or(usize::MAX),
                 series.records.first().map(|record| order(record)),
                 series.name.clone(),
             )

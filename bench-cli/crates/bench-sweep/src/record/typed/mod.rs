@@ -1,16 +1,18 @@
 //! Reads a table of results that a person typed: CSV, tab-separated, aligned with spaces, or Markdown.
 //!
 //! ```text
-//! text ─► without what is withdrawn ─► grid ─► tables ─► columns (by their heading) ─► values (by number) ─► records
+//! text ─► without what is withdrawn or pasted ─► grid ─► tables ─► columns (by their heading) ─► values (by number) ─► records
 //! ```
 //!
 //! The records have no settings, engine or verdict. What cannot be read with certainty is refused.
 
 mod columns;
+mod comparison;
 mod escapes;
 mod grid;
 mod heading;
 mod number;
+mod pasted;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -70,8 +72,9 @@ pub fn read(path: &Path) -> anyhow::Result<Option<TypedTable>> {
 
 /// Like [`read`], for the `text` of a file with this `name`.
 pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
+    let text = console::strip_ansi_codes(text);
     let (text, withdrawn) = withdrawn::remove(&text.chars().map(halfwidth).collect::<String>());
-    let (tables, main) = tables::find(&text).context(
+    let (tables, main) = tables::find(&pasted::remove(&text)).context(
         "no header line found above a row of numbers; begin with a line such as: timeout (ms),msgs/op,median,max",
     )?;
     let mut reader = Reader::new(&tables, &tables[main]);
@@ -125,6 +128,29 @@ pub fn parse(text: &str, name: &Path) -> anyhow::Result<TypedTable> {
         axis: axis.map(|column| Parameter::User(column.heading.name())),
         notes,
     })
+}
+
+/// Returns whether the file at `path` has any of Maelstrom's own output.
+#[doc(hidden)]
+pub fn has_saved_output(path: &Path) -> bool {
+    saved_text(path).is_some_and(|text| pasted::has_output(&text))
+}
+
+/// Returns whether the file at `path` has a table with several known headings, even one that [`read`] refuses.
+#[doc(hidden)]
+pub fn has_known_headings(path: &Path) -> bool {
+    saved_text(path)
+        .and_then(|text| tables::find(&pasted::remove(&text)))
+        .is_some_and(|(tables, main)| tables[main].header.known_headings() > 1)
+}
+
+/// Decodes a file as `import` does. A pipe is left alone, since it can be read only once.
+fn saved_text(path: &Path) -> Option<String> {
+    if !path.is_file() {
+        return None;
+    }
+    let text = text::saved(super::results::read_bytes(path).ok()?).ok()?;
+    Some(console::strip_ansi_codes(&text).into_owned())
 }
 
 /// Converts the fullwidth forms of ASCII characters, which East Asian keyboards type.
@@ -270,7 +296,7 @@ impl Reader {
             .map_or(0, |last| last + 1)
     }
 
-    /// Returns whether `row` has totals, averages or limits. Maelstrom also has a topology `total`.
+    /// Returns whether `row` has totals, averages, differences or limits. Maelstrom also has a topology `total`.
     fn is_summary(&self, row: &Row, table: &Table) -> bool {
         const WORDS: &str = "total totals sum subtotal average averages avg mean median min max overall stddev summe \
                              goal target limit limits";
@@ -294,7 +320,8 @@ impl Reader {
                 && !cells().any(|cell| number::Quantity::parse(cell).is_some())
                 && (is_topology || cells().filter(|cell| *cell == first).nth(1).is_some())
         };
-        Heading::new(first).has(WORDS) && !is_design()
+        let is_comparison = || comparison::is_row(first, row, table, &self.columns);
+        (Heading::new(first).has(WORDS) || is_comparison()) && !is_design()
     }
 }
 
@@ -321,11 +348,13 @@ fn columns_of(table: &Table) -> Vec<Column> {
             heading,
         }
     };
-    heading::all(table.header.texts())
+    let mut columns: Vec<Column> = heading::all(table.header.texts())
         .into_iter()
         .enumerate()
         .map(column)
-        .collect()
+        .collect();
+    comparison::set_aside(&mut columns);
+    columns
 }
 
 /// Returns the records, and the names of their series if there are several.

@@ -332,3 +332,77 @@ fn rows_without_a_parameter_are_named_designs() {
         assert_eq!(names, ["grid", "total"], "{text}");
     }
 }
+
+fn designs(text: &str) -> Vec<String> {
+    let records = table(text).records;
+    let series = crate::analysis::Series::group(&records);
+    series.into_iter().map(|series| series.name).collect()
+}
+
+#[test]
+fn differences_and_requirements_are_no_designs() {
+    for (name, messages, median) in [
+        ("Diff", "10.1", "70ms"),
+        ("Delta", "-10.1", "70ms"),
+        ("Δ", "10", "70"),
+        ("∆", "10", "70"),
+        ("Change in %", "-21%", "+16%"),
+        ("Improvement (%)", "21", "16"),
+        ("Difference vs before", "10", "70"),
+        ("vs. Before", "0.79x", "1.16x"),
+        ("%", "-21%", "16%"),
+        ("Required", "30", "400"),
+        ("3e requirement", "20", "1 s"),
+    ] {
+        let by_column = format!(
+            "|Metric|Before|After|{name}|\n|-|-|-|-|\n|Msgs/op|48.2|38.1|{messages}|\n|Median|450ms|520ms|{median}|\n"
+        );
+        let by_row = format!(
+            "version,msgs/op,median\nBefore,48.2,450ms\nAfter,38.1,520ms\n{name},{messages},{median}\n"
+        );
+        for text in [by_column, by_row] {
+            assert_eq!(designs(&text), ["Before", "After"], "{text}");
+            assert!(table(&text).notes.concat().contains("left out:"), "{text}");
+        }
+    }
+
+    for heading in [
+        "Diff",
+        "Δ msgs/op",
+        "Change in %",
+        "Required",
+        "Required max",
+    ] {
+        let text = format!("design,msgs/op,{heading}\nBefore,48,30\nAfter,38,20\n");
+        assert_eq!(designs(&text), ["Before", "After"], "{text}");
+    }
+}
+
+#[test]
+fn designs_keep_their_order_and_may_be_named_like_differences() {
+    let text =
+        "design,msgs/op\nnaive,80\ntree2,24\ntree10,23\ndelta,12\nChange 2,9\ndiff gossip,7\n";
+    assert_eq!(
+        designs(text),
+        [
+            "naive",
+            "tree2",
+            "tree10",
+            "delta",
+            "Change 2",
+            "diff gossip"
+        ]
+    );
+}
+
+#[test]
+fn pasted_results_are_no_table() {
+    let pasted = ":servers {:msg-count 11600,\n  :msgs-per-op 5.8},\n:stable-latencies {0 0,\n  0.5 550,\n  0.95 720,\n  0.99 770,\n  1 820},\n";
+    assert!(error(pasted).starts_with("no header line"));
+
+    for typed in ["|timeout|median|\n|50|205|\n", "timeout median\n50 205\n"] {
+        for text in [format!("{pasted}\n{typed}"), format!("{typed}\n{pasted}")] {
+            assert_eq!(points(&text), [[Some(50.0), Some(205.0)]], "{text}");
+        }
+    }
+}
