@@ -105,6 +105,9 @@ pub(super) fn run(args: &ImportArgs) -> anyhow::Result<ExitCode> {
             "note: the programs or their arguments differ, so each is a series; --label NAME makes them one"
         );
     }
+    for warning in runs.iter().filter_map(StoredRun::warning) {
+        errln!("warning: {warning}");
+    }
     let unchecked = records
         .iter()
         .filter(|record| record.has_unknown_verdict())

@@ -123,6 +123,18 @@ fn other_commands_print_the_command_that_imports_saved_output() {
 }
 
 #[test]
+fn an_excerpt_is_listed_without_what_it_lacks() {
+    let place = &Place::new();
+    let notes = ":servers {:msgs-per-op 3.25}\n:stable-latencies {0 0, 0.5 840,\nLater:\nAnalysis invalid!\n";
+    fs::write(place.path("notes.md"), notes).unwrap();
+
+    let (status, text) = run(place, "import notes.md --batch-timeout 200 --out out");
+    assert_eq!(status, 0, "{text}");
+    assert!(text.contains("3.25 msgs/op, median 840 ms\n"), "{text}");
+    assert!(text.contains("notes.md: the figures at line 1 "), "{text}");
+}
+
+#[test]
 fn named_designs_are_drawn_side_by_side() {
     let place = &Place::new();
     let table =

@@ -9,7 +9,7 @@ use bench_runner::options::durations::milliseconds;
 use bench_runner::store::recorded::folder_of_run;
 use bench_sweep::analysis::{Series, Warning};
 use bench_sweep::campaign::import::StoredRun;
-use bench_sweep::record::{Metrics, RunRecord, results};
+use bench_sweep::record::{Metrics, Quantile, RunRecord, results};
 use bench_sweep::spec::{Limits, RunSpec};
 use bench_test::flags::test_args::BAD_ARGUMENTS_STATUS;
 
@@ -123,13 +123,12 @@ pub(in crate::cli) fn figures(metrics: &Metrics) -> String {
     let messages = metrics
         .msgs_per_op
         .map(|messages| format!("{messages:.2} msgs/op"));
-    let latencies = metrics.stable.map(|it| {
-        format!(
-            "median {} ms, max {} ms",
-            it.p50.as_millis(),
-            it.max.as_millis()
-        )
-    });
+    let latencies = [("median", Quantile::P50), ("max", Quantile::Max)]
+        .into_iter()
+        .filter_map(|(name, quantile)| {
+            let latency = quantile.known_of(metrics.stable.as_ref()?)?;
+            Some(format!("{name} {} ms", latency.as_millis()))
+        });
     messages
         .into_iter()
         .chain(latencies)

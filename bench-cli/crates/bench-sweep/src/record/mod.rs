@@ -287,7 +287,9 @@ impl RunRecord {
     #[doc(hidden)]
     pub fn has_lost_values(&self) -> bool {
         self.measured.status == Status::LostValues
-            || self.metrics().is_some_and(|metrics| metrics.lost_count > 0)
+            || self
+                .metrics()
+                .is_some_and(|metrics| metrics.lost_count.known() > Some(0))
     }
 
     /// Says why the run failed, and where its log is if its sweep is in `folder`.
@@ -403,6 +405,12 @@ impl Quantile {
             Quantile::P99 => "p99",
             Quantile::Max => "max",
         }
+    }
+
+    /// Like [`Quantile::of`], but `None` if an excerpt or a typed table lacks this quantile.
+    #[doc(hidden)]
+    pub fn known_of(self, latencies: &StableLatencies) -> Option<Duration> {
+        self.of(latencies).known()
     }
 
     /// Selects this quantile from `latencies`.

@@ -15,7 +15,7 @@ use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Attempt, Failure, Purpose};
-use crate::record::{Quantile, RunRecord};
+use crate::record::{MaybeMissing as _, Quantile, RunRecord};
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -264,9 +264,13 @@ impl SweepRuns {
         let loses_much = failed
             .iter()
             .filter_map(|record| record.metrics())
-            .any(|metrics| {
-                metrics.lost_count as f64 > MIN_SYSTEMATIC_LOSS * metrics.attempt_count as f64
-            });
+            .filter_map(|metrics| {
+                metrics
+                    .lost_count
+                    .known()
+                    .zip(metrics.attempt_count.known())
+            })
+            .any(|(lost, attempts)| lost as f64 > MIN_SYSTEMATIC_LOSS * attempts as f64);
         self.correct_on_line(run).next().is_none()
             && (loses_much || failed.len() >= MIN_SYSTEMATIC_RUNS)
     }

@@ -117,6 +117,13 @@ impl StoredRun {
             .map(Path::to_owned)
     }
 
+    /// Returns why an excerpt did not get a verdict that stands near it.
+    #[doc(hidden)]
+    pub fn warning(&self) -> Option<String> {
+        let warning = self.saved.as_ref()?.warning.as_ref()?;
+        Some(format!("{}: {warning}", self.path.display()))
+    }
+
     pub fn results(&self) -> PathBuf {
         if self.is_folder {
             self.path.join(RESULTS_FILE)

@@ -1,275 +1,200 @@
 //! Reads pieces of results that were pasted into prose or a comment, with unbalanced brackets and `...` between them.
+//!
+//! Figures only get the verdict and the counts of their own [`Fragment`].
 
-use std::time::Duration;
-
-use anyhow::{Context as _, bail, ensure};
-use bench_harness::edn::Value;
+use anyhow::{bail, ensure};
 
 use super::Content;
-use crate::record::{MaybeMissing as _, Metrics, StableLatencies, Validity, results_edn};
+use super::fragment::{self, Fragment};
+use super::lines::LineNumbers;
+use crate::record::{MaybeMissing as _, Metrics, Validity};
 
-/// The most bytes of a map of figures, and between the last figure and its verdict. A later verdict may be of another test.
-const NEARBY: usize = 800;
-
-/// The pieces of one result.
-struct Excerpt<'a> {
-    metrics: Metrics,
-    /// The text from its first figure on.
-    start: Option<&'a str>,
-    has_servers: bool,
-    /// The text from a `:msgs-per-op` on that is not within `:servers`.
-    other_ratio: Option<&'a str>,
-    /// The text after its last map of figures.
-    ending: &'a str,
-    ends_with_latencies: bool,
-    objection: Option<Validity>,
+pub(super) struct Excerpt {
+    pub(super) content: Content,
+    /// Why a verdict nearby was not taken.
+    pub(super) warning: Option<String>,
 }
 
-/// Finds the results in `text`, which is a slice of `file`.
-pub(super) fn find(text: &str, file: &str) -> anyhow::Result<Vec<Content>> {
-    let mut excerpts = Vec::new();
-    let mut current = Excerpt::new();
-    let mut rest = text;
-    while let Some(colon) = rest.find(':') {
-        let piece = &rest[colon..];
-        let length = piece[1..].find(|c: char| !c.is_ascii_lowercase() && !"-?".contains(c));
-        let (key, after) = piece.split_at(length.map_or(piece.len(), |length| length + 1));
-
-        if current.is_ended_by(key, after) {
-            current.ending = &current.ending[..current.ending.len().saturating_sub(piece.len())];
-            excerpts.push(std::mem::replace(&mut current, Excerpt::new()));
-        }
-        rest = current
-            .read(key, after)
-            .with_context(|| format!("{key} at line {}", line_of(piece, file)))?;
+/// Finds the results in `text`, which is a slice of the text of `lines`.
+pub(super) fn find(text: &str, lines: &LineNumbers<'_>) -> anyhow::Result<Vec<Excerpt>> {
+    let fragments = fragment::split(text, lines)?;
+    let results = group(&fragments);
+    if results.is_empty() {
+        ensure_no_other_ratio(&fragments)?;
     }
-    excerpts.push(current);
-
-    for excerpt in &excerpts {
-        excerpt.ensure_unambiguous(excerpts.len(), file)?;
-    }
-    excerpts.retain(|excerpt| excerpt.start.is_some());
-    Ok(excerpts.into_iter().map(Excerpt::into_content).collect())
-}
-
-/// Returns the number of the line at which `slice` begins.
-fn line_of(slice: &str, file: &str) -> usize {
-    let offset = slice.as_ptr().addr() - file.as_ptr().addr();
-    file[..offset].matches('\n').count() + 1
-}
-
-impl<'a> Excerpt<'a> {
-    fn new() -> Excerpt<'a> {
-        Excerpt {
-            metrics: Metrics::missing(),
-            start: None,
-            has_servers: false,
-            other_ratio: None,
-            ending: "",
-            ends_with_latencies: false,
-            objection: None,
-        }
-    }
-
-    fn is_complete(&self) -> bool {
-        self.has_servers && self.metrics.stable.is_some()
-    }
-
-    /// Returns whether `key`, with the text `after` it, belongs to the next result.
-    fn is_ended_by(&self, key: &str, after: &str) -> bool {
-        let would_repeat = match key {
-            ":servers" => self.has_servers,
-            ":stable-latencies" => self.metrics.stable.is_some(),
-            ":stats" | ":net" | ":all" | ":workload" => self.is_complete(),
-            _ => false,
-        };
-        would_repeat && after.trim_start().starts_with('{')
-    }
-
-    /// Takes the value of `key` from the text `after` it, and returns the text that is left.
-    fn read(&mut self, key: &str, after: &'a str) -> anyhow::Result<&'a str> {
-        match key {
-            ":servers" | ":stable-latencies" => {
-                let Some((map, rest)) = flat_map(after)? else {
-                    return Ok(after);
-                };
-                self.ends_with_latencies = key == ":stable-latencies";
-                if self.ends_with_latencies {
-                    self.metrics.stable = Some(latencies(&map)?);
-                } else {
-                    self.has_servers = true;
-                    self.metrics.msgs_per_op = ratio(&map);
-                }
-                self.start.get_or_insert(after);
-                self.ending = rest;
-                return Ok(rest);
-            }
-            ":all" if after.starts_with(' ') => {
-                if let Some((map, _)) = flat_map(after)? {
-                    self.metrics.msgs_per_op_all = ratio(&map);
-                }
-            }
-            ":msgs-per-op" if is_number(first_word(after)) => {
-                self.other_ratio.get_or_insert(after);
-            }
-            ":valid?" => match first_word(after) {
-                "false" => self.objection = Some(Validity::Invalid),
-                ":unknown" => self.objection = self.objection.or(Some(Validity::Unknown)),
-                _ => {}
-            },
-            ":lost-count" => read_count(&mut self.metrics.lost_count, after),
-            ":stable-count" => read_count(&mut self.metrics.stable_count, after),
-            ":attempt-count" => read_count(&mut self.metrics.attempt_count, after),
-            ":never-read-count" => read_count(&mut self.metrics.never_read_count, after),
-            _ => {}
-        }
-        Ok(after)
-    }
-
-    fn ensure_unambiguous(&self, excerpt_count: usize, file: &str) -> anyhow::Result<()> {
-        if let Some(ratio) = self.other_ratio
-            && self.metrics.msgs_per_op.is_none()
-        {
-            bail!(
-                "nothing says that the :msgs-per-op at line {} is that of :servers; the one of :all also counts the \
-                 clients' messages. Include the lines from `:servers {{` on",
-                line_of(ratio, file)
-            );
-        }
-        if let Some(start) = self.start {
-            ensure!(
-                self.is_complete() || excerpt_count == 1,
-                "the result at line {} lacks :servers or :stable-latencies, so it is unclear which figures belong \
-                 together; put each result into a file of its own",
-                line_of(start, file)
-            );
-        }
-        Ok(())
-    }
-
-    fn into_content(self) -> Content {
-        let ending = nearby(self.ending);
-        let has_lost_values = self.metrics.lost_count.known() > Some(0);
-        let verdict = match self.objection {
-            _ if has_lost_values || ending.contains("Analysis invalid") => Some(Validity::Invalid),
-            None if ending.contains("Everything looks good")
-                || self.ends_with_latencies && closes_as_valid(ending) =>
-            {
-                Some(Validity::Valid)
-            }
-            objection => objection,
-        };
-
-        let metrics = Metrics {
-            validity: verdict.unwrap_or(Validity::Unknown),
-            ..self.metrics
-        };
-        match verdict {
-            Some(_) => Content::Results(metrics),
-            None => Content::WithoutVerdict(metrics),
-        }
-    }
-}
-
-/// Returns whether the map of the workload closes, and is followed by the verdict over all checkers. Each checker has a
-/// `:valid?` too, which proves nothing.
-fn closes_as_valid(after_latencies: &str) -> bool {
-    let Some((between, verdict)) = after_latencies.split_once(":valid?") else {
-        return false;
-    };
-    between.matches('}').count() == between.matches('{').count() + 1
-        && first_word(verdict) == "true"
-}
-
-fn nearby(text: &str) -> &str {
-    &text[..text.floor_char_boundary(NEARBY)]
-}
-
-fn first_word(text: &str) -> &str {
-    let mut words = nearby(text)
-        .trim_start()
-        .split(|c: char| c.is_whitespace() || ",}`".contains(c));
-    words.next().unwrap_or_default()
-}
-
-fn read_count(count: &mut u64, text: &str) {
-    *count = first_word(text).parse().unwrap_or(*count);
-}
-
-fn is_number(word: &str) -> bool {
-    word.starts_with(|c: char| c.is_ascii_digit()) && word.parse::<f64>().is_ok_and(f64::is_finite)
-}
-
-/// Parses the map of numbers with which `text` begins, if it does, and returns the text after it too.
-fn flat_map(text: &str) -> anyhow::Result<Option<(Value, &str)>> {
-    let Some(inside) = text.trim_start().strip_prefix('{') else {
-        return Ok(None);
-    };
-    let (body, rest) = match nearby(inside).find(['{', '}', '`']) {
-        Some(end) if inside[end..].starts_with('}') => (&inside[..end], &inside[end + 1..]),
-        // The excerpt ends within the map. A number without a comma or a line break after it may be cut off.
-        end => {
-            let open = end.map_or(nearby(inside), |end| &inside[..end]);
-            inside.split_at(open.rfind([',', '\n']).unwrap_or(0))
-        }
-    };
-
-    let entries: Vec<&str> = body.lines().flat_map(entries_in).collect();
-    let map = results_edn::parse(&format!("{{{}}}", entries.join(" ")))
-        .ok()
-        .context("its figures are repeated or malformed")?;
-    Ok(Some((map, rest)))
-}
-
-/// Returns the keys and values in a line, without the mark of a comment before them or a remark after them.
-fn entries_in(line: &str) -> Vec<&str> {
-    let unmarked = line.trim_start_matches(|c: char| c.is_whitespace() || "/#;>*!%-".contains(c));
-    let words: Vec<&str> = unmarked
-        .split(|c: char| c.is_whitespace() || c == ',')
-        .filter(|word| !word.chars().all(|c| ".…".contains(c)))
-        .collect();
-    words
-        .chunks_exact(2)
-        .take_while(|entry| {
-            (entry[0].starts_with(':') || is_number(entry[0])) && is_number(entry[1])
-        })
-        .flatten()
-        .copied()
+    results
+        .iter()
+        .map(|result| result.to_excerpt(results.len()))
         .collect()
 }
 
-fn ratio(map: &Value) -> Option<f64> {
-    map.get(":msgs-per-op")?.as_float()
+/// The figures of one run.
+struct Group<'a> {
+    /// The line of its first figure.
+    line: usize,
+    /// One fragment, or two with a map of figures each and whatever stands between them.
+    own: &'a [Fragment<'a>],
+    /// The same, with the adjacent fragments that have no figures.
+    surroundings: &'a [Fragment<'a>],
 }
 
-fn latencies(map: &Value) -> anyhow::Result<StableLatencies> {
-    let quantile = |key| {
-        Some(Duration::from_millis(
-            map.get(key)?.as_int()?.try_into().ok()?,
-        ))
+fn group<'a>(fragments: &'a [Fragment<'a>]) -> Vec<Group<'a>> {
+    let lacks_figures = |index: usize| {
+        fragments
+            .get(index)
+            .is_some_and(|fragment| fragment.figures_line.is_none())
     };
-    let known = [
-        quantile("0").or(quantile("0.0")),
-        quantile("0.5"),
-        quantile("0.95"),
-        quantile("0.99"),
-        quantile("1").or(quantile("1.0")),
-    ];
-    ensure!(
-        known.iter().any(Option::is_some),
-        "it has no quantile, such as `0.5 412`"
-    );
-    ensure!(
-        known.iter().flatten().is_sorted(),
-        "the latencies must rise with their quantiles"
-    );
 
-    let [p0, p50, p95, p99, max] = known.map(|latency| latency.unwrap_or(Duration::MISSING));
-    Ok(StableLatencies {
-        p0,
-        p50,
-        p95,
-        p99,
-        max,
-    })
+    let mut groups = Vec::new();
+    let mut end = 0;
+    for (start, fragment) in fragments.iter().enumerate() {
+        if let Some(line) = fragment.figures_line
+            && start >= end
+        {
+            end = start + length_of_result(&fragments[start..]);
+            let before = usize::from(start > 0 && lacks_figures(start - 1));
+            let after = usize::from(lacks_figures(end));
+            groups.push(Group {
+                line,
+                own: &fragments[start..end],
+                surroundings: &fragments[start - before..end + after],
+            });
+        }
+    }
+    groups
+}
+
+/// Returns the number of fragments that make up the result at the start of `fragments`. Write-ups often show the
+/// messages and the latencies in two blocks, which are joined unless something shows that another run has begun.
+fn length_of_result(fragments: &[Fragment<'_>]) -> usize {
+    let first = &fragments[0];
+    let Some(next) = (1..fragments.len()).find(|&index| fragments[index].figures_line.is_some())
+    else {
+        return 1;
+    };
+    let second = &fragments[next];
+
+    let is_repeated = [":servers", ":stable-latencies", ":lost-count"]
+        .iter()
+        .any(|key| first.has(key) && second.has(key));
+    let has_ended = fragments[..next]
+        .iter()
+        .any(|fragment| fragment.is_finished);
+    if is_repeated || has_ended {
+        1
+    } else {
+        next + 1
+    }
+}
+
+impl Group<'_> {
+    fn with_figures(&self) -> impl Iterator<Item = &Fragment<'_>> {
+        self.own
+            .iter()
+            .filter(|fragment| fragment.figures_line.is_some())
+    }
+
+    fn to_excerpt(&self, result_count: usize) -> anyhow::Result<Excerpt> {
+        let metrics = self.metrics();
+        self.ensure_unambiguous(&metrics, result_count)?;
+
+        let verdict = self.verdict();
+        let metrics = Metrics {
+            validity: verdict.unwrap_or(Validity::Unknown),
+            ..metrics
+        };
+        Ok(match verdict {
+            Some(_) => Excerpt {
+                content: Content::Results(metrics),
+                warning: None,
+            },
+            None => Excerpt {
+                content: Content::WithoutVerdict(metrics),
+                warning: self.doubt(),
+            },
+        })
+    }
+
+    /// Returns the latencies with the counts beside them, and the messages.
+    fn metrics(&self) -> Metrics {
+        let with = |key| {
+            let fragment = self.with_figures().find(|fragment| fragment.has(key));
+            &fragment.unwrap_or(&self.own[0]).metrics
+        };
+        Metrics {
+            msgs_per_op: with(":servers").msgs_per_op,
+            msgs_per_op_all: with(":servers").msgs_per_op_all,
+            lost_count: with(":lost-count").lost_count,
+            ..with(":stable-latencies").clone()
+        }
+    }
+
+    /// An objection beside either map fails the run, but a run only passes if both maps share the verdict.
+    fn verdict(&self) -> Option<Validity> {
+        let is_stated = |verdict: &Validity| {
+            self.with_figures().any(|fragment| {
+                fragment
+                    .verdict
+                    .is_some_and(|(stated, _)| stated == *verdict)
+            })
+        };
+        match [Validity::Invalid, Validity::Unknown, Validity::Valid]
+            .into_iter()
+            .find(is_stated)
+        {
+            Some(Validity::Valid) if self.own.len() > 1 => None,
+            verdict => verdict,
+        }
+    }
+
+    fn doubt(&self) -> Option<String> {
+        let (_, verdict_line) = self
+            .surroundings
+            .iter()
+            .rev()
+            .find_map(|fragment| fragment.verdict)?;
+        Some(format!(
+            "the figures at line {} have no verdict, since the one at line {verdict_line} may be of another run; \
+             paste a run's figures and its verdict as one block",
+            self.line
+        ))
+    }
+
+    fn ensure_unambiguous(&self, metrics: &Metrics, result_count: usize) -> anyhow::Result<()> {
+        if metrics.msgs_per_op.is_none() {
+            ensure_no_other_ratio(self.surroundings)?;
+        }
+
+        let has_latency = metrics.stable.is_some_and(|stable| {
+            [stable.p50, stable.p95, stable.p99, stable.max]
+                .iter()
+                .any(|latency| latency.known().is_some())
+        });
+        ensure!(
+            has_latency || metrics.msgs_per_op.is_some(),
+            "the result at line {} has neither :msgs-per-op nor a latency such as `0.5 412`; include the four lines \
+             after :servers and after :stable-latencies",
+            self.line
+        );
+        ensure!(
+            self.own.len() > 1 || self.own[0].is_complete() || result_count == 1,
+            "the result at line {} lacks :servers or :stable-latencies, so it is unclear which figures belong \
+             together; put each result into a file of its own",
+            self.line
+        );
+        Ok(())
+    }
+}
+
+fn ensure_no_other_ratio(fragments: &[Fragment<'_>]) -> anyhow::Result<()> {
+    if let Some(line) = fragments
+        .iter()
+        .find_map(|fragment| fragment.other_ratio_line)
+    {
+        bail!(
+            "nothing says that the :msgs-per-op at line {line} is that of :servers; the one of :all also counts the \
+             clients' messages. Include the lines from `:servers {{` on"
+        );
+    }
+    Ok(())
 }

@@ -3,6 +3,10 @@
 //! This module only finds them. [`results_edn`] parses them, as it parses a `results.edn`.
 
 mod excerpt;
+mod fragment;
+mod lines;
+mod number_map;
+mod prefix;
 #[cfg(test)]
 mod tests;
 mod whole_log;
@@ -15,6 +19,7 @@ use bench_runner::store::invocation::{COMMAND_HEADING, Invocation};
 use bench_runner::store::maelstrom_log;
 use bench_runner::text;
 
+use self::lines::LineNumbers;
 pub use self::whole_log::StoreFiles;
 use super::{Metrics, results, results_edn};
 
@@ -33,6 +38,8 @@ pub struct SavedRun {
     pub content: Content,
     /// Present if the output has all operations of a broadcast run, and so can be judged as its store is.
     pub store: Option<StoreFiles>,
+    /// Why an excerpt did not get a verdict that stands near it.
+    pub warning: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -57,7 +64,7 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Vec<SavedRun>> {
 
 /// Like `read`, for the text of a file.
 pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
-    let text = console::strip_ansi_codes(text).replace("\r\n", "\n");
+    let text = prefix::strip(&console::strip_ansi_codes(text).replace("\r\n", "\n"));
     for mark in [
         COMMAND_HEADING,
         START_OF_RESULTS,
@@ -71,15 +78,16 @@ pub fn parse(text: &str) -> anyhow::Result<Vec<SavedRun>> {
         );
     }
 
+    let lines = LineNumbers::new(&text);
     let mut runs = Vec::new();
     for log in split_before(&text, COMMAND_HEADING) {
-        runs.extend(runs_of_log(log, &text)?);
+        runs.extend(runs_of_log(log, &lines)?);
     }
     Ok(runs)
 }
 
 /// Reads a part of `file` that has at most one command line, at its start.
-fn runs_of_log(log: &str, file: &str) -> anyhow::Result<Vec<SavedRun>> {
+fn runs_of_log(log: &str, file: &LineNumbers<'_>) -> anyhow::Result<Vec<SavedRun>> {
     let invocation = Invocation::from_log(log);
     let logged_workload = invocation.flag("workload");
     let run = |content| SavedRun {
@@ -87,6 +95,7 @@ fn runs_of_log(log: &str, file: &str) -> anyhow::Result<Vec<SavedRun>> {
         workload: logged_workload.unwrap_or_default(),
         content,
         store: None,
+        warning: None,
     };
 
     let mut runs = Vec::new();
@@ -96,7 +105,12 @@ fn runs_of_log(log: &str, file: &str) -> anyhow::Result<Vec<SavedRun>> {
             runs.push(finished);
             part = rest;
         }
-        runs.extend(excerpt::find(part, file)?.into_iter().map(run));
+        for excerpt in excerpt::find(part, file)? {
+            runs.push(SavedRun {
+                warning: excerpt.warning,
+                ..run(excerpt.content)
+            });
+        }
         before = part;
     }
 
@@ -128,11 +142,16 @@ fn finished_run<'a>(
         return None;
     }
     let (results, rest) = results_edn::parse_first(text).ok()?;
+    let results_text = &text[..text.len() - rest.len()];
+    if fragment::is_interrupted(results_text) {
+        return None;
+    }
+
     let workload = results::workload_of(&results).or(logged_workload)?;
     let metrics = results::metrics(&results, workload).ok()?;
 
     let store = if workload == WorkloadKind::Broadcast {
-        StoreFiles::restore(log, &text[..text.len() - rest.len()], metrics.operations)
+        StoreFiles::restore(log, results_text, metrics.operations)
     } else {
         None
     };
@@ -141,6 +160,7 @@ fn finished_run<'a>(
         workload,
         content: Content::Results(metrics),
         store,
+        warning: None,
     };
     Some((run, rest))
 }
