@@ -9,9 +9,6 @@ use bench_sweep::record::{Metrics, RunRecord, Status};
 
 use crate::common::{Place, fixtures};
 
-/// The runs whose status a log cannot show, with the status that it gives instead. None may be better than its store's.
-const OTHER_STATUS: [(&str, Status); 0] = [];
-
 fn record(path: &Path) -> RunRecord {
     let runs = import::find(&[path.to_owned()]).unwrap();
     assert_eq!(runs.len(), 1, "{}", path.display());
@@ -94,9 +91,6 @@ fn every_recorded_run_has_the_verdict_of_its_store() {
     for store in stores {
         let name = store.file_name().unwrap().to_str().unwrap();
         let stored = record(&store);
-        let listed = OTHER_STATUS.iter().find(|(run, _)| *run == name);
-        let status = listed.map_or(stored.measured.status, |(_, status)| *status);
-
         let output = fs::read(store.join("stdout")).or_else(|_| fs::read(store.join("jepsen.log")));
         let output = String::from_utf8_lossy(&output.unwrap()).into_owned();
         for (form, text) in [
@@ -105,11 +99,9 @@ fn every_recorded_run_has_the_verdict_of_its_store() {
         ] {
             fs::write(saved.path("run.txt"), text).unwrap();
             let logged = record(&saved.path("run.txt"));
-            assert!(
-                stored.is_ok() || !logged.is_ok(),
-                "{name} is better than its store"
-            );
-            if (logged.measured.status, figures(&logged)) != (status, figures(&stored)) {
+            if (logged.measured.status, figures(&logged))
+                != (stored.measured.status, figures(&stored))
+            {
                 differences.push(format!(
                     "{name}, {form}: {:?} from the store, but {:?}",
                     stored.measured, logged.measured
