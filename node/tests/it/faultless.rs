@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::sim::{Latency, MS, Network, Sim};
+use crate::sim::{Latency, MS, Network, Sim, Stall};
 use node::cost_model::{self, Poisson};
 use node::{Config, PeerMessage, Plan, Request, StrategyKind, Target, Time};
 
@@ -234,32 +234,6 @@ fn a_period_has_at_most_one_message_each_way() {
 }
 
 #[test]
-fn a_standstill_at_the_hubs_flush_does_not_cost_a_period() {
-    let config = Config {
-        strategy: StrategyKind::Hub,
-        batch_timeout: MS * 500,
-    };
-    let network = Network::perfect(Latency::Constant(100));
-    let mut sim = Sim::new(config, NODES, network, 1);
-    let start = Time::ZERO + MS * 300;
-    // The hub gets no client requests, so only the leaves' batches trigger its flushes.
-    for i in 0..400u32 {
-        sim.request(
-            start + MS * 10 * i,
-            1 + i as usize % (NODES - 1),
-            Request::Broadcast(i64::from(i).into()),
-        );
-    }
-    // The first value reaches the hub at 400 ms, and is flushed 500 ms later, as are others every 500 ms.
-    let flush = Time::ZERO + MS * 2400;
-    sim.network.standstill = Some((flush - MS * 20, flush + MS * 20));
-    assert!(sim.run(start + MS * 60_000));
-    assert_eq!(sim.complaint(), None);
-    let longest = *sim.delivery_times().last().unwrap();
-    assert!(longest <= MS * (500 + 200 + 40), "{longest:?}");
-}
-
-#[test]
 fn leaves_trust_a_hub_that_is_far_away() {
     // The round trip is longer than a leaf's initial timeout.
     let config = Config {
@@ -307,7 +281,11 @@ fn leaves_trust_a_hub_that_stood_still_for_a_moment() {
             );
         }
         let from = Time::ZERO + MS * 5100;
-        sim.network.standstill = Some((from, from + MS * still));
+        sim.network.stalls.push(Stall {
+            node: None,
+            from,
+            until: from + MS * still,
+        });
         assert!(sim.run(Time::ZERO + MS * 60_000));
         let around = sim
             .sent

@@ -112,7 +112,7 @@ fn network(setting: &Setting, dice: &mut Dice) -> Network {
         duplication: setting.duplication,
         faults_until: at(HEALED),
         cut: None,
-        standstill: None,
+        stalls: Vec::new(),
     }
 }
 

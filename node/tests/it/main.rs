@@ -17,4 +17,5 @@ mod memory;
 mod process;
 mod props;
 mod sim;
+mod stalls;
 mod storage;

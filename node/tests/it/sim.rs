@@ -58,6 +58,25 @@ pub struct Partition {
     pub one_way: bool,
 }
 
+/// From `from` to `until`, a node or the network stands still. What falls due in that time happens at its end.
+#[derive(Clone, Copy, Debug)]
+pub struct Stall {
+    /// `None` stands for the network, which then delivers no message between nodes.
+    pub node: Option<usize>,
+    pub from: Time,
+    pub until: Time,
+}
+
+impl Stall {
+    fn delays(&self, now: Time, event: &Event) -> bool {
+        let is_affected = match event {
+            Event::Arrival { to, .. } => self.node.is_none_or(|node| node == to.index()),
+            Event::Client(node, _) | Event::Timer(node) => self.node == Some(*node),
+        };
+        is_affected && (self.from..self.until).contains(&now)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub struct Network {
     pub latency: Latency,
@@ -68,8 +87,7 @@ pub struct Network {
     pub partitions: Vec<Partition>,
     /// Two nodes that cannot reach each other, and the start and end of that fault.
     pub cut: Option<(PeerId, PeerId, Time, Time)>,
-    /// An interval in which nothing is delivered. Delayed messages arrive at its end.
-    pub standstill: Option<(Time, Time)>,
+    pub stalls: Vec<Stall>,
 }
 
 impl Network {
@@ -81,7 +99,7 @@ impl Network {
             faults_until: Time::ZERO,
             partitions: Vec::new(),
             cut: None,
-            standstill: None,
+            stalls: Vec::new(),
         }
     }
 
@@ -207,7 +225,11 @@ impl Sim {
             self.events.pop();
             self.now = at;
             let event = self.pending.remove(&id).expect("each event once");
-            self.step(event);
+            let mut stalls = self.network.stalls.iter();
+            match stalls.find(|stall| stall.delays(at, &event)) {
+                Some(stall) => self.push(stall.until, event),
+                None => self.step(event),
+            }
         }
         true
     }
@@ -233,7 +255,7 @@ impl Sim {
                 to.index()
             }
             Event::Timer(i) => {
-                if self.timers[i] != Some(self.now) {
+                if self.timers[i].is_none_or(|at| at > self.now) {
                     return;
                 }
                 self.timers[i] = None;
@@ -279,12 +301,7 @@ impl Sim {
             _ => 1,
         };
         for _ in 0..copies {
-            let due = self.now + self.network.latency.draw(&mut self.dice);
-            let standstill = self
-                .network
-                .standstill
-                .filter(|(from, until)| (*from..*until).contains(&due));
-            let at = standstill.map_or(due, |(_, until)| until);
+            let at = self.now + self.network.latency.draw(&mut self.dice);
             self.push(
                 at,
                 Event::Arrival {

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use super::late_batches::LateBatches;
 use super::{HUB, LONG_PERIOD, SPREAD};
 use crate::links::Links;
 use crate::message::{Announcement, LinkMessage, PeerId, PeerMessage};
@@ -12,13 +13,6 @@ use crate::time::{Time, next_point};
 /// With a shorter period than this, the hub keeps no fixed schedule: leaves send at once, and the hub
 /// forwards one period after the first value arrives. That takes fewer messages.
 const MIN_PERIOD: Duration = Duration::from_millis(250);
-/// A batch that a leaf timed for a flush counts as having just missed it if it arrives within the first
-/// 1/`LATE_PART` of the next period.
-const LATE_PART: u32 = 4;
-/// How long the hub waits for more late batches before it forwards them in an extra, unscheduled flush.
-const EXTRA_FLUSH_DELAY: Duration = Duration::from_millis(2);
-/// The hub makes at most one extra flush for late batches in this many periods.
-const PERIODS_PER_EXTRA: u32 = 8;
 
 #[derive(Debug)]
 pub(super) struct Hub {
@@ -29,8 +23,9 @@ pub(super) struct Hub {
     grid: Option<Time>,
     /// When the pending values are flushed.
     flush_at: Option<Time>,
-    /// The earliest time for another extra flush, which forwards batches that just missed a regular one.
-    extra_from: Time,
+    /// When the pending values are flushed ahead of the schedule, because some have just missed a flush.
+    extra_flush_at: Option<Time>,
+    late_batches: LateBatches,
 }
 
 impl Hub {
@@ -41,13 +36,13 @@ impl Hub {
             links,
             grid: None,
             flush_at: None,
-            extra_from: Time::ZERO,
+            extra_flush_at: None,
+            late_batches: LateBatches::new(period),
         }
     }
 
-    /// Returns when to forward values that arrive at `now`. `aimed` means that the leaf timed the batch for a
-    /// flush; if it just missed that flush, it may get an extra one.
-    fn next_flush(&mut self, now: Time, from: PeerId, aimed: bool) -> Time {
+    /// Returns the regular flush for values that arrive at `now`.
+    fn next_flush(&mut self, now: Time, from: PeerId) -> Time {
         let in_a_period = now + self.period;
         if self.period < MIN_PERIOD {
             return in_a_period;
@@ -64,23 +59,33 @@ impl Hub {
                 }
             };
         };
-        let next = next_point(grid, self.period, now);
-        let is_late = aimed && now >= grid && next > now + (self.period - self.period / LATE_PART);
-        if is_late && now >= self.extra_from {
-            self.extra_from = now + self.period * PERIODS_PER_EXTRA;
-            return now + EXTRA_FLUSH_DELAY;
+        next_point(grid, self.period, now)
+    }
+
+    /// Returns whether a batch that arrives at `now` has missed the flush for which its leaf timed it.
+    fn is_late(&self, now: Time, batch: &LinkMessage) -> bool {
+        let Some(grid) = self.grid else {
+            return false;
+        };
+        let is_nearer_to_last_flush = next_point(grid, self.period, now) > now + self.period / 2;
+        if now >= grid {
+            return batch.aimed && is_nearer_to_last_flush;
         }
-        next
+
+        // With a long period, the batches that leave before any word from the hub are meant for its first flush.
+        let is_first_batch = self.period >= LONG_PERIOD && batch.header.to.is_none();
+        let first_flush_is_over = now + self.period >= grid + SPREAD;
+        is_first_batch && first_flush_is_over && is_nearer_to_last_flush
     }
 
     /// Queues new values for all leaves except the one that sent them.
-    fn spread(&mut self, now: Time, new: Range<u32>, from: PeerId, aimed: bool) {
+    fn spread(&mut self, now: Time, new: Range<u32>, from: PeerId) {
         for leaf in others(HUB, self.nodes).filter(|leaf| *leaf != from) {
             self.links.push(leaf, new.clone());
         }
         // If a flush is already overdue because the process was busy, keep it: it will include these values.
         if self.flush_at.is_none_or(|at| at > now) {
-            let at = self.next_flush(now, from, aimed);
+            let at = self.next_flush(now, from);
             self.flush_at = Some(self.flush_at.map_or(at, |earlier| earlier.min(at)));
         }
     }
@@ -117,7 +122,7 @@ impl Strategy for Hub {
 
     fn on_value(&mut self, cx: &mut Context<'_>, index: u32) {
         if self.nodes > 1 {
-            self.spread(cx.now, index..index + 1, HUB, false);
+            self.spread(cx.now, index..index + 1, HUB);
         }
     }
 
@@ -130,7 +135,11 @@ impl Strategy for Hub {
         }
         if !message.values.is_empty() {
             let new = cx.values.insert_all(&message.values);
-            self.spread(cx.now, new, from, message.aimed);
+            let flush_is_overdue = self.flush_at.is_some_and(|at| at <= cx.now);
+            if !flush_is_overdue && self.is_late(cx.now, &message) {
+                self.extra_flush_at = self.late_batches.on_arrival(cx.now).or(self.extra_flush_at);
+            }
+            self.spread(cx.now, new, from);
         }
         while let Some(message) = self.links.poll(cx.now, from, cx.values, cx.rng) {
             self.send(cx, from, message);
@@ -138,7 +147,9 @@ impl Strategy for Hub {
     }
 
     fn on_timeout(&mut self, cx: &mut Context<'_>) {
-        if self.flush_at.take_if(|at| *at <= cx.now).is_some() {
+        if Time::earliest([self.flush_at, self.extra_flush_at]).is_some_and(|at| at <= cx.now) {
+            self.flush_at = None;
+            self.extra_flush_at = None;
             for leaf in others(HUB, self.nodes) {
                 // A leaf that is not responding is skipped, and gets its values once it answers.
                 if let Some(message) = self.links.flush_owed(cx.now, leaf, cx.values) {
@@ -152,7 +163,7 @@ impl Strategy for Hub {
     }
 
     fn deadline(&self) -> Option<Time> {
-        Time::earliest([self.flush_at, self.links.deadline()])
+        Time::earliest([self.flush_at, self.extra_flush_at, self.links.deadline()])
     }
 
     fn is_idle(&self) -> bool {
@@ -175,58 +186,50 @@ mod tests {
     #[test]
     fn the_first_value_fixes_the_grid() {
         let mut hub = hub(400);
-        assert_eq!(hub.next_flush(at(10), HUB, false), at(410));
-        assert_eq!(hub.next_flush(at(200), PeerId(1), false), at(410));
-        assert_eq!(hub.next_flush(at(4011), PeerId(1), false), at(4410));
-        assert_eq!(hub.next_flush(at(4410), PeerId(1), false), at(4410));
+        assert_eq!(hub.next_flush(at(10), HUB), at(410));
+        assert_eq!(hub.next_flush(at(200), PeerId(1)), at(410));
+        assert_eq!(hub.next_flush(at(4011), PeerId(1)), at(4410));
+        assert_eq!(hub.next_flush(at(4410), PeerId(1)), at(4410));
     }
 
     #[test]
     fn in_a_long_period_the_first_batches_are_flushed_together_and_set_the_grid() {
         let mut hub = hub(1000);
         assert_eq!(
-            hub.next_flush(at(10), HUB, false),
+            hub.next_flush(at(10), HUB),
             at(1210),
             "should no batch come"
         );
-        assert_eq!(hub.next_flush(at(1000), PeerId(1), false), at(1100));
-        assert_eq!(hub.next_flush(at(1101), PeerId(2), false), at(2000));
+        assert_eq!(hub.next_flush(at(1000), PeerId(1)), at(1100));
+        assert_eq!(hub.next_flush(at(1101), PeerId(2)), at(2000));
     }
 
     #[test]
-    fn a_late_batch_gets_a_flush_of_its_own_but_not_often() {
+    fn only_an_aimed_batch_after_a_flush_is_late() {
+        let batch = |aimed| LinkMessage {
+            aimed,
+            ..LinkMessage::default()
+        };
         let mut hub = hub(400);
-        assert_eq!(hub.next_flush(at(0), HUB, false), at(400));
-        assert_eq!(
-            hub.next_flush(at(1), PeerId(1), true),
-            at(400),
+        hub.next_flush(at(0), HUB);
+
+        assert!(
+            !hub.is_late(at(1), &batch(true)),
             "there was no flush before"
         );
-        assert_eq!(
-            hub.next_flush(at(430), PeerId(1), false),
-            at(800),
-            "not aimed"
-        );
-        assert_eq!(
-            hub.next_flush(at(430), PeerId(1), true),
-            at(430) + EXTRA_FLUSH_DELAY
-        );
-        assert_eq!(hub.next_flush(at(810), PeerId(1), true), at(1200));
-        assert_eq!(
-            hub.next_flush(at(4020), PeerId(1), true),
-            at(4020) + EXTRA_FLUSH_DELAY
-        );
-        assert_eq!(
-            hub.next_flush(at(8110), PeerId(1), true),
-            at(8400),
-            "early for the next flush, not late"
+        assert!(!hub.is_late(at(400), &batch(true)));
+        assert!(!hub.is_late(at(430), &batch(false)));
+        assert!(hub.is_late(at(430), &batch(true)));
+        assert!(
+            !hub.is_late(at(610), &batch(true)),
+            "early for the next flush"
         );
     }
 
     #[test]
     fn a_short_period_is_a_window_that_the_first_value_opens() {
         let mut hub = hub(100);
-        assert_eq!(hub.next_flush(at(10), HUB, false), at(110));
-        assert_eq!(hub.next_flush(at(250), PeerId(1), false), at(350));
+        assert_eq!(hub.next_flush(at(10), HUB), at(110));
+        assert_eq!(hub.next_flush(at(250), PeerId(1)), at(350));
     }
 }

@@ -23,6 +23,8 @@ pub(super) struct Leaf {
     links: Links,
     /// A batch that leaves at this time, or whole periods later, reaches the hub at the moment of a flush.
     target: Option<Time>,
+    /// By how much the last sample differed from `target`.
+    last_error: Duration,
     /// A provisional send time, repeating every period. Used until the hub's first message arrives.
     first: Option<Time>,
     /// When the pending values go to the hub.
@@ -38,6 +40,7 @@ impl Leaf {
             period,
             links,
             target: None,
+            last_error: Duration::MAX,
             first: None,
             flush_at: None,
             detour: Detour::new(me, nodes, period),
@@ -58,15 +61,23 @@ impl Leaf {
     /// nor symmetric latencies.
     fn aim(&mut self, answered: AckedPacket, next_flush: Duration) {
         let sample = answered.sent_at + answered.ack_delay + next_flush;
-        self.target = Some(self.target.map_or(sample, |target| {
-            let nearest = next_point(target, self.period, sample - self.period / 2);
-            let (late, early) = (
-                sample.saturating_since(nearest),
-                nearest.saturating_since(sample),
-            );
-            // Correct only a quarter of the error, since this batch may have been delayed.
-            nearest + late / 4 - early / 4
-        }));
+        let Some(target) = self.target else {
+            self.target = Some(sample);
+            self.last_error = Duration::MAX;
+            return;
+        };
+
+        let nearest = next_point(target, self.period, sample - self.period / 2);
+        let error = sample.max(nearest).saturating_since(sample.min(nearest));
+        // One large error after a small one comes from a stall, and says nothing about the next batch. Latencies may
+        // also vary, so only a quarter of the rest is corrected.
+        let step = error.min(self.last_error) / 4;
+        self.last_error = error;
+        self.target = Some(if sample > nearest {
+            nearest + step
+        } else {
+            nearest - step
+        });
     }
 
     /// Sets the `aimed` and `hub_unreachable` flags of a message, and sends it.
@@ -209,7 +220,20 @@ mod tests {
             "8 ms late, so it leaves earlier"
         );
         leaf.aim(answered(1090, 28), MS * 400);
-        assert_eq!(leaf.target, Some(at(1503)), "20 ms early");
+        assert_eq!(leaf.target, Some(at(1500)), "20 ms early, of which 8 count");
+    }
+
+    #[test]
+    fn one_delayed_batch_does_not_move_the_aim() {
+        let mut leaf = leaf(400);
+        for (sent_at, next_flush) in [(0, 300), (690, 10), (1090, 310)] {
+            let answered = AckedPacket {
+                sent_at: at(sent_at),
+                ack_delay: Duration::ZERO,
+            };
+            leaf.aim(answered, MS * next_flush);
+        }
+        assert_eq!(leaf.target, Some(at(1500)));
     }
 
     #[test]

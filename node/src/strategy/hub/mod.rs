@@ -14,6 +14,8 @@
 //! number of messages. A leaf learns when to send from the hub's answers, without synchronised clocks and
 //! without a configured latency.
 //!
+//! **An extra flush** forwards the batches that a stall has made late ([`late_batches`]).
+//!
 //! **A detour** handles an unreachable hub ([`detour`]). A leaf that cannot reach the hub sends to all other
 //! leaves. They send it their own new values directly in return. So nodes that can reach each other keep
 //! spreading values, with no election and nothing to undo afterwards, since receivers drop duplicates.
@@ -35,6 +37,7 @@
 
 mod detour;
 mod hub_node;
+mod late_batches;
 mod leaf;
 
 use std::time::Duration;
