@@ -59,7 +59,7 @@ pub use results::Metrics;
 pub use routes::ROUTES_FILE;
 #[doc(hidden)]
 pub use tallies::TALLIES_FILE;
-pub(crate) use tallies::{max_operations, min_operations};
+pub(crate) use tallies::{deviation_of_operations, max_operations, min_operations};
 
 pub(crate) use self::load::Load;
 pub(crate) use self::missing::MaybeMissing;

@@ -81,8 +81,13 @@ pub(crate) fn min_operations(settings: &Settings) -> f64 {
 /// Returns the number of operations that lies this many standard `deviations` from the mean.
 fn operations_at(settings: &Settings, deviations: f64) -> f64 {
     let planned = settings.rate * settings.time_limit.as_secs_f64();
+    planned + deviations * deviation_of_operations(planned)
+}
+
+/// Returns the standard deviation of the number of operations in a run that has `planned` ones on average.
+pub(crate) fn deviation_of_operations(planned: f64) -> f64 {
     // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
-    planned + deviations * (planned / 3.0).sqrt()
+    (planned / 3.0).sqrt()
 }
 
 impl RunRecord {

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use bench_harness::settings::Settings;
 
+use crate::record::deviation_of_operations;
+
 /// By how many standard deviations a run may fall short. Maelstrom adds noise of its own, so that runs alone exceed three.
 const MAX_DEVIATIONS: f64 = 4.0;
 
@@ -38,8 +40,7 @@ impl OperationsAlone {
     pub fn exceed(&self, Operations { made, planned }: Operations) -> bool {
         let lowest_of_all = self.0.values().copied().fold(1.0, f64::min);
         let share = self.0.get(&planned).copied().unwrap_or(lowest_of_all);
-        // Intervals are uniform from 0 to twice their mean, so their count has a variance of a third of its mean.
-        let deviation = (planned as f64 / 3.0).sqrt();
+        let deviation = deviation_of_operations(planned as f64);
         (made as f64) < share * planned as f64 - MAX_DEVIATIONS * deviation
     }
 }
