@@ -31,10 +31,20 @@ impl Memory {
     pub fn measure() -> Memory {
         let mut system = System::new();
         system.refresh_memory();
+        let on_machine = if cfg!(target_os = "macos") {
+            free_on_macos(
+                system.total_memory(),
+                system.used_memory(),
+                system.available_memory(),
+            )
+        } else {
+            system.available_memory()
+        };
+
         // Other systems than Linux have no control groups.
         let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
         let in_groups = free_in_control_groups(&groups, Path::new("/sys/fs/cgroup"));
-        Memory::new(system.available_memory().min(in_groups.unwrap_or(u64::MAX)))
+        Memory::new(on_machine.min(in_groups.unwrap_or(u64::MAX)))
     }
 
     pub(super) fn count_run(&mut self, bytes: u64) {
@@ -46,6 +56,14 @@ impl Memory {
         let runs = MAX_SHARE * self.free_bytes as f64 / self.run_bytes as f64;
         NonZeroUsize::new(runs as usize).unwrap_or(NonZeroUsize::MIN)
     }
+}
+
+/// Returns the memory that macOS can give without compressing or swapping that of other programs.
+///
+/// There, `sysinfo` 0.38 counts all active and inactive pages as `available`, whichever program holds them. Its `used`
+/// is the memory of programs, the kernel and the compressor, so the rest is free or a cache.
+fn free_on_macos(total: u64, used: u64, available: u64) -> u64 {
+    total.saturating_sub(used).min(available)
 }
 
 /// Returns the least that any of the process's `groups`, or of their ancestors, has left. `sysinfo` reads only the root
@@ -83,6 +101,19 @@ fn free_in_group(group: &Path, limit_file: &str, usage_key: &str) -> Option<u64>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_memory_of_other_programs_is_not_free_on_macos() {
+        const GB: u64 = 1 << 30;
+        // Programs hold 10 GB, and the kernel and the compressor 3 GB. Only the latter are not "available".
+        let free = free_on_macos(16 * GB, 13 * GB, 13 * GB);
+        assert_eq!(free, 3 * GB);
+        assert_eq!(Memory::new(free).max_runs().get(), 3);
+
+        assert_eq!(free_on_macos(16 * GB, 17 * GB, 4 * GB), 0);
+        // If the kernel gives no statistics, `sysinfo` leaves both figures at zero.
+        assert_eq!(free_on_macos(16 * GB, 0, 0), 0);
+    }
 
     #[test]
     fn the_tightest_group_counts_in_both_versions() {
