@@ -217,31 +217,50 @@ fn maelstrom_is_needed_only_for_a_run_that_is_missing() {
 
 #[test]
 fn runs_of_maelstrom_go_side_by_side_once_their_cost_is_known() {
+    if bench_runner::parallel::cores().get() == 1 {
+        return;
+    }
     let place = Place::new();
+    // The second run waits for the third, so the order of events does not depend on the speed of the machine.
     let script = format!(
-        "#!/bin/sh\n[ \"$2\" = --help ] || {{ echo Relative time begins now; sleep 2; echo Waiting for recovery...; }}\n\
-         exec '{}' \"$@\"\n",
-        crate::common::fixtures().join("fake-maelstrom").display()
+        r#"#!/bin/sh
+if [ "$2" != --help ]; then
+    events='{events}'
+    echo begin >>"$events"
+    for _ in $(seq 200); do
+        [ "$(grep -c begin "$events")" = 2 ] || break
+        sleep 0.1
+    done
+    echo Relative time begins now
+    sleep 2
+    echo end >>"$events"
+    echo Waiting for recovery...
+fi
+exec '{maelstrom}' "$@"
+"#,
+        events = place.path("events").display(),
+        maelstrom = crate::common::fixtures().join("fake-maelstrom").display()
     );
     crate::common::program(&place.path("slow-maelstrom"), &script);
     let flags = "--maelstrom ./slow-maelstrom --batch-timeout 200 --runs 3 --time-limit 1";
     let output = place
         .sweep(&Vec::from_iter(flags.split(' ')))
+        .env("RUST_LOG", "debug")
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}", stderr(&output));
+    let log = stderr(&output);
+    assert!(output.status.success(), "{log}");
 
-    let mut starts: Vec<_> = place
-        .records()
-        .iter()
-        .map(|row| row.measured.started_at.unwrap().as_second())
-        .collect();
-    starts.sort_unstable();
-    assert!(
-        starts[1] - starts[0] >= 2,
-        "the first run is alone: {starts:?}"
+    let events = fs::read_to_string(place.path("events")).unwrap();
+    assert_eq!(
+        Vec::from_iter(events.lines()),
+        ["begin", "end", "begin", "begin", "end", "end"],
+        "{log}"
     );
-    if bench_runner::parallel::cores().get() > 1 {
-        assert!(starts[2] - starts[1] < 2, "{starts:?}");
+    for line in [
+        "wave 1 has size 1: the cost of this run is not known yet",
+        "wave 2 has size 2: no more runs are waiting",
+    ] {
+        assert!(log.contains(line), "{log}");
     }
 }

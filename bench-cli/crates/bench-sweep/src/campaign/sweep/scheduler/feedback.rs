@@ -20,8 +20,7 @@ impl<E: Execute> Scheduler<'_, E> {
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
         log::debug!("run {}: {footprint:?}", job.name);
-        self.pacing
-            .count_footprint(job.run.batch_timeout, footprint);
+        self.pacing.count_footprint(&job.run, footprint);
 
         if let Some(resource) = &footprint.fixed_resource
             && self.pacing.is_adaptive()
@@ -52,7 +51,7 @@ impl<E: Execute> Scheduler<'_, E> {
 
         // The next wave starts only after the operations of this one.
         let is_whole_wave =
-            self.pacing.start == Start::Together && self.waves.timeouts(run.active.wave).len() == 1;
+            self.pacing.start == Start::Together && self.waves.runs(run.active.wave).len() == 1;
         if is_whole_wave || !run.was_beside_others {
             self.pacing.operations_alone.count(operations);
             return None;
@@ -108,7 +107,7 @@ impl<E: Execute> Scheduler<'_, E> {
                 Status::Ok | Status::Invalid | Status::Unknown | Status::LostValues
             )
         {
-            self.pacing.count_usage(job.run.batch_timeout, used);
+            self.pacing.count_usage(&job.run, used);
         }
     }
 
@@ -139,7 +138,13 @@ impl<E: Execute> Scheduler<'_, E> {
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
         if !run.was_beside_others {
-            self.pacing.observe_alone(disturbance);
+            if let Disturbance::Late(p99) = disturbance {
+                self.pacing.count_lateness_alone(p99);
+            }
+            if matches!(disturbance, Disturbance::SlowStart | Disturbance::Failed) {
+                self.pacing.excuses_failures = false;
+            }
+
             let before = self.queue.len();
             self.queue.retain(|(_, repeats)| {
                 repeats.is_none_or(|disturbance| self.pacing.blames_other_runs(disturbance))
@@ -178,7 +183,7 @@ impl<E: Execute> Scheduler<'_, E> {
                 .then_some((run.index, Some(disturbance))),
         );
         let wave = run.active.wave;
-        if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.timeouts(wave)) {
+        if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.runs(wave)) {
             self.waves.slow_down();
             let repeated = self
                 .queue

@@ -1,24 +1,24 @@
 //! Which runs have started together, and whether they have disturbed each other.
 
-use super::usage::Timeout;
+use crate::spec::RunSpec;
 
 #[derive(Default)]
-struct Wave {
-    /// The batch timeout of each run that has started.
-    timeouts: Vec<Timeout>,
+struct Wave<'a> {
+    /// The runs that have started.
+    runs: Vec<&'a RunSpec>,
     /// Whether one of them was late, or failed.
     is_disturbed: bool,
 }
 
 /// The waves so far, by their numbers.
-pub(super) struct Waves {
-    all: Vec<Wave>,
+pub(super) struct Waves<'a> {
+    all: Vec<Wave<'a>>,
     /// The first wave that has started since the pace was last lowered.
     first_at_this_pace: usize,
 }
 
-impl Waves {
-    pub fn new() -> Waves {
+impl<'a> Waves<'a> {
+    pub fn new() -> Waves<'a> {
         Waves {
             all: vec![Wave::default()],
             first_at_this_pace: 0,
@@ -29,14 +29,14 @@ impl Waves {
         self.all.len() - 1
     }
 
-    pub fn timeouts(&self, wave: usize) -> &[Timeout] {
-        &self.all[wave].timeouts
+    pub fn runs(&self, wave: usize) -> &[&'a RunSpec] {
+        &self.all[wave].runs
     }
 
     /// Adds a run to the latest wave or to the next.
-    pub fn join(&mut self, wave: usize, timeout: Timeout) {
+    pub fn join(&mut self, wave: usize, run: &'a RunSpec) {
         self.all.resize_with(wave + 1, Wave::default);
-        self.all[wave].timeouts.push(timeout);
+        self.all[wave].runs.push(run);
     }
 
     pub fn disturb(&mut self, wave: usize) {

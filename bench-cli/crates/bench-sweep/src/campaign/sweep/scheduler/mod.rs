@@ -12,6 +12,7 @@ mod operations;
 mod overlap;
 mod pacing;
 mod usage;
+mod wave_size;
 
 use std::collections::{HashMap, VecDeque};
 use std::path::PathBuf;
@@ -32,7 +33,7 @@ pub(crate) use self::memory::Memory;
 pub(crate) use self::overlap::Overlap;
 use self::pacing::{Active, Disturbance};
 pub(crate) use self::pacing::{Pacing, Start};
-use self::usage::Timeout;
+use self::wave_size::NextWave;
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::child::footprint::Footprint;
@@ -160,9 +161,8 @@ pub(super) async fn execute<E: Execute>(
         tasks: JoinSet::new(),
         running: HashMap::new(),
         pacing: schedule.pacing.clone(),
-        timeouts: jobs.iter().map(|job| job.run.batch_timeout).collect(),
+        jobs,
         waves: Waves::new(),
-        cores: schedule.pacing.cores,
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
         attempts: vec![0; jobs.len()],
         cpu_before: children_cpu(),
@@ -188,7 +188,7 @@ pub(super) async fn execute<E: Execute>(
                 events.on(Event::Entered(index, phase))?;
             }
             ended = scheduler.tasks.join_next_with_id() => match ended {
-                Some(ended) => scheduler.ended(ended, jobs, events)?,
+                Some(ended) => scheduler.ended(ended, events)?,
                 None => return Ok(scheduler.pacing),
             },
             () = sleep_until(next_quiet.unwrap_or_else(tokio::time::Instant::now)), if next_quiet.is_some() => {
@@ -206,11 +206,9 @@ struct Scheduler<'a, E> {
     phases: mpsc::UnboundedSender<(usize, Phase)>,
     tasks: JoinSet<Result<EngineResult, Interrupted>>,
     running: HashMap<Id, Started>,
-    cores: usize,
     pacing: Pacing,
-    waves: Waves,
-    /// The batch timeout of each job.
-    timeouts: Vec<Timeout>,
+    waves: Waves<'a>,
+    jobs: &'a [Job],
     /// Each run, with its disturbance if it has a result already.
     queue: VecDeque<(usize, Option<Disturbance>)>,
     /// How often each run was started.
@@ -251,19 +249,17 @@ impl<E: Execute> Scheduler<'_, E> {
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
         let latest = self.waves.latest();
-        let wave = self
-            .pacing
-            .admit(&active, (latest, self.waves.timeouts(latest)), self.cores);
+        let wave = self.pacing.admit(&active, latest, self.waves.runs(latest));
         let Some(wave) = wave.filter(|_| is_open) else {
             return Ok(None);
         };
         if wave != latest {
-            self.size_next_wave(events)?;
+            self.size_next_wave(wave, events)?;
         }
         Ok(self
             .queue
             .pop_front()
-            .inspect(|(index, _)| self.waves.join(wave, self.timeouts[*index])))
+            .inspect(|(index, _)| self.waves.join(wave, &self.jobs[*index].run)))
     }
 
     /// Returns when the nodes of another run will have come to rest.
@@ -283,25 +279,32 @@ impl<E: Execute> Scheduler<'_, E> {
     }
 
     /// Moves the runs of the next wave to the front of the queue.
-    fn size_next_wave(&mut self, events: &mut impl Events) -> anyhow::Result<()> {
+    fn size_next_wave(&mut self, wave: usize, events: &mut impl Events) -> anyhow::Result<()> {
         /// A run may overtake only this many others, so that each value is still measured at many times.
         const LOOKAHEAD: usize = 8;
         let next = self
             .queue
             .iter()
             .take(self.pacing.jobs.most.get() + LOOKAHEAD);
-        let next: Vec<Timeout> = next.map(|(index, _)| self.timeouts[*index]).collect();
+        let next: Vec<&RunSpec> = next.map(|(index, _)| &self.jobs[*index].run).collect();
+
         let before = self.pacing.jobs.now;
-        let Some((chosen, cores)) = self.pacing.fill_wave(&next, self.running.len()) else {
-            return Ok(());
-        };
-        for (place, position) in chosen.into_iter().enumerate() {
-            self.queue.make_contiguous()[place..=position].rotate_right(1);
+        let NextWave { positions, limit } = self.pacing.fill_wave(&next, self.running.len());
+        if self.pacing.start != Start::Rolling {
+            log::debug!("wave {wave} has size {}: {limit}", positions.len());
         }
-        if self.pacing.jobs.now == before {
-            return Ok(());
+        for (place, position) in positions.into_iter().enumerate() {
+            if position != place {
+                self.queue.make_contiguous()[place..=position].rotate_right(1);
+            }
         }
-        events.on(Event::Paced(self.pacing.size(), Pace::Cost(cores)))
+
+        match self.pacing.cores_of(next[0]) {
+            Some(cores) if self.pacing.jobs.now != before => {
+                events.on(Event::Paced(self.pacing.size(), Pace::Cost(cores)))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of waves.
@@ -325,7 +328,7 @@ impl<E: Execute> Scheduler<'_, E> {
             && !run.was_beside_others
             && self
                 .pacing
-                .count_launch(launch, hold::patience(&job.run.settings), self.cores)
+                .count_launch(launch, hold::patience(&job.run.settings))
         {
             let seconds = launch.as_secs_f64();
             let most = self.pacing.jobs.most;
@@ -360,7 +363,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let node = events.node(index, job)?;
         let request = prepare(job, node, self.schedule, self.engine.as_ref())?;
         let is_only_job = self.attempts.len() == 1;
-        if is_only_job && self.pacing.jobs.most.get() >= self.cores {
+        if is_only_job && self.pacing.jobs.most.get() >= self.pacing.cores {
             launch::grant_all_cores(job)?;
         }
         let is_held = self.pacing.start == Start::InTurn && self.pacing.size().get() > 1;
@@ -373,7 +376,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let mut stop = self.stop.clone();
         let delay = self
             .pacing
-            .delay(self.waves.timeouts(self.waves.latest()).len() - 1);
+            .delay(self.waves.runs(self.waves.latest()).len() - 1);
         let progress = Progress::new(index, self.phases.clone());
         let own = progress.clone();
         let task = self.tasks.spawn(async move {
@@ -411,7 +414,6 @@ impl<E: Execute> Scheduler<'_, E> {
     fn ended(
         &mut self,
         ended: Result<(Id, Result<EngineResult, Interrupted>), JoinError>,
-        jobs: &[Job],
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
         let (id, ended) = match ended {
@@ -429,7 +431,8 @@ impl<E: Execute> Scheduler<'_, E> {
             .running
             .remove(&id)
             .expect("every task was entered when it was spawned");
-        let (job, attempts) = (&jobs[started.index], self.attempts[started.index]);
+        let job = &self.jobs[started.index];
+        let attempts = self.attempts[started.index];
         let Ok(finished) = ended else {
             log::info!("run {} was stopped", job.name);
             if let Ok(so_far) =

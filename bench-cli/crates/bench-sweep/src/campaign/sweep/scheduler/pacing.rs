@@ -1,8 +1,8 @@
 //! The one rule for runs that can disturb each other: when the next may start, and what a finished one teaches.
 //!
 //! - Runs start in *waves*, since a launch beside busy nodes shifts timers ([`Start`]).
-//! - The first run is alone. A later wave is as large as the processor time of its own runs allows, and the time that
-//!   they take to launch, and the memory.
+//! - A run of unknown cost, such as the first, is alone. Any other wave is as large as the processor time of its own
+//!   runs allows, and the time that they take to launch, and the memory.
 //! - It may start while the wave before waits for its final reads ([`Overlap`]).
 //! - A run that was late, failed or lost operations beside others is repeated in a smaller wave, unless that happens
 //!   alone too.
@@ -16,10 +16,12 @@ use super::jobs::Jobs;
 use super::memory::Memory;
 use super::operations::{Operations, OperationsAlone};
 use super::overlap::Overlap;
-use super::usage::{Timeout, Usage};
+use super::usage::Usage;
+use super::wave_size::{Limit, NextWave};
 use crate::engine::Phase;
 use crate::engine::child::footprint::Footprint;
 use crate::record::attempts::RetryReason;
+use crate::spec::RunSpec;
 
 /// The fraction of the cores that runs may use on average. Nodes work in bursts, and respond late if all
 /// cores are busy.
@@ -136,13 +138,18 @@ impl Pacing {
         }
     }
 
-    /// Returns the size of a wave of runs with such `timeouts`, if no other wave takes memory.
-    fn wave_like(&self, timeouts: &[Timeout]) -> usize {
+    /// Returns the size of a wave of such `runs`, if no other wave takes memory.
+    fn wave_like(&self, runs: &[&RunSpec]) -> usize {
         let most = self.jobs.most.get().min(self.room_beside(0));
-        let runs = timeouts.iter().copied().cycle().take(most);
+        let runs = runs.iter().copied().cycle().take(most);
         self.usage
             .as_ref()
             .map_or(most, |usage| usage.pack(runs).len().max(1))
+    }
+
+    /// Returns how many clusters may be launched at the same time. A launch takes two cores.
+    fn concurrent_launches(&self) -> usize {
+        self.cores.div_ceil(2)
     }
 
     /// Returns how many runs the memory has room for, beside `active` ones.
@@ -156,14 +163,14 @@ impl Pacing {
         self.jobs.now.unwrap_or(NonZeroUsize::MIN)
     }
 
-    /// Returns the wave in which a run may start now. The `latest` wave has started runs with these `timeouts`.
+    /// Returns the wave in which a run may start now. The `latest` wave has started these `runs`.
     pub(super) fn admit(
         &self,
         active: &[Active],
-        (latest, timeouts): (usize, &[Timeout]),
-        cores: usize,
+        latest: usize,
+        runs: &[&RunSpec],
     ) -> Option<usize> {
-        let started = timeouts.len();
+        let started = runs.len();
         let is_over = |run: &Active| matches!(run.phase, Phase::Recovery | Phase::Checking);
         let own = || active.iter().filter(|run| run.wave == latest);
         if self.start == Start::Rolling {
@@ -179,7 +186,7 @@ impl Pacing {
             let may_join = match self.start {
                 // A JVM that comes later would load its classes during the operations of the others.
                 Start::Together => launching == started && self.room_beside(active.len()) > 0,
-                _ => launching < cores.div_ceil(2),
+                _ => launching < self.concurrent_launches(),
             };
             return may_join.then_some(latest);
         }
@@ -189,35 +196,35 @@ impl Pacing {
             || self
                 .usage
                 .as_ref()
-                .is_none_or(|usage| timeouts.iter().all(|timeout| usage.has_measured(*timeout)));
+                .is_none_or(|usage| runs.iter().all(|run| usage.has_measured(run)));
         // A whole wave gains more than a part of one that starts early.
-        let has_room = self.room_beside(active.len()) >= self.wave_like(timeouts);
+        let has_room = self.room_beside(active.len()) >= self.wave_like(runs);
         let may_overlap = self.overlap != Overlap::Never && knows_cost && has_room;
         // Only one wave may linger, which bounds the memory.
         let may_linger = |run: &Active| may_overlap && run.wave == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
     }
 
-    /// Returns how long the run at this `position` of its wave waits before it is spawned. A launch takes two cores, and
-    /// with fewer, nodes start so far apart that their timers add latency.
+    /// Returns how long the run at this `position` of its wave waits before it is spawned. If too many are launched at
+    /// once, nodes start so far apart that their timers add latency.
     pub(super) fn delay(&self, position: usize) -> Duration {
         match self.start {
             Start::Together => self
                 .launch
-                .mul_f64(STAGGER * (position / self.cores.div_ceil(2)) as f64),
+                .mul_f64(STAGGER * (position / self.concurrent_launches()) as f64),
             Start::Rolling | Start::InTurn => Duration::ZERO,
         }
     }
 
     /// Counts a run that has `used` this many cores.
-    pub(super) fn count_usage(&mut self, timeout: Timeout, used: f64) {
+    pub(super) fn count_usage(&mut self, run: &RunSpec, used: f64) {
         if let Some(usage) = &mut self.usage {
-            usage.count(timeout, used);
+            usage.count(run, used);
         }
     }
 
-    pub(super) fn count_footprint(&mut self, timeout: Timeout, footprint: &Footprint) {
-        self.count_usage(timeout, footprint.cores + ANALYSIS_CORES);
+    pub(super) fn count_footprint(&mut self, run: &RunSpec, footprint: &Footprint) {
+        self.count_usage(run, footprint.cores + ANALYSIS_CORES);
         if let Some(memory) = &mut self.memory {
             memory.count_run(footprint.memory_bytes);
         }
@@ -225,16 +232,11 @@ impl Pacing {
 
     /// Keeps waves so small that the first cluster waits no longer than `patience` for the others, each of which takes
     /// `launch`. Returns whether that lowers the limit.
-    pub(super) fn count_launch(
-        &mut self,
-        launch: Duration,
-        patience: Duration,
-        cores: usize,
-    ) -> bool {
+    pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration) -> bool {
         // A longer launch is that of a suspended sweep.
         self.launch = launch.min(MAX_LAUNCH);
         let turns = 1.0 + patience.div_duration_f64(launch).floor();
-        let most = NonZeroUsize::new((turns * cores.div_ceil(2) as f64) as usize)
+        let most = NonZeroUsize::new((turns * self.concurrent_launches() as f64) as usize)
             .unwrap_or(NonZeroUsize::MIN);
         let is_lower =
             self.start != Start::Together && self.usage.is_some() && most < self.jobs.most;
@@ -244,31 +246,50 @@ impl Pacing {
         is_lower
     }
 
-    /// Chooses the runs of the next wave among the `next` ones, and makes that its size. Returns their positions, and the
-    /// cores of the first. Returns `None` if the size does not depend on the runs.
-    pub(super) fn fill_wave(
-        &mut self,
-        next: &[Timeout],
-        active: usize,
-    ) -> Option<(Vec<usize>, f64)> {
-        let usage = self.usage.as_ref()?;
-        let cores = usage.cores_of(*next.first()?)?;
-        let mut chosen = usage.pack(next.iter().copied());
-        let mut most = self.jobs.most.get();
-        // More JVMs than cores start so slowly that they gain little, unless that spares the last run a wave of its own.
-        if self.start == Start::Together && next.len() == most + 1 {
-            most += 1;
+    pub(super) fn cores_of(&self, run: &RunSpec) -> Option<f64> {
+        self.usage.as_ref()?.cores_of(run)
+    }
+
+    /// Chooses the runs of the next wave among the `next` ones, of which there is at least one, and sets its size.
+    pub(super) fn fill_wave(&mut self, next: &[&RunSpec], active: usize) -> NextWave {
+        let Some(usage) = &self.usage else {
+            return NextWave {
+                positions: (0..next.len().min(self.size().get())).collect(),
+                limit: Limit::Fixed,
+            };
+        };
+        if usage.cores_of(next[0]).is_none() {
+            if self.size().get() > 1 {
+                self.jobs.now = None;
+            }
+            return NextWave {
+                positions: vec![0],
+                limit: Limit::UnknownCost,
+            };
         }
-        let most = most.min(self.room_beside(active));
-        chosen.truncate(most);
-        let size = if chosen.len() < next.len() {
-            chosen.len()
-        } else {
+
+        let most = self.jobs.most.get().min(self.room_beside(active));
+        let mut positions = usage.pack(next.iter().copied());
+        positions.truncate(most);
+
+        let mut size = positions.len();
+        let limit = if size == next.len() {
             // The last runs of a sweep leave room, which the estimates for the next sweep need to know.
-            usage.pack(next.iter().copied().cycle().take(most)).len()
+            size = usage.pack(next.iter().copied().cycle().take(most)).len();
+            Limit::NoMoreRuns
+        } else if size == self.jobs.most.get() {
+            Limit::Launches
+        } else if size == most {
+            Limit::Memory
+        } else {
+            let chosen = positions.iter().map(|&position| next[position]);
+            Limit::Cores {
+                needed: chosen.filter_map(|run| usage.cores_of(run)).sum(),
+                budget: usage.budget(),
+            }
         };
         self.jobs.now = NonZeroUsize::new(size);
-        Some((chosen, cores))
+        NextWave { positions, limit }
     }
 
     pub(super) fn count_punctual_wave(&mut self) {
@@ -277,13 +298,9 @@ impl Pacing {
         }
     }
 
-    /// Notes a disturbance of a run that was alone.
-    pub(super) fn observe_alone(&mut self, disturbance: Disturbance) {
-        match disturbance {
-            Disturbance::Late(p99) => self.lateness_alone = self.lateness_alone.max(p99),
-            Disturbance::FewOperations(operations) => self.operations_alone.count(operations),
-            Disturbance::SlowStart | Disturbance::Failed => self.excuses_failures = false,
-        }
+    /// Notes that a run was late without other runs.
+    pub(super) fn count_lateness_alone(&mut self, p99: Duration) {
+        self.lateness_alone = self.lateness_alone.max(p99);
     }
 
     /// Returns whether other runs may be the cause of a disturbance.
@@ -301,7 +318,7 @@ impl Pacing {
 
     /// Makes waves smaller after a disturbed `wave`, or ends their overlap if they have only one run. Returns false if runs are strictly
     /// apart already.
-    pub(super) fn step_back(&mut self, wave: &[Timeout]) -> bool {
+    pub(super) fn step_back(&mut self, wave: &[&RunSpec]) -> bool {
         let size = match self.start {
             // On a large machine, a sweep has too few waves to find its pace one run at a time.
             Start::Together => wave.len() * 2 / 3,

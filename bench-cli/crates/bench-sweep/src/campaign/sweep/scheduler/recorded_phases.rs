@@ -21,8 +21,8 @@ const STEP: Duration = Duration::from_millis(100);
 struct Machine {
     cores: usize,
     free_gigabytes: u64,
-    /// The cores that the nodes of a run need beyond the recorded ones.
-    node_cores: f64,
+    /// The cores that each node needs beyond the recorded ones.
+    cores_per_node: f64,
     /// The operations of an undisturbed run.
     operations: u64,
     /// With more runs in their operations, each loses 7 % of them.
@@ -45,7 +45,7 @@ impl Machine {
         Machine {
             cores,
             free_gigabytes: 4 * cores as u64,
-            node_cores: 0.0,
+            cores_per_node: 0.0,
             operations: 2000,
             max_undisturbed: usize::MAX,
             fixed_resource: None,
@@ -94,7 +94,7 @@ impl Execute for Machine {
 
     async fn run(
         &self,
-        _: RunRequest,
+        request: RunRequest,
         progress: Progress,
         _: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
@@ -107,7 +107,8 @@ impl Execute for Machine {
                 continue;
             }
 
-            let cores = cpu / seconds + self.node_cores;
+            let nodes = request.run.settings.node_count as f64;
+            let cores = cpu / seconds + nodes * self.cores_per_node;
             if self.pass(phase, seconds, cores).await > self.max_undisturbed {
                 metrics.operations = self.operations * 93 / 100;
             }
@@ -164,7 +165,15 @@ async fn sweep(machine: Machine, runs: usize) -> Swept {
 
 async fn sweep_at(pacing: Pacing, machine: Machine, runs: usize) -> Swept {
     let folder = tempfile::tempdir().unwrap();
-    let jobs = tests::jobs(&vec![10; runs], folder.path());
+    sweep_jobs(
+        pacing,
+        machine,
+        &tests::jobs(&vec![10; runs], folder.path()),
+    )
+    .await
+}
+
+async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
     let schedule = Schedule {
         pacing,
         start_cost: Duration::ZERO,
@@ -175,7 +184,7 @@ async fn sweep_at(pacing: Pacing, machine: Machine, runs: usize) -> Swept {
 
     let mut swept = Swept::default();
     let begin = tokio::time::Instant::now();
-    execute(&machine, &jobs, &schedule, StopSignal::never(), &mut swept)
+    execute(&machine, jobs, &schedule, StopSignal::never(), &mut swept)
         .await
         .unwrap();
 
@@ -193,7 +202,7 @@ async fn waves_grow_with_the_cores() {
     for (cores, largest_waves) in [
         (1, [1, 1, 1]),
         (2, [2, 2, 2]),
-        (8, [7, 9, 8]),
+        (8, [7, 8, 8]),
         (32, [7, 17, 32]),
     ] {
         for (runs, wave) in [8, 18, 60].into_iter().zip(largest_waves) {
@@ -228,7 +237,7 @@ async fn the_memory_limits_the_runs_of_both_overlapping_waves() {
 async fn a_node_that_needs_a_core_measures_alone_and_still_overlaps() {
     let swept = sweep(
         Machine {
-            node_cores: 1.0,
+            cores_per_node: 1.0 / 25.0,
             ..Machine::new(2)
         },
         6,
@@ -238,6 +247,24 @@ async fn a_node_that_needs_a_core_measures_alone_and_still_overlaps() {
         [swept.most_measuring, swept.most_runs, swept.attempts],
         [1, 2, 6]
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn small_runs_do_not_size_the_waves_of_large_ones() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut jobs = tests::jobs(&[10; 12], folder.path());
+    for job in &mut jobs[..3] {
+        job.run.settings.node_count = 5;
+    }
+    // Four runs with 5 nodes would fit, but only one with 25, even beside a small one.
+    let machine = Machine {
+        cores_per_node: 0.22,
+        ..Machine::new(8)
+    };
+    let pacing = Pacing::for_maelstrom(NonZeroUsize::new(8).unwrap(), Memory::new(32 << 30));
+
+    let swept = sweep_jobs(pacing, machine, &jobs).await;
+    assert_eq!([swept.most_measuring, swept.attempts], [2, 12]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -288,7 +315,7 @@ async fn a_machine_that_makes_few_operations_alone_repeats_nothing() {
     .await;
     assert_eq!(
         [swept.attempts, swept.warnings, swept.most_measuring],
-        [18, 0, 9]
+        [18, 0, 8]
     );
 }
 

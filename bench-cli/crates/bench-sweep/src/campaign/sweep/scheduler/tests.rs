@@ -9,6 +9,7 @@ use bench_runner::parallel::cores;
 use node::StrategyKind;
 use tokio::sync::watch;
 
+use super::wave_size::Limit;
 use super::*;
 use crate::engine::RunRequest;
 use crate::spec::SweepSpec;
@@ -164,15 +165,17 @@ impl Events for Log {
     }
 }
 
+/// Creates a run with the default settings and a batch timeout of `ms`.
+pub(super) fn run_at(ms: u64) -> RunSpec {
+    let timeouts = [Duration::from_millis(ms)];
+    SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts)
+        .runs()
+        .unwrap()
+        .remove(0)
+}
+
 /// Creates a job for each timeout, with its directory in `folder`.
 pub(super) fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
-    let spec = |&ms| {
-        let timeouts = [Duration::from_millis(ms)];
-        SweepSpec::bundled(EngineKind::Embedded, &[StrategyKind::Hub], &timeouts)
-            .runs()
-            .unwrap()
-            .remove(0)
-    };
     let job = |(index, run): (usize, RunSpec)| Job {
         max_messages: None,
         has_long_cut: false,
@@ -185,7 +188,13 @@ pub(super) fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
         directory: folder.join(index.to_string()),
         run,
     };
-    timeouts.iter().map(spec).enumerate().map(job).collect()
+    timeouts
+        .iter()
+        .copied()
+        .map(run_at)
+        .enumerate()
+        .map(job)
+        .collect()
 }
 
 struct Bench {
@@ -279,7 +288,7 @@ fn the_overlap_is_given_up_last() {
         pacing.overlap = overlap;
         [(); 3].map(|()| {
             (
-                pacing.step_back(&[None; 2]),
+                pacing.step_back(&[&run_at(10); 2]),
                 pacing.size().get(),
                 pacing.overlap,
             )
@@ -591,11 +600,39 @@ async fn a_result_that_cannot_be_kept_ends_the_sweep() {
 }
 
 #[test]
+fn a_wave_names_what_limits_its_size() {
+    let run = run_at(10);
+    let wave = |cores_of_run: Option<f64>, free_gigabytes: u64, waiting: usize| {
+        let cores = NonZeroUsize::new(4).unwrap();
+        let mut pacing = Pacing::for_maelstrom(cores, Memory::new(free_gigabytes << 30));
+        if let Some(used) = cores_of_run {
+            pacing.count_usage(&run, used);
+        }
+        let active = 1;
+        let wave = pacing.fill_wave(&vec![&run; waiting], active);
+        (wave.positions.len(), wave.limit)
+    };
+
+    assert_eq!(wave(None, 16, 9), (1, Limit::UnknownCost));
+    assert_eq!(wave(Some(0.5), 16, 3), (3, Limit::NoMoreRuns));
+    assert_eq!(wave(Some(0.5), 4, 9), (3, Limit::Memory));
+    // The last run waits for a wave of its own, like any other.
+    assert_eq!(wave(Some(0.5), 16, 5), (4, Limit::Launches));
+
+    let cores = Limit::Cores {
+        needed: 3.0,
+        budget: 4.0,
+    };
+    assert_eq!(wave(Some(1.5), 16, 9), (2, cores));
+}
+
+#[test]
 fn a_slow_launch_limits_a_wave_unless_its_size_is_given() {
     let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
     let most = |jobs: Jobs, launch_ms: u64| {
         let mut pacing = Pacing::new(jobs);
-        pacing.count_launch(Duration::from_millis(launch_ms), Duration::from_secs(1), 2);
+        pacing.cores = 2;
+        pacing.count_launch(Duration::from_millis(launch_ms), Duration::from_secs(1));
         pacing.jobs.most.get()
     };
     assert_eq!(

@@ -1,18 +1,31 @@
 //! How many cores the runs of a sweep take, and so how many of them fit into a wave.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
+
+use bench_harness::settings::Settings;
+
+use crate::spec::RunSpec;
 
 /// No run is free, so that a smaller budget always ends in smaller waves.
 const MIN_CORES: f64 = 0.01;
 
-/// The batch timeout of a run, if it has one.
-pub(super) type Timeout = Option<Duration>;
+/// The cores that runs with the same settings have used, by their batch timeout.
+#[derive(Clone, Debug, Default)]
+struct CoresByTimeout(BTreeMap<Option<Duration>, Vec<f64>>);
+
+impl CoresByTimeout {
+    /// Estimates the cores of a run. The cost falls with the timeout, so that of the next shorter one is a bound.
+    fn estimate(&self, timeout: Option<Duration>) -> Option<f64> {
+        let next_shorter = self.0.range(..=timeout).next_back();
+        let (_, runs) = next_shorter.or(self.0.first_key_value())?;
+        Some(runs.iter().sum::<f64>() / runs.len() as f64)
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Usage {
-    /// The cores that each finished run has used.
-    measured: BTreeMap<Timeout, Vec<f64>>,
+    measured: HashMap<Settings, CoresByTimeout>,
     /// The cores that a wave may use.
     budget: f64,
     /// The budgets that late waves have given up, the latest last.
@@ -29,7 +42,7 @@ impl Usage {
     /// Creates the account of waves that may use `budget` cores.
     pub fn new(budget: f64) -> Usage {
         Usage {
-            measured: BTreeMap::new(),
+            measured: HashMap::new(),
             budget,
             earlier: Vec::new(),
             punctual: 0,
@@ -38,34 +51,43 @@ impl Usage {
         }
     }
 
-    pub fn count(&mut self, timeout: Timeout, cores: f64) {
+    pub fn count(&mut self, run: &RunSpec, cores: f64) {
+        let by_timeout = self.measured.entry(run.settings.clone()).or_default();
+        let runs = by_timeout.0.entry(run.batch_timeout).or_default();
+        runs.push(cores.max(MIN_CORES));
+    }
+
+    /// Returns whether a run with the same settings and timeout has been measured.
+    pub fn has_measured(&self, run: &RunSpec) -> bool {
         self.measured
-            .entry(timeout)
-            .or_default()
-            .push(cores.max(MIN_CORES));
+            .get(&run.settings)
+            .is_some_and(|by_timeout| by_timeout.0.contains_key(&run.batch_timeout))
     }
 
-    pub fn has_measured(&self, timeout: Timeout) -> bool {
-        self.measured.contains_key(&timeout)
+    /// Estimates the cores of a run from those with its settings. Until there is one, the most expensive settings of
+    /// at least its size stand in, so that a grid of latencies need not measure each of them alone.
+    pub fn cores_of(&self, run: &RunSpec) -> Option<f64> {
+        if let Some(by_timeout) = self.measured.get(&run.settings) {
+            return by_timeout.estimate(run.batch_timeout);
+        }
+        self.measured
+            .iter()
+            .filter(|(settings, _)| is_at_least_as_large(settings, &run.settings))
+            .filter_map(|(_, by_timeout)| by_timeout.estimate(run.batch_timeout))
+            .reduce(f64::max)
     }
 
-    /// Estimates the cores of a run. The cost falls with the timeout, so that of the next shorter one is a bound.
-    pub fn cores_of(&self, timeout: Timeout) -> Option<f64> {
-        let (_, runs) = self
-            .measured
-            .range(..=timeout)
-            .next_back()
-            .or(self.measured.first_key_value())?;
-        Some(runs.iter().sum::<f64>() / runs.len() as f64)
+    pub fn budget(&self) -> f64 {
+        self.budget
     }
 
-    /// Fills a wave with those of the `next` runs that fit, and returns their positions. Before any run has been
-    /// measured, none does.
-    pub fn pack(&self, next: impl Iterator<Item = Timeout>) -> Vec<usize> {
+    /// Fills a wave with those of the `next` runs that fit, and returns their positions. The first is always among
+    /// them, or an expensive run would wait for ever. A run of unknown cost shares a wave with no other.
+    pub fn pack<'a>(&self, next: impl Iterator<Item = &'a RunSpec>) -> Vec<usize> {
         let mut left = self.budget;
         let mut chosen = Vec::new();
-        for (position, cores) in next.map_while(|timeout| self.cores_of(timeout)).enumerate() {
-            // The first never waits, or an expensive run would wait for ever.
+        for (position, run) in next.enumerate() {
+            let cores = self.cores_of(run).unwrap_or(f64::INFINITY);
             if cores <= left || position == 0 {
                 left -= cores;
                 chosen.push(position);
@@ -75,11 +97,8 @@ impl Usage {
     }
 
     /// Lowers the budget to that of `fewer` runs of a `wave` that was too much.
-    pub fn step_back(&mut self, wave: &[Timeout], fewer: usize) {
-        let cores: f64 = wave
-            .iter()
-            .filter_map(|timeout| self.cores_of(*timeout))
-            .sum();
+    pub fn step_back(&mut self, wave: &[&RunSpec], fewer: usize) {
+        let cores: f64 = wave.iter().filter_map(|run| self.cores_of(run)).sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
         let share = (fewer as f64 + 0.5) / wave.len() as f64;
         self.earlier.push(self.budget);
@@ -104,38 +123,77 @@ impl Usage {
     }
 }
 
+/// Returns whether `measured` has the workload and topology of `other`, and at least its nodes, clients and rate.
+fn is_at_least_as_large(measured: &Settings, other: &Settings) -> bool {
+    measured.workload == other.workload
+        && measured.topology == other.topology
+        && measured.node_count >= other.node_count
+        && measured.client_count() >= other.client_count()
+        && measured.rate >= other.rate
+}
+
 #[cfg(test)]
 mod tests {
+    use std::iter::repeat_n;
+
+    use super::super::tests::run_at;
     use super::*;
 
-    fn timeouts(list: &[u64]) -> Vec<Timeout> {
-        list.iter()
-            .map(|&ms| Some(Duration::from_millis(ms)))
-            .collect()
+    fn run_with(change: fn(&mut Settings)) -> RunSpec {
+        let mut run = run_at(50);
+        change(&mut run.settings);
+        run
     }
 
     #[test]
     fn a_wave_is_sized_by_its_own_runs_and_steps_back_by_one() {
         let mut usage = Usage::new(1.5);
-        let fitting = |usage: &Usage, list: &[u64]| usage.pack(timeouts(list).into_iter()).len();
-        assert_eq!(fitting(&usage, &[50; 8]), 0);
-        usage.count(timeouts(&[50])[0], 0.6);
-        assert_eq!(fitting(&usage, &[300; 8]), 2);
-        usage.count(timeouts(&[200])[0], 0.25);
+        let fitting = |usage: &Usage, ms| usage.pack(repeat_n(&run_at(ms), 8)).len();
+        assert_eq!(fitting(&usage, 50), 1);
+        usage.count(&run_at(50), 0.6);
+        assert_eq!(fitting(&usage, 300), 2);
+        usage.count(&run_at(200), 0.25);
+        assert_eq!([10, 300].map(|ms| fitting(&usage, ms)), [2, 6]);
         assert_eq!(
-            [&[10; 8], &[300; 8]].map(|next| fitting(&usage, next)),
-            [2, 6]
-        );
-        assert_eq!(
-            usage.pack(timeouts(&[50, 50, 50, 300, 300]).into_iter()),
+            usage.pack([50, 50, 50, 300, 300].map(run_at).iter()),
             [0, 1, 3]
         );
-        usage.step_back(&timeouts(&[300; 6]), 5);
-        assert_eq!(fitting(&usage, &[300; 8]), 5);
+
+        usage.step_back(&[&run_at(300); 6], 5);
+        assert_eq!(fitting(&usage, 300), 5);
         for (punctual_waves, size) in [(1, 6), (3, 5)] {
             (0..punctual_waves).for_each(|_| usage.count_punctual_wave());
-            assert_eq!(fitting(&usage, &[300; 8]), size);
-            usage.step_back(&timeouts(&[300; 6]), 5);
+            assert_eq!(fitting(&usage, 300), size);
+            usage.step_back(&[&run_at(300); 6], 5);
         }
+    }
+
+    #[test]
+    fn a_small_run_says_nothing_about_a_large_one() {
+        let small = run_with(|settings| settings.node_count = 5);
+        let large = run_at(50);
+        let mut usage = Usage::new(2.0);
+
+        usage.count(&small, 0.25);
+        assert!(!usage.has_measured(&large));
+        assert_eq!(usage.pack([&large, &small, &large].into_iter()), [0]);
+        assert_eq!(usage.pack([&small, &large, &small].into_iter()), [0, 2]);
+
+        usage.count(&large, 1.0);
+        assert_eq!(usage.cores_of(&small), Some(0.25));
+        assert_eq!(usage.cores_of(&large), Some(1.0));
+    }
+
+    #[test]
+    fn new_settings_take_the_highest_cost_of_those_that_are_no_smaller() {
+        let mut usage = Usage::new(2.0);
+        usage.count(&run_at(50), 0.5);
+        usage.count(&run_with(|settings| settings.node_count = 10), 0.25);
+
+        let cores = |change| usage.cores_of(&run_with(change));
+        assert_eq!(cores(|settings| settings.node_count = 5), Some(0.5));
+        assert_eq!(cores(|settings| settings.latency.mean *= 2), Some(0.5));
+        assert_eq!(cores(|settings| settings.node_count = 50), None);
+        assert_eq!(cores(|settings| settings.rate *= 2.0), None);
     }
 }
