@@ -73,8 +73,11 @@ class Scope:
 
     node: str = ""
     execution: int = 0
+    one_start_in: int = 1
 
     def __str__(self) -> str:
+        if self.one_start_in > 1:
+            return f"in one start of a node in {self.one_start_in}"
         return f"on {self.node or 'all nodes'}" + (f", only in execution {self.execution}" if self.execution else "")
 
 
@@ -115,6 +118,7 @@ class Variant:
         code = (HERE / "scope.go").read_text()
         code = replace_once(code, 'mutationNode = ""', f'mutationNode = "{scope.node}"')
         code = replace_once(code, "mutationExecution = 0", f"mutationExecution = {scope.execution}")
+        code = replace_once(code, "mutationOneStartIn = 1", f"mutationOneStartIn = {scope.one_start_in}")
         # Go initialises files in the order of their names, and the node's variables may refer to os.Stdin.
         (self.folder / "node/0_scope.go").write_text(code)
 
@@ -244,7 +248,8 @@ def ensure_passes(original: Variant) -> None:
 
 
 def draw_mutants(original: Variant, count: int) -> list[Variant]:
-    """Takes the three scopes in turn. A larger `count` only adds mutants, so a name and a seed identify a mutant."""
+    """Takes the three scopes in turn, and adds a third as many mutants that depend on chance.
+    A larger `count` only adds mutants, so a name and a seed identify a mutant."""
     project = original.project
     files = sorted(str(path) for path in project.sources.glob("*.go") if not path.name.endswith("_test.go"))
     listing = subprocess.check_output(["go", "run", "mutate.go", "--", *files], cwd=HERE)
@@ -259,6 +264,14 @@ def draw_mutants(original: Variant, count: int) -> list[Variant]:
         folder = original.folder.with_name(f"{project.sources.name}-{index + 1}")
         mutant = Variant(original.bench_cli, project, folder, generator.randrange(2**32))
         mutant.mutate(mutation, scope)
+        mutants.append(mutant)
+
+    generator = random.Random(f"{project.sources.name} {original.seed} by chance")
+    for index, mutation in enumerate(generator.sample(mutations, len(mutations))[: count // 3]):
+        folder = original.folder.with_name(f"{project.sources.name}-chance-{index + 1}")
+        mutant = Variant(original.bench_cli, project, folder, generator.randrange(2**32))
+        # About one run in six then has a mutated node.
+        mutant.mutate(mutation, Scope(one_start_in=6 * project.node_count))
         mutants.append(mutant)
     return mutants
 

@@ -1,8 +1,9 @@
-// Decides where and when a mutation acts. run.py copies this file into each mutant, and sets its two constants.
+// Decides where and when a mutation acts. run.py copies this file into each mutant, and sets its three constants.
 package main
 
 import (
 	"bytes"
+	"crypto/rand"
 	"encoding/json"
 	"io"
 	"os"
@@ -15,13 +16,28 @@ const mutationNode = ""
 // The only execution of the mutated code in which the mutation acts, counted from 1, or 0 for all executions.
 const mutationExecution = 0
 
+// The mutation acts in one start of a process in this many, whatever the timeout.
+const mutationOneStartIn = 1
+
 var (
-	mutationIsOnThisNode = mutationNode == "" || mutationNode == mutationPeekNodeID()
+	mutationIsOnThisNode = (mutationNode == "" || mutationNode == mutationPeekNodeID()) && mutationIsDrawn()
 	mutationExecutions   atomic.Int64
 )
 
 func mutationIsActive() bool {
 	return mutationIsOnThisNode && (mutationExecution == 0 || mutationExecutions.Add(1) == mutationExecution)
+}
+
+// mutationIsDrawn asks the system for a random number, so that in simulated time the seed of the run decides.
+func mutationIsDrawn() bool {
+	if mutationOneStartIn == 1 {
+		return true
+	}
+	var drawn [1]byte
+	if _, err := rand.Read(drawn[:]); err != nil {
+		panic(err)
+	}
+	return int(drawn[0])%mutationOneStartIn == 0
 }
 
 // mutationPeekNodeID returns the destination of the first message, and replaces os.Stdin with a pipe that has the

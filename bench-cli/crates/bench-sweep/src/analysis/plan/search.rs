@@ -1,5 +1,6 @@
 //! Searches one line for its best timeout: short runs find where it lies, and fresh runs of full length confirm it.
 
+use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 
 use bench_runner::causes::Habit;
@@ -170,7 +171,8 @@ impl<'a> Search<'a> {
                 }
             }
             known.extend(self.probes_at(&timeouts)?);
-            let line = Line::new(&known, &self.limits);
+            let mut line = Line::new(&known, &self.limits);
+            self.stay_on_correct_side(&mut line, &known);
             next = match (
                 self.aim(&line).timeout_ms(),
                 line.failed_ms.iter().copied().reduce(f64::min),
@@ -423,6 +425,31 @@ impl<'a> Search<'a> {
                 .any(|metric| metric.is_latency())
     }
 
+    /// Bounds `line` by the timeouts among `known` that are shown to break the node.
+    fn stay_on_correct_side(&self, line: &mut Line, known: &[Sample<'_>]) {
+        let records = known.iter().map(|sample| sample.record);
+        for failed in
+            records.filter(|record| record.has_failed() && self.sweep.is_made_certain(record))
+        {
+            let ms = failed.batch_timeout_ms().unwrap_or(0) as f64;
+            let timeouts = line.points.iter().map(|point| point.ms);
+            let correct = timeouts.filter(|other| *other != ms);
+
+            // The line cannot tell where the failures begin, so go halfway to the nearest correct timeout.
+            match self.sweep.side_of(failed) {
+                Some(Ordering::Greater) => {
+                    let below = correct.filter(|other| *other < ms).fold(ms / 4.0, f64::max);
+                    line.ceiling_ms = line.ceiling_ms.min((below * ms).sqrt());
+                }
+                Some(Ordering::Less) => {
+                    let above = correct.filter(|other| *other > ms).fold(ms * 4.0, f64::min);
+                    line.floor_ms = line.floor_ms.max((above * ms).sqrt());
+                }
+                Some(Ordering::Equal) | None => {}
+            }
+        }
+    }
+
     /// Returns the line through `known`, without the timeouts that are unsafe for other reasons than their figures.
     fn safe_line(
         &self,
@@ -444,6 +471,7 @@ impl<'a> Search<'a> {
         );
         line.failed_ms
             .extend(self.unbuildable_ms().map(|ms| ms as f64));
+        self.stay_on_correct_side(&mut line, known);
         for &ms in failed_checks_ms {
             line.failed_ms.push(ms as f64);
             // The line cannot tell where failures begin, so go halfway to the source's own timeout.

@@ -3,6 +3,7 @@
 use bench_runner::causes::Habit;
 use bench_runner::judge::has_healthy_network;
 
+use super::controls::Lacking;
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::runs::{Attempt, Cuts, Design, Failure, Purpose};
@@ -30,6 +31,9 @@ impl Blame {
         matches!(self, Blame::Configuration | Blame::Parameters)
     }
 }
+
+/// A blame, and the reason for it.
+pub(super) type Finding = (Blame, &'static str);
 
 /// How a run has failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,51 +106,111 @@ impl Failure<'_> {
 impl SweepRuns {
     /// Blames `attempt`. `last` is the last attempt of the same run, if that has failed too.
     pub(crate) fn blame(&self, attempt: Attempt<'_>, last: Option<Attempt<'_>>) -> Blame {
-        let deciding = last.unwrap_or(attempt);
-        let record = deciding.record;
-        let symptom = Symptom::of(record);
+        self.finding(attempt, last.unwrap_or(attempt)).0
+    }
 
-        match symptom {
-            _ if !attempt.is_result() => Blame::Machine,
-            _ if attempt.design != self.design => Blame::Configuration,
-            _ if attempt.purpose == Purpose::Partitions => self.blame_with_partitions(attempt),
-            _ if !self.can_convict(record) => Blame::Configuration,
+    /// Logs the blame for each failure, with its reason.
+    pub(crate) fn log_blames(&self) {
+        if !log::log_enabled!(log::Level::Debug) {
+            return;
+        }
+        for Failure { attempt, blame, .. } in self.incidents() {
+            let reason = match self.finding(attempt, attempt) {
+                (found, reason) if found == blame => reason,
+                _ if attempt.retried.is_some() => "its repetition shows that",
+                _ => "of the runs with other values of --param",
+            };
+            let run = &attempt.record.run;
+            log::debug!(
+                "{:?} in {} run {} at {:?}: blamed on {blame:?}, because {reason}",
+                Symptom::of(attempt.record),
+                attempt.purpose.name(),
+                run.repetition,
+                run.batch_timeout.unwrap_or_default(),
+            );
+        }
+    }
+
+    fn finding(&self, attempt: Attempt<'_>, deciding: Attempt<'_>) -> Finding {
+        const MISSING: Finding = (Blame::Unexplained, "a control run is missing");
+
+        self.blame_without_controls(attempt, deciding)
+            .unwrap_or_else(|| match self.blame_by_controls(deciding) {
+                Ok(finding) => finding,
+                Err(Lacking::Recovery) => MISSING,
+                Err(Lacking::Extremes) => self
+                    .blame_in_finished_sweep(deciding.record)
+                    .unwrap_or(MISSING),
+            })
+    }
+
+    /// Returns `None` if the timeout may explain the failure, which only control runs can show.
+    pub(super) fn blame_without_controls(
+        &self,
+        attempt: Attempt<'_>,
+        deciding: Attempt<'_>,
+    ) -> Option<Finding> {
+        let record = deciding.record;
+
+        Some(match Symptom::of(record) {
+            _ if !attempt.is_result() => (Blame::Machine, "the attempt has no result"),
+            _ if attempt.design != self.design => (Blame::Configuration, "it is a forecast"),
+            _ if attempt.purpose == Purpose::Partitions => (
+                self.blame_with_partitions(attempt),
+                "of the other runs with the same partitions",
+            ),
+            _ if !self.can_convict(record) => (
+                Blame::Configuration,
+                "such a run only counts against its own values",
+            ),
 
             // Whoever gives `--retry-failed` has seen the failure, and asks about the new attempt.
-            _ if deciding.retried == Some(RetryReason::Requested) => Blame::Configuration,
-            _ if deciding.retried.is_some() => Blame::Unexplained,
-            Symptom::NoResults => Blame::Unexplained,
-            // In real time, a slow node cannot be told from one that hangs.
+            _ if deciding.retried == Some(RetryReason::Requested) => (
+                Blame::Configuration,
+                "the user has asked for another attempt",
+            ),
+            _ if deciding.retried.is_some() => {
+                (Blame::Unexplained, "the next attempt did not fail")
+            }
+            Symptom::NoResults => (Blame::Unexplained, "the engine has left nothing to judge"),
             Symptom::Hang | Symptom::Refusal
                 if !record.is_simulated() && (record.is_ok() || record.is_late()) =>
             {
-                Blame::Unexplained
+                (
+                    Blame::Unexplained,
+                    "in real time, a slow node cannot be told from one that hangs",
+                )
             }
 
-            // A longer timeout means fewer messages.
+            // In real time, the machine shares the load, and a control run in simulated time would not feel it.
             Symptom::Backlog | Symptom::Overrun
-                if self
-                    .correct_on_line(&record.run)
-                    .any(|run| run.batch_timeout > record.run.batch_timeout) =>
+                if !record.is_simulated() && self.is_overload(record) =>
             {
-                Blame::Configuration
+                (
+                    Blame::Configuration,
+                    "only longer timeouts, with fewer messages, were correct",
+                )
             }
-            Symptom::Backlog => Blame::Unexplained,
-            Symptom::Loss if record.run.batch_timeout >= Some(record.settings().recovery) => {
-                Blame::Configuration
+            Symptom::Backlog if !record.is_simulated() => {
+                (Blame::Unexplained, "the machine may have been too slow")
             }
-            Symptom::Loss | Symptom::Crash | Symptom::Refusal if self.may_be_timeout(record) => {
-                self.blame_by_control(deciding)
-                    .unwrap_or(Blame::Unexplained)
-            }
+            Symptom::Loss if record.run.batch_timeout >= Some(record.settings().recovery) => (
+                Blame::Configuration,
+                "the timeout is longer than the recovery",
+            ),
 
-            Symptom::Hang
-            | Symptom::Crash
-            | Symptom::Loss
-            | Symptom::Refusal
-            | Symptom::Overrun
-            | Symptom::Other => Blame::Node,
-        }
+            Symptom::Loss | Symptom::Crash | Symptom::Refusal | Symptom::Backlog => return None,
+            Symptom::Hang | Symptom::Overrun | Symptom::Other => {
+                (Blame::Node, "no timeout explains such a failure")
+            }
+        })
+    }
+
+    /// Returns whether the node has worked at a longer timeout than that of `failed`, but at none that is as short.
+    pub(super) fn is_overload(&self, failed: &RunRecord) -> bool {
+        let correct = self.correct_on_line(&failed.run);
+        let shortest = correct.filter_map(|run| run.batch_timeout).min();
+        shortest > failed.run.batch_timeout
     }
 
     /// Returns whether the sweep makes the runs that can clear its node.
@@ -188,8 +252,8 @@ impl SweepRuns {
             || has_shorter && self.compares_with_shorter_timeout()
         {
             // The reference may have been lucky, so a control run has the last word, where there is one.
-            self.blame_by_control(attempt)
-                .unwrap_or(Blame::Configuration)
+            self.blame_by_recovery(attempt)
+                .map_or(Blame::Configuration, |(blame, _)| blame)
         } else if self.written.is_empty()
             && survivors
                 .iter()

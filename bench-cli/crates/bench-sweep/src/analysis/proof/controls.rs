@@ -3,14 +3,15 @@
 //! | the suspect | the change | the suspect is to blame if |
 //! |---|---|---|
 //! | the timeout, for a loss | a longer recovery | the values arrive |
-//! | the timeout, for a crash | hardly any operations | the node still crashes |
-//! | the timeout, for failed operations | twice the timeout | more of them fail |
+//! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way |
 //! | the values of `--param` | those of a correct line, with the same seed | the run is correct |
 
+use std::cmp::{Ordering, Reverse};
 use std::time::Duration;
 
 use bench_runner::options::engine::EngineKind;
 
+use super::blame::Finding;
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
@@ -21,66 +22,122 @@ use crate::spec::{RunSpec, SweepSpec};
 
 /// A control run waits for at least this many further timeouts, since a node may repair only on every tenth tick.
 const MIN_FURTHER_TICKS: usize = 30;
-/// The operations of the control run for a crash. They are too few for a race or a full buffer.
-const IDLE_OPERATIONS: f64 = 2.0;
-const IDLE_TIME: Duration = Duration::from_secs(1);
 /// A rare bug does not strike in this many runs without exception, or lose this share of the values.
 const MIN_SYSTEMATIC_RUNS: usize = 3;
 const MIN_SYSTEMATIC_LOSS: f64 = 0.1;
 
+/// The control runs without which a failure cannot be blamed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Lacking {
+    Recovery,
+    Extremes,
+}
+
 impl SweepRuns {
-    /// Returns the next control run, after the run that it examines. The shortest timeout comes first, since it may
-    /// explain the longer ones too.
-    pub(super) fn next_control(
+    /// Returns the next control runs, after the run that they examine. The timeout that is nearest to those that work
+    /// comes first, since it may explain the others too.
+    pub(super) fn next_controls(
         &self,
         spec: &SweepSpec,
-    ) -> anyhow::Result<Option<(&RunSpec, RunSpec)>> {
+    ) -> anyhow::Result<Option<(&RunSpec, Vec<RunSpec>)>> {
         if !self.has_control_runs() {
             return Ok(None);
         }
         let mut incidents = self.incidents();
         incidents
             .retain(|incident| incident.cuts().is_none() && incident.attempt.retried.is_none());
-        incidents.sort_by_key(|incident| (incident.run().batch_timeout, incident.run().repetition));
+        incidents.sort_by_key(|incident| {
+            let timeout = incident.run().batch_timeout;
+            let is_short = self.side_of(incident.attempt.record) == Some(Ordering::Less);
+            (
+                is_short,
+                is_short.then_some(Reverse(timeout)),
+                timeout,
+                incident.run().repetition,
+            )
+        });
 
-        for Failure { attempt, blame, .. } in incidents.iter().copied() {
-            let failed = &attempt.record.run;
-            let is_settled = incidents
-                .iter()
-                .any(|other| other.blame == Blame::Node && other.concerns(failed));
-            if is_settled || !matches!(blame, Blame::Unexplained | Blame::Parameters) {
+        for incident in &incidents {
+            let failed = &incident.attempt.record.run;
+            let is_settled = incidents.iter().any(|other| {
+                other.blame == Blame::Node && other.concerns(failed) && !self.awaits_extremes(other)
+            });
+            if is_settled {
                 continue;
             }
 
-            if self.blame(attempt, Some(attempt)) == Blame::Node {
-                if self.parameter_control(failed, &incidents).is_none()
-                    && let Some(reference) = self.correct_line(failed, &incidents)
-                {
-                    let mut control = repetition_with(
-                        at_timeout(spec, reference, failed.batch_timeout)?,
-                        attempt,
-                    );
-                    lengthen_recovery(&mut control);
-                    // Several lines may be compared with the same configuration.
-                    control.repetition = self
-                        .controls()
-                        .map(|made| made.run.repetition)
-                        .max()
-                        .unwrap_or(0)
-                        + 1;
-                    return Ok(Some((failed, control)));
-                }
-            } else if blame == Blame::Unexplained
-                && self.may_be_timeout(attempt.record)
-                && self.blame_by_control(attempt).is_none()
-            {
-                return Ok(Some((failed, timeout_control(attempt, spec)?)));
+            let controls = self.missing_controls(incident, &incidents, spec)?;
+            if !controls.is_empty() {
+                return Ok(Some((failed, controls)));
             }
         }
-        match self.unproven_slow_repair() {
-            Some(attempt) => Ok(Some((&attempt.record.run, timeout_control(attempt, spec)?))),
-            None => Ok(None),
+        Ok(self
+            .unproven_slow_repair()
+            .map(|attempt| (&attempt.record.run, vec![self.recovery_control(attempt)])))
+    }
+
+    fn missing_controls(
+        &self,
+        incident: &Failure<'_>,
+        incidents: &[Failure<'_>],
+        spec: &SweepSpec,
+    ) -> anyhow::Result<Vec<RunSpec>> {
+        let attempt = incident.attempt;
+        let failed = &attempt.record.run;
+        if self.awaits_extremes(incident) {
+            return self.missing_extremes(attempt.record, spec);
         }
+        if !matches!(incident.blame, Blame::Unexplained | Blame::Parameters) {
+            return Ok(Vec::new());
+        }
+
+        if self.blame(attempt, Some(attempt)) == Blame::Node {
+            if self.parameter_control(failed, incidents).is_none()
+                && let Some(reference) = self.correct_line(failed, incidents)
+            {
+                let mut control =
+                    repetition_with(at_timeout(spec, reference, failed.batch_timeout)?, attempt);
+                lengthen_recovery(&mut control);
+                // Several lines may be compared with the same configuration.
+                control.repetition = self.next_control_number();
+                return Ok(vec![control]);
+            }
+        } else if incident.blame == Blame::Unexplained
+            && may_be_slow_spreading(attempt.record)
+            && self.blame_by_recovery(attempt).is_none()
+        {
+            return Ok(vec![self.recovery_control(attempt)]);
+        }
+        Ok(Vec::new())
+    }
+
+    /// Returns whether the runs at a more extreme timeout are the next step for `incident`.
+    fn awaits_extremes(&self, incident: &Failure<'_>) -> bool {
+        // A finished sweep of an earlier release stays finished.
+        let is_finished = self.freedom.is_some() && self.gaps.search.is_none();
+        (incident.blame == Blame::Unexplained || !is_finished)
+            && self
+                .blame_without_controls(incident.attempt, incident.attempt)
+                .is_none()
+            && self.blame_by_controls(incident.attempt) == Err(Lacking::Extremes)
+    }
+
+    pub(super) fn next_control_number(&self) -> u32 {
+        let numbers = self.controls().map(|made| made.run.repetition);
+        numbers.max().unwrap_or(0) + 1
+    }
+
+    /// Returns the run that repeats `failed` with a longer recovery.
+    fn recovery_control(&self, failed: Attempt<'_>) -> RunSpec {
+        let mut control = repetition_with(failed.record.run.clone(), failed);
+        lengthen_recovery(&mut control);
+        if self
+            .controls()
+            .any(|made| made.run.identity() == control.identity())
+        {
+            control.repetition = self.next_control_number();
+        }
+        control
     }
 
     /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
@@ -104,69 +161,109 @@ impl SweepRuns {
                 let failed = &attempt.record.run;
                 self.correct_on_line(failed)
                     .any(|correct| correct.batch_timeout < failed.batch_timeout)
-                    && self.blame_by_control(*attempt).is_none()
+                    && self.blame_by_recovery(*attempt).is_none()
             })
     }
 
-    /// Returns whether a control run could show that the timeout has caused the failure.
-    pub(super) fn may_be_timeout(&self, failed: &RunRecord) -> bool {
-        let run = &failed.run;
-        match Symptom::of(failed) {
-            _ if run.batch_timeout.is_none() => false,
-            Symptom::Loss => true,
-            Symptom::Crash => !self.is_as_written(run),
-            Symptom::Refusal => self
-                .correct_on_line(run)
-                .any(|correct| correct.batch_timeout < run.batch_timeout),
-            _ => false,
+    /// Chooses between the node and the timeout, for a failure on a healthy network.
+    pub(super) fn blame_by_controls(&self, attempt: Attempt<'_>) -> Result<Finding, Lacking> {
+        let failed = attempt.record;
+        if may_be_slow_spreading(failed) {
+            // A loss that is known to come with such timeouts needs no run of its own.
+            let by_extremes = self
+                .blame_by_extremes(failed)
+                .filter(|(blame, _)| blame.is_value());
+            let finding = by_extremes
+                .or_else(|| self.blame_by_recovery(attempt))
+                .ok_or(Lacking::Recovery)?;
+            if finding.0 != Blame::Node {
+                return Ok(finding);
+            }
+        }
+
+        let is_tried = !self.is_as_written(&failed.run);
+        let has_side = self.side_of(failed).is_some();
+        if let Some(finding) = self
+            .blame_by_stored_control(failed)
+            .filter(|_| is_tried || has_side)
+        {
+            Ok(finding)
+        } else if !has_side && Symptom::of(failed) == Symptom::Backlog {
+            Ok((
+                Blame::Unexplained,
+                "no other timeout shows whether the node can keep up",
+            ))
+        } else if !has_side {
+            Ok((
+                Blame::Node,
+                "it is the source's own timeout, or no other has been correct",
+            ))
+        } else if let Some(finding) = self.blame_by_extremes(failed) {
+            Ok(finding)
+        } else if self.follows_confirmation(attempt) {
+            Ok((Blame::Node, "the timeout had been confirmed"))
+        } else {
+            Err(Lacking::Extremes)
         }
     }
 
-    /// Chooses between the node and the timeout. Returns `None` if the control run has not been made.
-    pub(super) fn blame_by_control(&self, attempt: Attempt<'_>) -> Option<Blame> {
+    /// Says whether lost values were only slow. Returns `None` if the control run has not been made.
+    pub(super) fn blame_by_recovery(&self, attempt: Attempt<'_>) -> Option<Finding> {
+        const SLOW: Finding = (
+            Blame::Configuration,
+            "the values arrive with a longer recovery",
+        );
+
         let failed = attempt.record;
-        let symptom = Symptom::of(failed);
         let timeout = failed.run.batch_timeout;
         let controls: Vec<&RunRecord> = self
             .controls()
+            .filter(|_| Symptom::of(failed) == Symptom::Loss)
+            .filter(|control| control.settings().recovery > failed.settings().recovery)
+            .filter(|control| is_variation_of(&control.run, &failed.run))
             .filter(|control| {
-                is_control_for(&control.run, failed) && !self.has_borrowed_seed(&control.run)
+                !self.has_borrowed_seed(&control.run) && !self.has_new_seed(&control.run)
             })
             .collect();
-        let wanted = timeout_of_control(failed);
-        let own = controls
+        let is_slow_at_shorter_timeout = controls
             .iter()
-            .find(|control| control.run.batch_timeout == wanted);
+            .any(|control| control.run.batch_timeout < timeout && control.is_ok());
 
-        let is_explained = match (symptom, own) {
-            // The node refuses the timeout, as by an assertion.
-            (Symptom::Crash, Some(control)) => Symptom::of(control) == Symptom::Crash,
-            (Symptom::Loss, Some(control)) => {
-                control.is_result() && shows_slow_spreading(control, failed)
+        match controls
+            .iter()
+            .find(|control| control.run.batch_timeout == timeout)
+        {
+            Some(control) if !control.is_result() => {
+                Some((Blame::Unexplained, "the control run has no result"))
             }
-            (Symptom::Loss, None) => controls
-                .iter()
-                .any(|control| control.run.batch_timeout < timeout && control.is_ok()),
-            (Symptom::Refusal, _) => controls.iter().any(|control| {
-                control.run.batch_timeout > timeout
-                    && control.has_failed()
-                    && control.failed_share() > failed.failed_share()
-            }),
-            _ => false,
-        };
-        // The runs that have confirmed this timeout are its control.
-        let follows_confirmation = attempt.purpose == Purpose::Confirm
-            || attempt.purpose == Purpose::Inherited && self.is_confirmed(&failed.run);
-        let is_unbuildable = wanted
-            .is_some_and(|timeout| self.unbuildable_ms.contains(&(timeout.as_millis() as u64)));
-
-        match own {
-            _ if is_explained => Some(Blame::Configuration),
-            Some(control) if control.is_result() => Some(Blame::Node),
-            None if follows_confirmation => Some(Blame::Node),
-            None if !is_unbuildable => None,
-            _ => Some(Blame::Unexplained),
+            Some(control) if shows_slow_spreading(control, failed) => Some(SLOW),
+            Some(_) => Some((Blame::Node, "a longer recovery has not repaired the loss")),
+            None if is_slow_at_shorter_timeout => Some(SLOW),
+            None if self.follows_confirmation(attempt) => {
+                Some((Blame::Node, "the timeout had been confirmed"))
+            }
+            None if failed
+                .batch_timeout_ms()
+                .is_some_and(|ms| self.unbuildable_ms.contains(&ms)) =>
+            {
+                Some((Blame::Unexplained, "the control run does not build"))
+            }
+            None => None,
         }
+    }
+
+    /// The runs that have confirmed a timeout are the control for a later failure.
+    fn follows_confirmation(&self, attempt: Attempt<'_>) -> bool {
+        attempt.purpose == Purpose::Confirm
+            || attempt.purpose == Purpose::Inherited && self.is_confirmed(&attempt.record.run)
+    }
+
+    /// Returns whether `control` repeats no other run.
+    pub(super) fn has_new_seed(&self, control: &RunSpec) -> bool {
+        self.attempts().iter().all(|attempt| {
+            attempt.purpose == Purpose::Control
+                || control.seed != Some(seed_for_control(&attempt.record.run))
+        })
     }
 
     /// Moves the blame from the node to the values of `--param`, on each line where these are shown to break it.
@@ -303,32 +400,8 @@ impl SweepRuns {
     }
 }
 
-fn timeout_of_control(failed: &RunRecord) -> Option<Duration> {
-    match Symptom::of(failed) {
-        Symptom::Refusal => Some(2 * failed.run.batch_timeout?),
-        _ => failed.run.batch_timeout,
-    }
-}
-
-fn timeout_control(failed: Attempt<'_>, spec: &SweepSpec) -> anyhow::Result<RunSpec> {
-    let record = failed.record;
-    let mut control = repetition_with(record.run.clone(), failed);
-    match Symptom::of(record) {
-        Symptom::Loss => lengthen_recovery(&mut control),
-        Symptom::Refusal => {
-            control = repetition_with(
-                at_timeout(spec, &record.run, timeout_of_control(record))?,
-                failed,
-            );
-            // With the same seed, a rare bug would strike again too.
-            control.seed = Some(control.seed_from(spec.seed));
-        }
-        _ => {
-            control.settings.time_limit = IDLE_TIME;
-            control.settings.rate = IDLE_OPERATIONS;
-        }
-    }
-    Ok(control)
+fn may_be_slow_spreading(failed: &RunRecord) -> bool {
+    Symptom::of(failed) == Symptom::Loss && failed.run.batch_timeout.is_some()
 }
 
 /// Returns the run that repeats `failed` with the node's values of `run`.
@@ -346,7 +419,7 @@ fn repetition_with(mut run: RunSpec, failed: Attempt<'_>) -> RunSpec {
     run
 }
 
-fn lengthen_recovery(run: &mut RunSpec) {
+pub(super) fn lengthen_recovery(run: &mut RunSpec) {
     let settings = &mut run.settings;
     let ticks = MIN_FURTHER_TICKS.max(2 * settings.node_count) as u32;
     settings.recovery += ticks * (run.batch_timeout.unwrap_or_default() + settings.latency.mean)
@@ -361,22 +434,12 @@ fn has_seed_of_other_line(control: &RunSpec, failed: &RunSpec) -> bool {
     control.parameters != failed.parameters && control.seed == Some(seed_for_control(failed))
 }
 
-/// Returns whether `control` examines the symptom of `failed`, on its line.
-fn is_control_for(control: &RunSpec, failed: &RunRecord) -> bool {
-    let original = failed.settings();
+/// Returns whether `control` differs from `run` at most in its timeout and its length.
+pub(super) fn is_variation_of(control: &RunSpec, run: &RunSpec) -> bool {
     let mut of_full_length = control.clone();
-    of_full_length.settings.time_limit = original.time_limit;
-    of_full_length.settings.recovery = original.recovery;
-
-    let examined = if control.settings.recovery > original.recovery {
-        Symptom::Loss
-    } else if control.settings.rate == IDLE_OPERATIONS && control.settings.time_limit == IDLE_TIME {
-        of_full_length.settings.rate = original.rate;
-        Symptom::Crash
-    } else {
-        Symptom::Refusal
-    };
-    examined == Symptom::of(failed) && of_full_length.is_on_line_of(&failed.run)
+    of_full_length.settings.time_limit = run.settings.time_limit;
+    of_full_length.settings.recovery = run.settings.recovery;
+    of_full_length.is_on_line_of(run)
 }
 
 /// Returns whether the values that `failed` has lost were still on their way.

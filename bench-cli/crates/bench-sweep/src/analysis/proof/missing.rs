@@ -18,11 +18,12 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 /// this factor.
 const MUCH_SHORTER: u64 = 4;
 
-/// Returns the next control run for a failure.
+/// Returns the next control runs for a failure.
 pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Option<Wave>> {
-    let Some((failed, run)) = sweep.next_control(spec)? else {
+    let Some((failed, runs)) = sweep.next_controls(spec)? else {
         return Ok(None);
     };
+    let run = runs[0].clone();
     let note = if run.parameters == failed.parameters {
         format!(
             "Checking whether the timeout explains the failure at {} ms",
@@ -38,7 +39,7 @@ pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Opt
     let has_partitions = !run.settings.nemesis.faults.is_empty();
     let batch = Batch {
         cuts: has_partitions.then(|| Cuts::of(&run)),
-        ..Batch::like(Design::OWN, Purpose::Control, &spec, vec![run])?
+        ..Batch::like(Design::OWN, Purpose::Control, &spec, runs)?
     };
     Ok(Some(Wave::new(note, batch)))
 }

@@ -10,13 +10,19 @@
 //! |---|---|
 //! | `blame` | whether the node, a tried value or the machine has caused a failure |
 //! | `controls` | what the control runs for a failure show |
+//! | `extremes` | whether more of a tried timeout makes its failure certain |
+//! | `stored_controls` | what the control runs of earlier releases show |
 //! | `missing` | the runs that a proof still needs |
 //!
 //! Whether the figures of a configuration meet the limits is up to [`Judge`](super::passing::Judge).
 
 mod blame;
+#[cfg(test)]
+mod chance_tests;
 mod controls;
+mod extremes;
 pub(crate) mod missing;
+mod stored_controls;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -79,6 +85,13 @@ pub(crate) fn prove_among<'a>(
             Blame::Unexplained => return Proof::Unexplained(failure),
             Blame::Machine => {}
         }
+    }
+
+    if let Some(incident) = incidents
+        .iter()
+        .find(|incident| sweep.rules_out(incident, run))
+    {
+        return Proof::Rejected(incident.attempt.record);
     }
 
     let required = required_partitions(run, limits, sweep);

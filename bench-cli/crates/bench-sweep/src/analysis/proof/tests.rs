@@ -38,6 +38,13 @@ fn with_long_recovery(record: RunRecord) -> RunRecord {
     record.with(|record| record.run.settings.recovery *= 4)
 }
 
+fn idle(status: Status) -> RunRecord {
+    row(900, status).with(|record| {
+        record.run.settings.rate = 2.0;
+        record.run.settings.time_limit = Duration::from_secs(1);
+    })
+}
+
 /// Returns the sweep of a source that is proven correct with its own values.
 pub(crate) fn proven() -> SweepRuns {
     let own = row(OWN_MS, Status::Ok);
@@ -119,14 +126,8 @@ fn without_a_control_run_no_failure_is_blamed_on_its_timeout() {
 }
 
 #[test]
-fn a_control_run_chooses_between_the_node_and_the_timeout() {
+fn a_recovery_or_a_stored_control_chooses_between_the_node_and_the_timeout() {
     let longer = |status| with_long_recovery(row(900, status));
-    let idle = |status| {
-        row(900, status).with(|record| {
-            record.run.settings.rate = 2.0;
-            record.run.settings.time_limit = Duration::from_secs(1);
-        })
-    };
     let refusing =
         |ms, count| row(ms, Status::Unknown).with(|record| record.metrics_mut().fail_count = count);
 
@@ -139,6 +140,11 @@ fn a_control_run_chooses_between_the_node_and_the_timeout() {
         (
             row(900, Status::LostValues),
             longer(Status::LostValues),
+            Blame::Unexplained,
+        ),
+        (
+            row(OWN_MS, Status::LostValues),
+            with_long_recovery(row(OWN_MS, Status::LostValues)),
             Blame::Node,
         ),
         (
@@ -158,6 +164,56 @@ fn a_control_run_chooses_between_the_node_and_the_timeout() {
         (refusing(OWN_MS, 50), refusing(2 * OWN_MS, 400), Blame::Node),
     ] {
         assert_eq!(blame(Purpose::Search, failed, Some(control)), expected);
+    }
+}
+
+#[test]
+fn a_finished_sweep_of_an_earlier_release_keeps_its_result_unless_that_was_wrong() {
+    let mut lossy = proven();
+    lossy.add(Purpose::Search, [row(900, Status::LostValues)]);
+    lossy.add(
+        Purpose::Control,
+        [with_long_recovery(row(900, Status::LostValues))],
+    );
+    assert_eq!(lossy.failures()[0].blame, Blame::Node);
+
+    let mut crashing = proven();
+    crashing.add(Purpose::Search, [row(900, Status::Crashed)]);
+    crashing.add(Purpose::Control, [idle(Status::Crashed)]);
+    assert_eq!(crashing.failures()[0].blame, Blame::Configuration);
+    crashing.add(Purpose::Search, [row(900, Status::Ok)]);
+    assert_eq!(crashing.failures()[0].blame, Blame::Node);
+}
+
+#[test]
+fn a_timeout_is_blamed_only_if_both_runs_with_more_of_it_fail_alike() {
+    use Status::{Crashed, LostValues, Ok, RunnerFailed};
+
+    for (ms, extreme_ms) in [(900, 1800), (50, 25), (1, 1)] {
+        for (statuses, expected) in [
+            ([Crashed, Crashed], Blame::Configuration),
+            ([Crashed, Ok], Blame::Node),
+            ([Ok, RunnerFailed], Blame::Node),
+            ([Crashed, RunnerFailed], Blame::Unexplained),
+            ([Crashed, LostValues], Blame::Unexplained),
+        ] {
+            let mut sweep = proven();
+            sweep.add(Purpose::Search, [row(ms, Crashed)]);
+            let controls = statuses.map(|status| {
+                with_long_recovery(row(extreme_ms, status))
+                    .with(|record| record.run.seed = Some(77))
+            });
+            sweep.add(Purpose::Control, controls);
+            assert_eq!(
+                sweep.failures()[0].blame,
+                expected,
+                "{statuses:?} for {ms} ms"
+            );
+
+            let lucky = row(if ms > OWN_MS { 1000 } else { 0 }, Ok);
+            let is_rejected = matches!(proof_at(&sweep, &lucky), Proof::Rejected(_));
+            assert_eq!(is_rejected, expected == Blame::Configuration);
+        }
     }
 }
 

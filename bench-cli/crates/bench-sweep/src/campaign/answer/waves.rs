@@ -34,6 +34,7 @@ pub(super) fn run(
         let mut attempts = read(&ended.sweep, options);
         attempts.unbuildable_ms.clone_from(&unbuildable_ms);
         update_ignored(&mut attempts, &ended);
+        attempts.log_blames();
         let next = plan(question, &attempts)?;
         store(question, &next, &mut attempts, options)?;
 

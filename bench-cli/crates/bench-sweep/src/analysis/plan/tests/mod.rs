@@ -346,7 +346,7 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
 }
 
 #[test]
-fn a_loss_at_long_timeouts_gets_an_answer_only_if_a_longer_recovery_cures_it() {
+fn a_loss_at_long_timeouts_gets_an_answer_whether_or_not_a_longer_recovery_cures_it() {
     for is_cured in [true, false] {
         let sweep = Sweep::with_timer(50, 1).answer_only().finished(&|run| {
             let is_affected =
@@ -359,9 +359,8 @@ fn a_loss_at_long_timeouts_gets_an_answer_only_if_a_longer_recovery_cures_it() {
                 record
             }
         });
-        assert_eq!(
-            sweep.answer_ms().map(|ms| (51..=300).contains(&ms)),
-            is_cured.then_some(true),
+        assert!(
+            sweep.answer_ms().is_some_and(|ms| (51..=300).contains(&ms)),
             "{:?}",
             sweep.waves
         );

@@ -1,0 +1,179 @@
+//! A tried timeout explains a failure only if more of it makes the failure certain.
+//!
+//! The two control runs have a timeout that is twice as far from those that work, and new seeds. What the timeout causes
+//! then happens in both. A bug that strikes by chance seldom does, so the rule is the same for every symptom.
+
+use std::cmp::Ordering;
+use std::time::Duration;
+
+use bench_runner::options::engine::EngineKind;
+
+use super::blame::Finding;
+use super::controls::{is_variation_of, lengthen_recovery};
+use super::missing::at_timeout;
+use super::{Blame, Symptom};
+use crate::analysis::SweepRuns;
+use crate::analysis::runs::Failure;
+use crate::record::RunRecord;
+use crate::spec::{RunSpec, SweepSpec};
+
+const RUNS: usize = 2;
+
+impl SweepRuns {
+    /// Returns how the timeout of `failed` compares with those that work, or `None` if it cannot explain the failure.
+    /// It is `Equal` if it lies between them.
+    pub(crate) fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
+        let timeout = failed.run.batch_timeout?;
+        let is_own = self.is_as_written(&failed.run);
+        match Symptom::of(failed) {
+            Symptom::Crash if is_own => return None,
+            Symptom::Crash | Symptom::Loss | Symptom::Refusal => {}
+            Symptom::Backlog if failed.is_simulated() => {}
+            _ => return None,
+        }
+
+        let correct: Vec<&RunSpec> = self.correct_on_line(&failed.run).collect();
+        if let Some(own) = correct.iter().find(|run| self.is_as_written(run)) {
+            return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
+        }
+        correct
+            .iter()
+            .map(|run| Some(timeout).cmp(&run.batch_timeout))
+            .filter(|side| side.is_ne())
+            .reduce(|first, second| {
+                if first == second {
+                    first
+                } else {
+                    Ordering::Equal
+                }
+            })
+    }
+
+    /// Returns the timeout of the control runs for `failed`.
+    fn extreme_timeout(&self, failed: &RunRecord) -> Option<Duration> {
+        let ms = failed.batch_timeout_ms()?;
+        let extreme_ms = match self.side_of(failed)? {
+            Ordering::Greater => 2 * ms,
+            // Many timers refuse a period of zero.
+            Ordering::Less if ms > 1 => ms / 2,
+            Ordering::Less | Ordering::Equal => ms,
+        };
+        if self.unbuildable_ms.contains(&extreme_ms) || extreme_ms == ms {
+            failed.run.batch_timeout
+        } else {
+            Some(Duration::from_millis(extreme_ms))
+        }
+    }
+
+    /// Lists the control runs that have been made for `failed`.
+    fn extreme_controls(&self, failed: &RunRecord) -> Vec<&RunRecord> {
+        let at = |timeout: Option<Duration>| -> Vec<&RunRecord> {
+            self.controls()
+                .filter(|control| control.run.batch_timeout == timeout)
+                .filter(|control| control.settings().recovery > failed.settings().recovery)
+                .filter(|control| is_variation_of(&control.run, &failed.run))
+                .filter(|control| self.has_new_seed(&control.run))
+                .collect()
+        };
+
+        let at_extreme = at(self.extreme_timeout(failed));
+        if at_extreme.is_empty() {
+            // Which timeouts do not build is not stored.
+            at(failed.run.batch_timeout)
+        } else {
+            at_extreme
+        }
+    }
+
+    /// Returns what the control runs for `failed` show, or `None` if some are missing.
+    pub(super) fn blame_by_extremes(&self, failed: &RunRecord) -> Option<Finding> {
+        if self.failures_beyond_doubt(failed).next().is_some() {
+            return Some((
+                Blame::Configuration,
+                "it is certain at a more extreme timeout",
+            ));
+        }
+
+        let controls = self.extreme_controls(failed);
+        if controls.iter().any(|control| control.is_ok()) {
+            Some((Blame::Node, "a run with a more extreme timeout was correct"))
+        } else if controls.len() >= RUNS {
+            Some((
+                Blame::Unexplained,
+                "the runs with a more extreme timeout have failed in another way",
+            ))
+        } else {
+            None
+        }
+    }
+
+    /// Iterates over the failures like `failed` whose controls have all failed too, and whose timeout is at most as extreme.
+    fn failures_beyond_doubt<'a>(
+        &'a self,
+        failed: &'a RunRecord,
+    ) -> impl Iterator<Item = &'a RunRecord> {
+        let records = self.attempts().into_iter().map(|attempt| attempt.record);
+        records
+            .filter(|other| other.has_failed() && Symptom::of(other) == Symptom::of(failed))
+            .filter(|other| other.run.is_on_line_of(&failed.run))
+            .filter(|other| {
+                other.run.batch_timeout == failed.run.batch_timeout
+                    || self.lies_beyond(&failed.run, other)
+            })
+            .filter(|other| self.is_made_certain(other))
+    }
+
+    /// Returns whether both control runs for `failed` have failed in the same way.
+    pub(crate) fn is_made_certain(&self, failed: &RunRecord) -> bool {
+        let fails_alike = |control: &&RunRecord| {
+            control.has_failed() && Symptom::of(control) == Symptom::of(failed)
+        };
+        let controls = self.extreme_controls(failed);
+        self.side_of(failed).is_some() && controls.len() >= RUNS && controls.iter().all(fails_alike)
+    }
+
+    /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
+    fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
+        let side = run.batch_timeout.cmp(&failed.run.batch_timeout);
+        side.is_ne() && run.is_on_line_of(&failed.run) && self.side_of(failed) == Some(side)
+    }
+
+    /// Returns whether `failure` shows that the timeout of `run` is unsafe, although its own runs may have been correct.
+    pub(super) fn rules_out(&self, failure: &Failure<'_>, run: &RunSpec) -> bool {
+        let failed = failure.attempt.record;
+        failure.blame == Blame::Configuration
+            && self.lies_beyond(run, failed)
+            && self.is_made_certain(failed)
+    }
+
+    /// Lists the control runs that `failed` still lacks.
+    pub(super) fn missing_extremes(
+        &self,
+        failed: &RunRecord,
+        spec: &SweepSpec,
+    ) -> anyhow::Result<Vec<RunSpec>> {
+        let made = self.extreme_controls(failed);
+        let timeout = made
+            .first()
+            .map_or(self.extreme_timeout(failed), |control| {
+                control.run.batch_timeout
+            });
+
+        let mut control = at_timeout(spec, &failed.run, timeout)?;
+        // Maelstrom takes neither a seed nor another recovery.
+        control.engine = match failed.run.engine {
+            EngineKind::Maelstrom => EngineKind::Simulated,
+            engine => engine,
+        };
+        // Otherwise, values that spread slowly would pass for the same loss.
+        lengthen_recovery(&mut control);
+
+        let mut runs = Vec::new();
+        for repetition in (self.next_control_number()..).take(RUNS.saturating_sub(made.len())) {
+            control.repetition = repetition;
+            control.seed = Some(control.seed_from(spec.seed));
+            runs.push(control.clone());
+        }
+        Ok(runs)
+    }
+}
