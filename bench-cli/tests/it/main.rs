@@ -30,6 +30,7 @@ mod import;
 mod import_routes;
 mod import_saved;
 mod library;
+mod maelstrom_start;
 mod net_journal;
 mod parity;
 mod parsers;

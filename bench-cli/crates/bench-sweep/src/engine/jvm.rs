@@ -1,68 +1,70 @@
 //! Options for Maelstrom's JVM. They go on its command line, since a node in Java would inherit a variable.
 
 use std::fs;
+use std::path::PathBuf;
 
-use bench_runner::program::on_path;
-
+use super::environment::Environment;
 use super::locate::Launcher;
 
 /// A run is over before the optimising compiler has repaid its processor time.
 const QUICK_COMPILER_ONLY: &str = "-XX:TieredStopAtLevel=1";
 /// The default collector has threads for all cores, which other runs need, and takes more processor time and memory.
 const SERIAL_COLLECTOR: &str = "-XX:+UseSerialGC";
-const OPTION_VARIABLES: [&str; 3] = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+/// The variables from which a JVM takes options.
+pub(crate) const OPTION_VARIABLES: [&str; 3] =
+    ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+const COMPILER_WORDS: [&str; 5] = ["Tiered", "-Xint", "-Xcomp", "CompilationMode", "JVMCI"];
+const COLLECTOR_WORDS: [&str; 2] = ["GC", "AggressiveHeap"];
+/// The ways to name a file with further options.
+const FILE_WORDS: [&str; 3] = ["@", "VMOptionsFile", "Flags="];
 /// The command of the script in Maelstrom's releases.
 const RELEASED_COMMAND: &str =
     r#"exec java -Djava.awt.headless=true -jar "${SCRIPT_DIR}/lib/maelstrom.jar" "$@""#;
 
-/// Adds the options, unless the user has chosen a compiler in a `variable`, or has a script of their own.
-pub(super) fn tuned(launcher: Launcher, variable: impl Fn(&str) -> Option<String>) -> Launcher {
-    let names_compiler = |options: String| {
-        ["Tiered", "-Xint", "-Xcomp", "CompilationMode"]
-            .iter()
-            .any(|word| options.contains(word))
-    };
-    if OPTION_VARIABLES
-        .into_iter()
-        .filter_map(&variable)
-        .any(names_compiler)
-    {
-        return launcher;
+/// Adds the options, unless the user has chosen a compiler in the run's `environment`, or has a script of their own.
+pub(crate) fn tuned(launcher: &Launcher, environment: &Environment) -> Launcher {
+    let values = OPTION_VARIABLES.map(|name| environment.get(name).unwrap_or_default());
+    let options = values.join(" ".as_ref());
+    let options = options.to_string_lossy();
+    if may_choose(&options, &COMPILER_WORDS) {
+        return launcher.clone();
     }
-    let is_java = !launcher.leading_args.is_empty();
-    let java = || {
-        on_path("java").filter(|_| {
-            fs::read_to_string(&launcher.program).is_ok_and(|script| is_as_released(&script))
-        })
-    };
-    let Some((program, jar)) = is_java
-        .then(|| launcher.program.clone())
-        .or_else(java)
-        .zip(launcher.jar())
-    else {
-        return launcher;
+    let (Some(program), Some(jar)) = (java_of(launcher, environment), launcher.jar()) else {
+        return launcher.clone();
     };
 
     let mut leading_args = vec![QUICK_COMPILER_ONLY.into()];
-    if !OPTION_VARIABLES
-        .into_iter()
-        .filter_map(&variable)
-        .any(|options| may_name_collector(&options))
-    {
+    // A JVM refuses to start with two collectors.
+    if !may_choose(&options, &COLLECTOR_WORDS) {
         leading_args.push(SERIAL_COLLECTOR.into());
     }
     leading_args.extend(["-Djava.awt.headless=true".into(), "-jar".into(), jar.into()]);
     Launcher {
         program,
         leading_args,
-        ..launcher
+        shown: launcher.shown.clone(),
     }
 }
 
-/// Returns whether `options`, or a file that they name, may choose a garbage collector. A JVM refuses to start with two.
-fn may_name_collector(options: &str) -> bool {
-    ["GC", "@", "VMOptionsFile", "Flags=", "AggressiveHeap"]
+/// Returns the Java that `launcher` starts, unless it is a script that may do more than that.
+fn java_of(launcher: &Launcher, environment: &Environment) -> Option<PathBuf> {
+    if launcher.is_java() {
+        return Some(launcher.program.clone());
+    }
+
+    let script = fs::read_to_string(&launcher.program).ok()?;
+    if is_as_released(&script) {
+        environment.on_path("java")
+    } else {
+        None
+    }
+}
+
+/// Returns whether `options` contain one of `words`, or name a file that may.
+fn may_choose(options: &str, words: &[&str]) -> bool {
+    words
         .iter()
+        .chain(&FILE_WORDS)
         .any(|word| options.contains(word))
 }
 
@@ -81,36 +83,62 @@ fn is_as_released(script: &str) -> bool {
 mod tests {
     use super::*;
 
+    /// Returns the environment of a node with `variables`, which hides the options of this process.
+    fn environment(variables: &[(&str, &str)]) -> Environment {
+        let hidden = OPTION_VARIABLES.map(|name| (name, ""));
+        let variables = hidden.iter().chain(variables);
+        Environment {
+            of_node: variables
+                .map(|&(name, value)| (name.into(), value.into()))
+                .collect(),
+        }
+    }
+
     #[test]
-    fn the_options_yield_to_the_users_own() {
+    fn the_options_yield_to_each_variable_of_the_run() {
         let jar = tempfile::Builder::new().suffix(".jar").tempfile().unwrap();
         let launcher = Launcher {
             program: "java".into(),
             leading_args: vec!["-jar".into(), jar.path().into()],
             shown: String::new(),
         };
-        assert_eq!(
-            tuned(launcher.clone(), |_| Some("-Xmx1g".to_owned())).leading_args[0],
-            QUICK_COMPILER_ONLY
-        );
-        assert_eq!(
-            tuned(launcher.clone(), |_| Some(
-                "-XX:TieredStopAtLevel=4".to_owned()
-            )),
-            launcher
-        );
-        for (options, is_serial) in [
-            ("-Xmx1g", true),
-            ("-XX:+UseZGC", false),
-            ("@options", false),
-        ] {
-            let arguments = tuned(launcher.clone(), |_| Some(options.to_owned())).leading_args;
-            assert_eq!(
-                arguments.contains(&SERIAL_COLLECTOR.into()),
-                is_serial,
-                "{options}"
-            );
+
+        for name in OPTION_VARIABLES {
+            for (options, added) in [
+                ("-Xmx1g", &[QUICK_COMPILER_ONLY, SERIAL_COLLECTOR][..]),
+                ("-XX:+UseZGC", &[QUICK_COMPILER_ONLY]),
+                ("-XX:TieredStopAtLevel=4", &[]),
+                ("@options", &[]),
+                ("-XX:VMOptionsFile=options", &[]),
+            ] {
+                let mut arguments = tuned(&launcher, &environment(&[(name, options)])).leading_args;
+                arguments.retain(|argument| argument.to_string_lossy().starts_with("-XX:"));
+                assert_eq!(arguments, added, "{name}={options}");
+            }
         }
+    }
+
+    #[test]
+    fn the_released_script_is_replaced_by_the_java_on_the_runs_path() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = |name| folder.path().join(name);
+        fs::create_dir(path("lib")).unwrap();
+        fs::write(path("lib/maelstrom.jar"), "").unwrap();
+        fs::write(path("maelstrom"), RELEASED_COMMAND).unwrap();
+        let launcher = Launcher {
+            program: path("maelstrom"),
+            leading_args: Vec::new(),
+            shown: String::new(),
+        };
+        let environment = environment(&[("PATH", folder.path().to_str().unwrap())]);
+        assert_eq!(tuned(&launcher, &environment), launcher);
+
+        std::os::unix::fs::symlink("/bin/sh", path("java")).unwrap();
+        assert_eq!(tuned(&launcher, &environment).program, path("java"));
+    }
+
+    #[test]
+    fn an_edited_script_is_not_as_released() {
         assert!(is_as_released(&format!(
             "#!/usr/bin/env bash\n\nSCRIPT_DIR=$(pwd)\n{RELEASED_COMMAND}\n"
         )));

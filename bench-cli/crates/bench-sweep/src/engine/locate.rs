@@ -122,6 +122,15 @@ impl Places {
 }
 
 impl Launcher {
+    /// Creates the launcher of a program that takes Maelstrom's arguments, as bench-cli does.
+    pub(super) fn from_program(program: PathBuf) -> Launcher {
+        Launcher {
+            shown: program.display().to_string(),
+            program,
+            leading_args: Vec::new(),
+        }
+    }
+
     /// Returns the command `maelstrom test --help`.
     pub fn help(&self) -> Command {
         let mut command = Command::new(&self.program);
@@ -130,6 +139,11 @@ impl Launcher {
             .args(["test", "--help"])
             .stdin(Stdio::null());
         command
+    }
+
+    /// Returns whether the program is Java itself, as opposed to a script.
+    pub(crate) fn is_java(&self) -> bool {
+        !self.leading_args.is_empty()
     }
 
     /// Returns Maelstrom's jar: the one in the arguments, or else `lib/maelstrom.jar` next to the script.
@@ -187,14 +201,15 @@ pub fn version(jar: &Path) -> io::Result<Option<String>> {
 
 /// Extracts from Java's output the reason why Maelstrom did not start.
 pub fn java_complaint(output: &str) -> String {
-    // Java prints these lines before the actual error.
-    const PREAMBLES: [&str; 2] = ["Picked up ", "Error occurred during initialization of VM"];
-    let mut lines = output
+    if output.trim().is_empty() {
+        return "it printed nothing".to_owned();
+    }
+    let line = output
         .lines()
         .map(str::trim)
-        .filter(|line| !line.is_empty());
-    let line = lines.find(|line| !PREAMBLES.iter().any(|text| line.starts_with(text)));
-    let line = line.unwrap_or("it printed nothing");
+        .find(|line| !line.is_empty() && !is_preamble(line))
+        .unwrap_or("it printed no error");
+
     // A Java that is too old prints a message like the following, from which both versions are parsed: "…
     // (class file version 55.0), this version of the Java Runtime only recognizes … up to 52.0"
     let version = |text: &str| {
@@ -216,6 +231,20 @@ pub fn java_complaint(output: &str) -> String {
             format!("Maelstrom needs Java {needed} or newer, and this is Java {installed}")
         },
     )
+}
+
+/// Returns whether `line` is one of the notes and warnings that Java prints before its error.
+fn is_preamble(line: &str) -> bool {
+    const BEGINNINGS: [&str; 4] = [
+        "Picked up ",
+        "NOTE: Picked up ",
+        "WARNING: ",
+        "Error occurred during initialization of ",
+    ];
+    const PARTS: [&str; 3] = [" VM warning: ", "][warning", "][info"];
+
+    BEGINNINGS.iter().any(|text| line.starts_with(text))
+        || PARTS.iter().any(|text| line.contains(text))
 }
 
 /// The difference between a class file version and its Java version. For example, Java 8 reads class files up
@@ -294,6 +323,25 @@ mod tests {
             (
                 "Error occurred during initialization of VM\nToo small maximum heap\n",
                 "Too small maximum heap",
+            ),
+            (
+                "NOTE: Picked up JDK_JAVA_OPTIONS: -XX:+UseZGC\nPicked up _JAVA_OPTIONS: -XX:+UseG1GC\n\
+                 Error occurred during initialization of VM\nMultiple garbage collectors selected",
+                "Multiple garbage collectors selected",
+            ),
+            (
+                "OpenJDK 64-Bit Server VM warning: Ignoring option PermSize; support was removed in 8.0\n\
+                 [0.002s][info][gc] Using Serial\nWARNING: Unknown module: a specified to --add-opens\n\
+                 Error occurred during initialization of boot layer\njava.lang.module.FindException: Module a not found",
+                "java.lang.module.FindException: Module a not found",
+            ),
+            (
+                "Picked up _JAVA_OPTIONS: -Xlog:a\n[0.000s][error][logging] Invalid tag 'a' in log selection.",
+                "[0.000s][error][logging] Invalid tag 'a' in log selection.",
+            ),
+            (
+                "NOTE: Picked up JDK_JAVA_OPTIONS: -Xmx1g",
+                "it printed no error",
             ),
             ("", "it printed nothing"),
         ] {

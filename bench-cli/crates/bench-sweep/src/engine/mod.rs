@@ -5,15 +5,15 @@
 //! process. [`programs`] finds the executables to spawn, and [`locate`] finds Maelstrom.
 
 pub mod child;
+pub(crate) mod environment;
 pub mod in_process;
-mod jvm;
+pub(crate) mod jvm;
 pub mod locate;
 pub mod programs;
 #[cfg(any(test, feature = "test-support"))]
 #[doc(hidden)]
 pub mod stand_in;
 
-use std::ffi::OsString;
 use std::future::Future;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -135,9 +135,8 @@ pub struct Engine {
     kind: EngineKind,
     /// The engine's version; empty if unknown.
     version: String,
-    /// The child process is started as `program`, `leading_args`, `test`, and the options of the run.
-    program: PathBuf,
-    leading_args: Vec<OsString>,
+    /// What starts the child process, before `test` and the options of the run.
+    launcher: Launcher,
 }
 
 /// The number of parallel runs per core for the embedded engine. In a measurement on 2 cores, 99 % of timers
@@ -158,16 +157,10 @@ impl Engine {
                     .jar()
                     .and_then(|jar| locate::version(&jar).ok()?)
                     .unwrap_or_default();
-                let Launcher {
-                    program,
-                    leading_args,
-                    ..
-                } = jvm::tuned(launcher, |name| std::env::var(name).ok());
                 return Ok(Engine {
                     kind,
                     version,
-                    program,
-                    leading_args,
+                    launcher,
                 });
             }
             EngineKind::Embedded => programs.startable()?.to_owned(),
@@ -178,8 +171,7 @@ impl Engine {
         Ok(Engine {
             kind,
             version,
-            program,
-            leading_args: Vec::new(),
+            launcher: Launcher::from_program(program),
         })
     }
 
@@ -188,8 +180,7 @@ impl Engine {
         Engine {
             kind,
             version: String::new(),
-            program: PathBuf::new(),
-            leading_args: Vec::new(),
+            launcher: Launcher::from_program(PathBuf::new()),
         }
     }
 

@@ -7,6 +7,7 @@
 pub mod machine;
 pub mod maelstrom;
 pub mod node;
+pub(crate) mod start;
 pub mod tools;
 
 use std::fmt;

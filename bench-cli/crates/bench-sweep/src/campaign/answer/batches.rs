@@ -144,14 +144,11 @@ impl Observer for OnlyWarnings<'_> {
 pub(crate) fn execute_for_tune(
     wave: &Wave,
     options: &Options,
+    preflight: Preflight,
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let (main, others) = wave.batches.split_first().context("a wave has no batch")?;
-    parts(main, others, options)?.execute(
-        &options.directory,
-        Preflight::from_options(options),
-        observer,
-    )
+    parts(main, others, options)?.execute(&options.directory, preflight, observer)
 }
 
 fn parts(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Result<Parts> {

@@ -13,6 +13,7 @@ use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
+use crate::campaign::sweep::PreflightError;
 use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{End, Ended, Existing, MeasuredJobs, Options, expected_duration};
 use crate::engine::Engine;
@@ -94,6 +95,8 @@ impl Simulation {
         options: &Options,
         narrator: &mut dyn Narrator,
     ) -> anyhow::Result<(Ended, Agenda)> {
+        const UNCHECKED: &str = "Maelstrom could not check the simulated result";
+
         // A sweep that cannot start must not remove the one that it replaces.
         options.programs.maelstrom()?;
         let checks_first = options.preflight && options.existing == Existing::Replace;
@@ -127,7 +130,7 @@ impl Simulation {
         // Only a check that can begin is announced.
         if options.preflight && !checks_first {
             batches::open(&question.spec, options, Preflight::Check, narrator)
-                .context("Maelstrom could not check the simulated result")?;
+                .context(UNCHECKED)?;
         }
         let (runs, duration) = cost_of_check(question, &attempts, options)?;
         narrator.begins(Stage::Check {
@@ -135,7 +138,13 @@ impl Simulation {
             runs,
             duration,
         })?;
-        waves::run(question, options, narrator)
+        waves::run(question, options, narrator).map_err(|error| {
+            if error.is::<PreflightError>() {
+                error.context(UNCHECKED)
+            } else {
+                error
+            }
+        })
     }
 }
 

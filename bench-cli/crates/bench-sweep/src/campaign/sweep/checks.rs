@@ -9,11 +9,18 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::usage::UsageError;
 
-use super::{Keep, Options};
+use super::{Existing, Keep, Options};
+use crate::engine::environment::Environment;
 use crate::engine::{Backend, Engine};
 use crate::preflight;
+use crate::preflight::start::StartCheck;
 use crate::preflight::{Finding, Severity, machine, maelstrom, tools};
 use crate::spec::{Parameter, RunSpec, SweepSpec};
+use crate::store::folder;
+use crate::supervise::stop::Stop;
+
+const OTHER_ENGINES: &str =
+    "--engine simulated and --engine embedded need neither Maelstrom nor its dependencies; ";
 
 /// Problems that would make every run fail.
 #[derive(Debug, thiserror::Error)]
@@ -84,7 +91,16 @@ fn mixed((parameter, values): &(Parameter, Vec<Choice>)) -> Option<Finding> {
     })
 }
 
-/// Runs the preflight checks, and returns the findings that are only informational.
+/// What the preflight checks leave to a sweep that has passed them.
+#[derive(Default)]
+pub(super) struct Passed {
+    /// The findings that are only informational.
+    pub notes: Vec<Finding>,
+    /// The check that has not waited for Maelstrom to load. The first run completes it.
+    pub unfinished: Option<StartCheck>,
+}
+
+/// Runs the preflight checks.
 ///
 /// # Errors
 /// Returns [`PreflightError`] if a problem would make every run fail.
@@ -93,13 +109,14 @@ pub(super) async fn check(
     runs: &[RunSpec],
     engine: &Engine,
     options: &Options,
-) -> anyhow::Result<Vec<Finding>> {
+) -> anyhow::Result<Passed> {
     let refused = runs
         .iter()
         .find_map(|run| ensure_valid_settings(&run.settings).err());
     let refused =
         refused.map(|error| Finding::fault("--concurrency", error.to_string(), "--concurrency 2n"));
     let mut others = "";
+    let mut unfinished = None;
     let mut findings: Vec<Finding> = refused
         .into_iter()
         .chain(spec.grid.users().filter_map(mixed))
@@ -120,7 +137,8 @@ pub(super) async fn check(
     if spec.backend() == Backend::Maelstrom {
         let launcher = options.programs.maelstrom()?;
         let own = findings.len();
-        findings.extend(tools::check(Some(&launcher)));
+        let run = runs.first().cloned().map_or_else(|| spec.first_run(), Ok)?;
+        unfinished = check_installation(&run, options, &mut findings).await?;
         let kept = if options.keep == Keep::All {
             runs.len()
         } else {
@@ -139,7 +157,7 @@ pub(super) async fn check(
             ));
         }
         if findings[own..].iter().any(Finding::is_fault) {
-            others = "--engine simulated and --engine embedded need neither Maelstrom nor its dependencies; ";
+            others = OTHER_ENGINES;
         }
         findings.push(machine::disk(&options.directory, kept));
     }
@@ -155,7 +173,66 @@ pub(super) async fn check(
         findings.into_iter().partition(Finding::is_fault);
     ensure!(faults.is_empty(), PreflightError { faults, others });
     notes.retain(|finding| finding.severity == Severity::Note);
-    Ok(notes)
+    Ok(Passed { notes, unfinished })
+}
+
+/// Adds the `findings` on Maelstrom and its tools, as `run` would start them. Returns the check that is left unfinished.
+async fn check_installation(
+    run: &RunSpec,
+    options: &Options,
+    findings: &mut Vec<Finding>,
+) -> anyhow::Result<Option<StartCheck>> {
+    let environment = Environment::from_node(&options.node_command(run)?);
+    let start = StartCheck::new(&options.programs.maelstrom()?, &environment);
+    let tools = tools::check_path(&environment);
+
+    // A sweep that cannot start must not remove the one that it replaces.
+    let removes_rows =
+        options.existing == Existing::Replace && folder::has_rows(&options.directory);
+    let must_wait = removes_rows || start.fails_at_once(options.stop.clone()).await;
+    let unfinished = if must_wait {
+        findings.push(start.run());
+        None
+    } else {
+        Some(start)
+    };
+
+    findings.extend(tools);
+    Ok(unfinished)
+}
+
+/// Checks Maelstrom for a command whose first runs have another engine.
+///
+/// # Errors
+/// Returns [`PreflightError`] if a problem would make every run of Maelstrom fail.
+pub(crate) fn ensure_maelstrom_works(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let mut findings = Vec::new();
+    runtime.block_on(check_installation(
+        &spec.first_run()?,
+        options,
+        &mut findings,
+    ))?;
+    ensure_no_fault_of_maelstrom(findings, options)
+}
+
+/// Fails with a [`PreflightError`] if one of the `findings` on Maelstrom is a fault.
+pub(super) fn ensure_no_fault_of_maelstrom(
+    mut findings: Vec<Finding>,
+    options: &Options,
+) -> anyhow::Result<()> {
+    findings.retain(Finding::is_fault);
+    // Ctrl-C also kills the Java that is being checked.
+    ensure!(
+        findings.is_empty() || options.stop.current() != Stop::No,
+        PreflightError {
+            faults: findings,
+            others: OTHER_ENGINES
+        }
+    );
+    Ok(())
 }
 
 fn has_undefined_latency(run: &RunSpec) -> bool {

@@ -26,6 +26,7 @@ use anyhow::{Context as _, bail};
 use bench_runner::options::engine::EngineKind;
 
 pub use self::checks::ensure_runnable;
+pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 use self::parts::{Part, Parts, Preflight, Role};

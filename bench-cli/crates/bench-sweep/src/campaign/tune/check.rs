@@ -3,6 +3,7 @@
 
 use std::path::PathBuf;
 
+use super::no_result::{ensure_results, is_spoiled};
 use super::{Ending, Recommendation, Tuner};
 use crate::analysis::advice::describe::describe;
 use crate::analysis::advice::{Assessed, Verdict};
@@ -73,6 +74,9 @@ impl Tuner<'_> {
                 .iter()
                 .find(|stored| stored.folder == folder);
             let fresh = stored.map(|stored| stored.runs.clone()).unwrap_or_default();
+            if fresh.iter().all(is_spoiled) {
+                ensure_results("the check", &fresh)?;
+            }
             match self.more_runs(sweep.grid.repetitions, &fresh, other_room) {
                 Some(runs) => sweep.grid.repetitions = runs,
                 None => return self.examine(leader, sweep, &fresh, other_room),
@@ -150,7 +154,11 @@ impl Tuner<'_> {
             }
             ConfigurationVerdict::Failed | ConfigurationVerdict::Flaky => "a run failed",
             _ if missed > 0.0 => "a run missed a limit",
-            _ => "it is too close to a limit",
+            _ => {
+                // The runs without a result might have confirmed it.
+                ensure_results("the check", fresh)?;
+                "it is too close to a limit"
+            }
         };
         let note = format!(
             "the check does not confirm {}: {why}",

@@ -20,6 +20,7 @@
 //! | `check` | confirms or refutes the leader |
 //! | `proof` | proves the confirmed leader correct, as `sweep` does |
 //! | `confirmed` | keeps what an earlier command has confirmed, until something better is |
+//! | `no_result` | ends a search whose runs say nothing about the node |
 //! | `edge` | notices a winner at the end of its range |
 //! | `budget` | tracks the runs or time that remain |
 
@@ -27,6 +28,7 @@ mod budget;
 mod check;
 mod confirmed;
 mod edge;
+mod no_result;
 mod progress;
 mod proof;
 mod race;
@@ -64,6 +66,7 @@ use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
 use crate::campaign::sweep::in_session;
+use crate::campaign::sweep::parts::Preflight;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
@@ -320,6 +323,8 @@ struct Tuner<'a> {
     ruled_out: Vec<proof::RuledOut>,
     /// The instant at which a time budget runs out.
     ends: Option<Instant>,
+    /// Whether the first check needs preflight checks of its own, because the race does not start Maelstrom.
+    is_maelstrom_unchecked: bool,
 }
 
 impl<'a> Tuner<'a> {
@@ -331,6 +336,13 @@ impl<'a> Tuner<'a> {
     ) -> anyhow::Result<Tuner<'a>> {
         // Validate first, so that a problem that would prevent the final check is reported before the search.
         let outlook = spec.outlook(options)?;
+        let is_maelstrom_unchecked = options.preflight
+            && spec.sweep.engine == EngineKind::Maelstrom
+            && outlook.engine != EngineKind::Maelstrom;
+        if is_maelstrom_unchecked {
+            sweep::ensure_maelstrom_works(&spec.sweep, options)?;
+        }
+
         let spawns_process = Backend::new(outlook.engine, &spec.sweep.node).spawns_process();
         let cost = if spawns_process {
             Cost::Seconds
@@ -351,6 +363,7 @@ impl<'a> Tuner<'a> {
             confirmed_before: None,
             ruled_out: Vec::new(),
             ends: None,
+            is_maelstrom_unchecked,
         })
     }
 
@@ -367,13 +380,20 @@ impl<'a> Tuner<'a> {
             folder::ensure_owned_by_sweep(&directory, &earlier)?;
         }
         let purpose = batch.purpose;
+        let preflight = if purpose == Purpose::Check && self.is_maelstrom_unchecked {
+            self.is_maelstrom_unchecked = false;
+            Preflight::Check
+        } else {
+            Preflight::from_options(&self.options)
+        };
         let mut relay = Relay {
             observer: self.observer,
             each,
             has_runs: !batch.runs.is_empty(),
         };
         let ended =
-            batches::execute_for_tune(&Wave::new("", batch), &self.options, &mut relay)?.sweep;
+            batches::execute_for_tune(&Wave::new("", batch), &self.options, preflight, &mut relay)?
+                .sweep;
         if ended.stopped && ended.records.is_empty() && !self.resumes() {
             return Ok(true);
         }

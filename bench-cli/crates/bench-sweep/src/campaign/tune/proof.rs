@@ -9,6 +9,7 @@ use crate::analysis::plan::{Wave, varies_only_timeout};
 use crate::analysis::proof::{Proof, missing, prove};
 use crate::analysis::runs::Design;
 use crate::campaign::answer::batches;
+use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -83,7 +84,7 @@ impl Tuner<'_> {
         };
         while let Some(wave) = self.next_wave(proposed)? {
             self.observer.on(Event::Noted(&wave.note))?;
-            let ended = batches::execute_for_tune(&wave, &options, self.observer)?;
+            let ended = batches::execute_for_tune(&wave, &options, Preflight::Skip, self.observer)?;
 
             let before = self.attempts.attempts().len();
             self.take_attempts(SweepRuns::read_folder(

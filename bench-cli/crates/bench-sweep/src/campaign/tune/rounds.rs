@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use bench_harness::plural::count;
 
 use super::check::Checked;
+use super::no_result::{ensure_results, is_spoiled};
 use super::race::Next;
 use super::{Ending, Tuner};
 use crate::analysis::plan::Batch;
@@ -90,6 +91,7 @@ impl Tuner<'_> {
                 rows.filter(|row| wanted.contains(&row.run.identity()))
                     .cloned(),
             );
+            self.ensure_engine_works()?;
             if self.make_missing_runs(None)? {
                 return Ok(Ending::Interrupted);
             }
@@ -103,6 +105,19 @@ impl Tuner<'_> {
                 self.warn(Warning::unread_timeouts(&Series::group(&records)))?;
             }
         }
+    }
+
+    /// Fails if the engine has failed in every run of the race. A run that was killed leaves the search undecided instead.
+    fn ensure_engine_works(&self) -> anyhow::Result<()> {
+        if self
+            .race
+            .records()
+            .any(|record| !is_spoiled(record) || record.is_undecided())
+        {
+            return Ok(());
+        }
+        let records: Vec<RunRecord> = self.race.records().cloned().collect();
+        ensure_results("the search", &records)
     }
 
     /// Converts the next round into a list of runs, and registers any new candidates. Also returns a

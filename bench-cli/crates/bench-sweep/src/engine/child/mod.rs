@@ -1,10 +1,11 @@
 //! Executes a run in a child process: `maelstrom test` or `bench-cli test`.
 //!
-//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs. `footprint`
-//! measures what it takes of the machine, and `fixed_resource` what two runs could not share. `exit_outcome`, `messages`
-//! and `lost_replies` read what it leaves.
+//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs until its
+//! `deadline`. `footprint` measures what it takes of the machine, and `fixed_resource` what two runs could not share.
+//! `exit_outcome`, `messages` and `lost_replies` read what it leaves.
 
 mod arguments;
+mod deadline;
 mod exit_outcome;
 mod fixed_resource;
 pub(crate) mod footprint;

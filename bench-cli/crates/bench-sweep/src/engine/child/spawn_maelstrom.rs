@@ -23,14 +23,17 @@ use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
+use super::deadline::{Deadline, has_jvm_in_group};
 use super::exit_outcome::{self, RunFiles};
 use super::footprint::Meter;
 use super::heartbeat::Heartbeat;
 use super::messages::MessageFigures;
 use super::phases::PhaseReader;
 use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
+use crate::engine::environment::Environment;
+use crate::engine::locate::Launcher;
 use crate::engine::{
-    Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal,
+    Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal, jvm,
 };
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
@@ -45,10 +48,12 @@ impl Engine {
             std::fs::create_dir_all(request.directory.join(DATA_FOLDER))?;
         }
 
-        let mut command = Command::new(&self.program);
+        let launcher = self.launcher_for(&request.run, &request.node);
+        let mut command = Command::new(launcher.program);
         command
             // Ask pyenv once, and not in each run.
             .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
+            .args(launcher.leading_args)
             .args(self.arguments(
                 &request.run,
                 &request.node,
@@ -63,9 +68,15 @@ impl Engine {
         Ok(command)
     }
 
+    fn launcher_for(&self, run: &RunSpec, node: &NodeCommand) -> Launcher {
+        match self.backend(run) {
+            Backend::Maelstrom => jvm::tuned(&self.launcher, &Environment::from_node(node)),
+            _ => self.launcher.clone(),
+        }
+    }
+
     fn arguments(&self, run: &RunSpec, node: &NodeCommand, has_plan: bool) -> Vec<OsString> {
-        let mut arguments = self.leading_args.clone();
-        arguments.extend(test_arguments(&run.settings));
+        let mut arguments = Vec::from_iter(test_arguments(&run.settings));
         if let Some(seed) = run.seed {
             arguments.push("--seed".into());
             arguments.push(seed.to_string().into());
@@ -96,8 +107,9 @@ impl Engine {
             return None;
         }
 
-        let program = self.program.display().to_string();
-        let arguments = self.arguments(run, node, false);
+        let launcher = self.launcher_for(run, node);
+        let program = launcher.program.display().to_string();
+        let arguments = [launcher.leading_args, self.arguments(run, node, false)].concat();
         let words = arguments
             .iter()
             .map(|word| word.to_string_lossy().into_owned());
@@ -125,7 +137,7 @@ impl Engine {
         self.outcome(&request, progress, stop)
             .await
             .unwrap_or_else(|error| {
-                let reason = format!("cannot run {}: {error}", self.program.display());
+                let reason = format!("cannot run {}: {error}", self.launcher.program.display());
                 Ok(Outcome::failed(Status::RunnerFailed, reason).into())
             })
     }
@@ -158,6 +170,7 @@ impl Engine {
         let mut last_phase = None;
         let is_maelstrom = self.backend(&request.run) == Backend::Maelstrom;
         let mut meter = Meter::new(request.run.settings.time_limit);
+        let mut deadline = Deadline::new(request.deadline);
         let is_hung = |leader| {
             let entered = phases.poll();
             last_phase = entered.or(last_phase);
@@ -173,13 +186,24 @@ impl Engine {
                 }
                 progress.enter(phase);
             }
+            if is_maelstrom {
+                let has_launched = last_phase.is_some() || has_node_logs(&request.directory);
+                if deadline.poll(TICK, has_launched, || self.is_jvm(leader, &log)) {
+                    return true;
+                }
+            }
             max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
         };
 
         // Poll more often in real time, where the next run of a wave waits for this run's set-up.
         let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
         let tick = if is_real { TICK / 10 } else { TICK };
-        let ended = supervise_until(command, request.deadline, stop.clone(), tick, is_hung).await;
+        let from_spawn = if is_maelstrom {
+            Duration::MAX
+        } else {
+            request.deadline
+        };
+        let ended = supervise_until(command, from_spawn, stop.clone(), tick, is_hung).await;
         progress.cpu_at_end.get_or_init(children_cpu);
         orphans::end_run(&request.directory);
 
@@ -189,9 +213,9 @@ impl Engine {
         let status = match ended? {
             Exit::Ended(status) => status,
             Exit::Interrupted => return Ok(Err(Interrupted)),
-            Exit::TimedOut if last_phase.is_none() && self.is_still_loading(request) => {
+            Exit::TimedOut if deadline.is_loading() => {
                 return Ok(Ok(killed_by_machine(
-                    request,
+                    deadline.limit(),
                     "before Maelstrom had launched a node",
                 )));
             }
@@ -199,7 +223,7 @@ impl Engine {
                 if last_phase == Some(Phase::Checking) && self.has_blameless_run(request) =>
             {
                 return Ok(Ok(killed_by_machine(
-                    request,
+                    deadline.limit(),
                     "during Maelstrom's analysis",
                 )));
             }
@@ -277,19 +301,11 @@ impl Engine {
             .with_tally(Tally::read(&request.directory))))
     }
 
-    /// Returns whether Maelstrom has yet to launch a node, judging by the folder of node logs, which it creates first.
-    /// A program that is not known to be Maelstrom's JVM counts as loading only if it has printed something.
-    fn is_still_loading(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
-        let has_output = directory
-            .join(LOG_FILE)
-            .metadata()
-            .is_ok_and(|log| log.len() > 0);
-        self.backend(run) == Backend::Maelstrom
-            && (has_output || !self.leading_args.is_empty())
-            && !directory
-                .join(STORE_FOLDER)
-                .join("current/node-logs")
-                .exists()
+    /// Returns whether the child with the id `leader` is Maelstrom's JVM. An unknown program counts as one if it has
+    /// printed something to `log`.
+    fn is_jvm(&self, leader: u32, log: &Path) -> bool {
+        let has_output = log.metadata().is_ok_and(|log| log.len() > 0);
+        has_output || self.launcher.jar().is_some() || has_jvm_in_group(leader)
     }
 
     /// Returns whether nothing in the files that Maelstrom is analysing shows a fault of the node.
@@ -319,11 +335,19 @@ impl Engine {
     }
 }
 
+/// Returns whether Maelstrom has created the folder of node logs, which it does just before it launches a node.
+fn has_node_logs(directory: &Path) -> bool {
+    directory
+        .join(STORE_FOLDER)
+        .join("current/node-logs")
+        .exists()
+}
+
 /// Returns the result of a run whose deadline has expired while no node was running. The next command repeats it.
-fn killed_by_machine(request: &RunRequest, moment: &str) -> EngineResult {
+fn killed_by_machine(limit: Duration, moment: &str) -> EngineResult {
     let reason = format!(
         "killed after {} s, {moment}; is this machine too busy? --run-timeout sets another limit",
-        request.deadline.as_secs()
+        limit.as_secs()
     );
     EngineResult {
         is_slow_start: true,

@@ -16,9 +16,9 @@ use tokio::runtime::Runtime;
 
 use self::open::OpenParts;
 pub(crate) use self::part::{Part, Role};
+use super::checks::Passed;
 use super::{Ended, Event, Observer, Options, checks};
 use crate::engine::{Backend, Engine};
-use crate::preflight::Finding;
 use crate::spec::RunSpec;
 use crate::store::folder;
 use crate::supervise::process::children_cpu;
@@ -78,13 +78,14 @@ impl Parts {
         let runtime = self.runtime(&engine)?;
 
         // The folders are opened last, so that a sweep that cannot start does not remove an existing one.
-        let notes = match self.build_and_check(&pending, preflight, &engine, &runtime) {
-            // Ctrl-C also kills the compiler or the node being checked, so this error is no real failure.
-            Err(_) if runtime.block_on(is_stopping(&self.main.options)) => {
-                return Ok(self.main.interrupted());
-            }
-            notes => notes?,
-        };
+        let Passed { notes, unfinished } =
+            match self.build_and_check(&pending, preflight, &engine, &runtime) {
+                // Ctrl-C also kills the compiler or the node being checked, so this error is no real failure.
+                Err(_) if runtime.block_on(is_stopping(&self.main.options)) => {
+                    return Ok(self.main.interrupted());
+                }
+                passed => passed?,
+            };
         for note in notes {
             observer.on(Event::Noted(&note.to_string()))?;
         }
@@ -93,7 +94,7 @@ impl Parts {
         if needs_engine || !folder::has_rows(directory) {
             self.remember_maelstrom()?;
         }
-        runtime.block_on(open.run(&Arc::new(engine), observer))
+        runtime.block_on(open.run(&Arc::new(engine), unfinished, observer))
     }
 
     fn iter(&self) -> impl Iterator<Item = &Part> {
@@ -122,19 +123,19 @@ impl Parts {
             .build()
     }
 
-    /// Builds all nodes now, so that no build disturbs a measurement. Returns the notes of the preflight checks.
+    /// Builds all nodes now, so that no build disturbs a measurement. Then runs the preflight checks.
     fn build_and_check(
         &self,
         pending: &[Pending<'_>],
         preflight: Preflight,
         engine: &Engine,
         runtime: &Runtime,
-    ) -> anyhow::Result<Vec<Finding>> {
+    ) -> anyhow::Result<Passed> {
         for Pending { part, runs } in pending {
             part.build(runs)?;
         }
         if preflight == Preflight::Skip {
-            return Ok(Vec::new());
+            return Ok(Passed::default());
         }
 
         let without_runs = Pending {
@@ -143,7 +144,7 @@ impl Parts {
         };
         let Pending { part, runs } = pending.first().unwrap_or(&without_runs);
         let cpu_before = children_cpu();
-        let notes = runtime.block_on(checks::check(&part.spec, runs, engine, &part.options))?;
+        let passed = runtime.block_on(checks::check(&part.spec, runs, engine, &part.options))?;
         // On the embedded engine, the checks start exactly one node. Their CPU time is therefore the cost of a start.
         if part.spec.backend() != Backend::Maelstrom {
             self.main
@@ -151,7 +152,7 @@ impl Parts {
                 .measured_jobs
                 .set_start_cost(children_cpu() - cpu_before);
         }
-        Ok(notes)
+        Ok(passed)
     }
 
     /// Stores the path of `--maelstrom`, so that later commands on these folders find it.

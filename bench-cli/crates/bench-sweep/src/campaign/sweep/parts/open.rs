@@ -18,6 +18,7 @@ use crate::campaign::sweep::{
     measured_duration, trial,
 };
 use crate::engine::{Engine, Execute as _};
+use crate::preflight::start::StartCheck;
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
 use crate::store::manifest;
@@ -59,6 +60,7 @@ impl<'p> OpenParts<'p> {
     pub async fn run(
         mut self,
         engine: &Arc<Engine>,
+        unfinished_check: Option<StartCheck>,
         observer: &mut dyn Observer,
     ) -> anyhow::Result<Ended> {
         let main = self.main.part;
@@ -79,6 +81,7 @@ impl<'p> OpenParts<'p> {
                 .map(|other| other.recorder(engine, &tried, Shared(&observer)))
                 .collect(),
             owners,
+            unfinished_check,
         };
         if main.may_be_futile() {
             let recorder = &mut recorders.main.recorder;

@@ -6,11 +6,13 @@ use bench_harness::settings::NodeCommand;
 
 use super::Role;
 use crate::analysis::plan::has_lost;
+use crate::campaign::sweep::checks::ensure_no_fault_of_maelstrom;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
 use crate::campaign::sweep::{Event, Futility, Observer};
-use crate::record::RunRecord;
+use crate::preflight::start::StartCheck;
 use crate::record::attempts::RetryReason;
+use crate::record::{RunRecord, Status};
 
 /// The one observer of all recorders.
 pub(super) struct Shared<'a, 'o>(pub &'a RefCell<&'o mut dyn Observer>);
@@ -37,6 +39,8 @@ pub(super) struct Recorders<'a, O> {
     pub main: PartRecorder<'a, O>,
     pub others: Vec<PartRecorder<'a, O>>,
     pub owners: Vec<Owner>,
+    /// The check of Maelstrom's start, until the first run has ended.
+    pub unfinished_check: Option<StartCheck>,
 }
 
 impl<'a, O> Recorders<'a, O> {
@@ -100,6 +104,12 @@ impl<O: Observer> Events for Recorders<'_, O> {
     }
 
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
+        // A broken installation gets one message, instead of a row for each run.
+        if let Some(check) = self.unfinished_check.take()
+            && completed.finished.outcome.status() == Status::RunnerFailed
+        {
+            ensure_no_fault_of_maelstrom(vec![check.run()], self.main.recorder.options)?;
+        }
         self.recorder_of(index).completed(index, job, completed)
     }
 

@@ -1,0 +1,42 @@
+//! The environment of a run. Nodes inherit their variables through Maelstrom's JVM, which reads them too.
+
+use std::env;
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use bench_harness::settings::NodeCommand;
+use bench_runner::options::start_date::variables_of;
+use bench_runner::program::is_executable;
+
+/// The variables of this process, and those that a run sets on top of them.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Environment {
+    pub of_node: Vec<(String, String)>,
+}
+
+impl Environment {
+    pub fn from_node(node: &NodeCommand) -> Environment {
+        Environment {
+            of_node: variables_of(node).collect(),
+        }
+    }
+
+    pub fn get(&self, name: &str) -> Option<OsString> {
+        self.node_value(name)
+            .map(OsString::from)
+            .or_else(|| env::var_os(name))
+    }
+
+    /// Returns the value that the run sets. The last one counts, as in the child process.
+    pub fn node_value(&self, name: &str) -> Option<&str> {
+        let (_, value) = self.of_node.iter().rfind(|(key, _)| key == name)?;
+        Some(value)
+    }
+
+    /// Searches the run's `PATH` for `program`.
+    pub fn on_path(&self, program: &str) -> Option<PathBuf> {
+        env::split_paths(&self.get("PATH")?)
+            .map(|folder| folder.join(program))
+            .find(|path| is_executable(path))
+    }
+}

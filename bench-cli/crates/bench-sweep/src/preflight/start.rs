@@ -1,0 +1,144 @@
+//! Checks that Maelstrom starts, with the options and the variables that a run gives it.
+
+use std::ffi::OsStr;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use super::tools::install;
+use super::{Finding, maelstrom};
+use crate::engine::environment::Environment;
+use crate::engine::jvm::{self, OPTION_VARIABLES};
+use crate::engine::locate::{Launcher, java_complaint};
+use crate::supervise::process::{Exit, supervise};
+use crate::supervise::stop::StopSignal;
+
+/// Java rejects an option or a jar within this time, whereas loading Maelstrom takes it many seconds.
+const QUICK_CHECK: Duration = Duration::from_millis(500);
+
+/// Starts Maelstrom itself and not only Java, because each version of Maelstrom needs its own version of Java.
+#[derive(Clone, Debug)]
+pub(crate) struct StartCheck {
+    launcher: Launcher,
+    environment: Environment,
+}
+
+impl StartCheck {
+    pub fn new(launcher: &Launcher, environment: &Environment) -> StartCheck {
+        StartCheck {
+            launcher: jvm::tuned(launcher, environment),
+            environment: environment.clone(),
+        }
+    }
+
+    /// Returns whether Maelstrom fails at once. Does not wait for it to load.
+    pub async fn fails_at_once(&self, stop: StopSignal) -> bool {
+        let mut help = self.help();
+        help.stdout(Stdio::null()).stderr(Stdio::null());
+        match supervise(help.into(), QUICK_CHECK, stop, || ()).await {
+            Ok(Exit::Ended(status)) => !status.success(),
+            Ok(Exit::TimedOut | Exit::Interrupted) => false,
+            Err(_) => true,
+        }
+    }
+
+    /// Waits until Maelstrom has printed its help. If it fails instead, finds out what is to blame.
+    pub fn run(&self) -> Finding {
+        let Some(output) = output_if_failed(self.help()) else {
+            return Finding::fine("java", "starts Maelstrom");
+        };
+
+        let program = if self.launcher.is_java() {
+            self.launcher.program.as_os_str()
+        } else {
+            "java".as_ref()
+        };
+        let java = check_java(program, &self.environment);
+        if java.is_fault() {
+            return java;
+        }
+        if output.contains("UnsupportedClassVersionError") {
+            return java_fault(&output, install("java"));
+        }
+        if let Some(remedy) = correct_variables(|| self.help(), &self.environment) {
+            return java_fault(&output, remedy);
+        }
+
+        let text = format!(
+            "{} does not start, although Java does: {}",
+            self.launcher.shown,
+            java_complaint(&output)
+        );
+        Finding::fault("maelstrom", text, maelstrom::download())
+    }
+
+    fn help(&self) -> Command {
+        let mut help = self.launcher.help();
+        help.envs(self.environment.of_node.iter().cloned());
+        help
+    }
+}
+
+/// Checks that Java, which is `program`, starts without Maelstrom.
+pub(super) fn check_java(program: &OsStr, environment: &Environment) -> Finding {
+    let version = || {
+        let mut command = Command::new(program);
+        command
+            .arg("-version")
+            .envs(environment.of_node.iter().cloned());
+        command
+    };
+
+    match output_if_failed(version()) {
+        None => Finding::fine("java", "starts"),
+        Some(output) => {
+            let remedy = correct_variables(version, environment);
+            java_fault(&output, remedy.unwrap_or_else(|| install("java")))
+        }
+    }
+}
+
+fn java_fault(output: &str, remedy: String) -> Finding {
+    Finding::fault(
+        "java",
+        format!("does not start: {}", java_complaint(output)),
+        remedy,
+    )
+}
+
+/// Returns the advice to correct those of Java's variables without which the failed `command` succeeds, if there are any.
+fn correct_variables(command: impl Fn() -> Command, environment: &Environment) -> Option<String> {
+    let succeeds_without = |names: &[&str]| {
+        let mut command = command();
+        for name in names {
+            command.env_remove(name);
+        }
+        output_if_failed(command).is_none()
+    };
+
+    let mut names = OPTION_VARIABLES.to_vec();
+    names.retain(|name| environment.get(name).is_some());
+    if names.is_empty() || !succeeds_without(&names) {
+        return None;
+    }
+    if names.len() > 1
+        && let Some(&culprit) = names.iter().find(|name| succeeds_without(&[name]))
+    {
+        names = vec![culprit];
+    }
+
+    let advice = names.iter().map(|name| match environment.node_value(name) {
+        Some(_) => format!("correct --node-env {name}, which Maelstrom's Java reads too"),
+        None => format!("correct {name}, or unset it"),
+    });
+    Some(advice.collect::<Vec<_>>().join("; "))
+}
+
+fn output_if_failed(mut command: Command) -> Option<String> {
+    match command.stdin(Stdio::null()).output() {
+        Ok(output) if output.status.success() => None,
+        Ok(output) => {
+            Some(String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned())
+        }
+        Err(error) => Some(error.to_string()),
+    }
+}
