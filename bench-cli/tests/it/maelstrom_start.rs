@@ -138,7 +138,8 @@ fn a_maelstrom_that_fails_while_loading_gets_one_message_and_no_row() {
     let said = ends_with(1, &mut command(&place, SWEEP));
     assert!(said.contains("every run would fail"), "{said}");
     assert_eq!(said.matches("no class a.B").count(), 1, "{said}");
-    assert_eq!((runs(&place).len(), place.records().len()), (1, 0));
+    assert_eq!(runs(&place).len(), 1);
+    assert_eq!(fs::read_to_string(place.path("out/sweep.csv")).unwrap(), "");
 
     install_java(&place, "");
     ends_with(0, &mut command(&place, SWEEP));
@@ -146,6 +147,25 @@ fn a_maelstrom_that_fails_while_loading_gets_one_message_and_no_row() {
     install_java(&place, FAIL_SLOWLY);
     ends_with(1, command(&place, SWEEP).arg("--force"));
     assert_eq!(place.records().len(), 2);
+}
+
+#[test]
+fn a_corrected_node_env_can_keep_the_folder() {
+    let place = Place::new();
+    install_java(
+        &place,
+        &format!("[ \"$_JAVA_OPTIONS\" = -Xmx9m ] && {{ {FAIL_SLOWLY}; }}"),
+    );
+    let sweep = |heap: &str| {
+        command(
+            &place,
+            &format!("{SWEEP} --node-env _JAVA_OPTIONS=-Xmx{heap}"),
+        )
+    };
+
+    let said = ends_with(1, &mut sweep("9m"));
+    assert!(said.contains("correct --node-env _JAVA_OPTIONS"), "{said}");
+    ends_with(0, &mut sweep("1g"));
 }
 
 #[test]

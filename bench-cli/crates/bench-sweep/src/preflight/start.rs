@@ -30,6 +30,12 @@ impl StartCheck {
         }
     }
 
+    /// Returns whether the node's own variables choose the JVM or its options.
+    pub fn depends_on_node_env(&self) -> bool {
+        let mut names = OPTION_VARIABLES.iter().chain(&["PATH"]);
+        names.any(|name| self.environment.node_value(name).is_some())
+    }
+
     /// Returns whether Maelstrom fails at once. Does not wait for it to load.
     pub async fn fails_at_once(&self, stop: StopSignal) -> bool {
         let mut help = self.help();

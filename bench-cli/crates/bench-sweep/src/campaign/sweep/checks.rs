@@ -189,7 +189,10 @@ async fn check_installation(
     // A sweep that cannot start must not remove the one that it replaces.
     let removes_rows =
         options.existing == Existing::Replace && folder::has_rows(&options.directory);
-    let must_wait = removes_rows || start.fails_at_once(options.stop.clone()).await;
+    // Nor may it store a `--node-env` that the user has to correct, since the corrected sweep could not resume it.
+    let must_wait = removes_rows
+        || start.depends_on_node_env()
+        || start.fails_at_once(options.stop.clone()).await;
     let unfinished = if must_wait {
         findings.push(start.run());
         None

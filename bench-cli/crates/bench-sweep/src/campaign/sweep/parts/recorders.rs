@@ -63,6 +63,16 @@ impl<'a, O> Recorders<'a, O> {
         }
     }
 
+    /// Fails if the `first` attempt shows a broken installation, which gets one message instead of a row for each run.
+    fn finish_check(&mut self, first: &Completed) -> anyhow::Result<()> {
+        match self.unfinished_check.take() {
+            Some(check) if first.finished.outcome.status() == Status::RunnerFailed => {
+                ensure_no_fault_of_maelstrom(vec![check.run()], self.main.recorder.options)
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn has_check_missed(&self) -> bool {
         std::iter::once(&self.main).chain(&self.others).any(|part| {
             part.role
@@ -99,17 +109,13 @@ impl<O: Observer> Events for Recorders<'_, O> {
         completed: &Completed,
         reason: RetryReason,
     ) -> anyhow::Result<()> {
+        self.finish_check(completed)?;
         self.recorder_of(index)
             .discarded(index, job, completed, reason)
     }
 
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()> {
-        // A broken installation gets one message, instead of a row for each run.
-        if let Some(check) = self.unfinished_check.take()
-            && completed.finished.outcome.status() == Status::RunnerFailed
-        {
-            ensure_no_fault_of_maelstrom(vec![check.run()], self.main.recorder.options)?;
-        }
+        self.finish_check(completed)?;
         self.recorder_of(index).completed(index, job, completed)
     }
 
