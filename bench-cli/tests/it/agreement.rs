@@ -239,11 +239,27 @@ fn a_second_init_ok_is_a_warning_everywhere() {
 #[test]
 fn a_slow_answer_or_a_lost_one_is_no_deadlock() {
     let Some(place) = place() else { return };
-    for fault in ["none", "slow", "drops-one"] {
+    for fault in ["none", "slow", "drops-one", "small-values"] {
         let (status, text) = run(&place, &format!("test -q --strict {RUN}"), fault);
         assert!(
             status == 0 && text.starts_with("Test: passed") && !text.contains(", but "),
             "{fault}: {text}"
+        );
+    }
+}
+
+#[test]
+fn a_node_that_answers_only_known_values_is_stuck() {
+    let Some(place) = place() else { return };
+    // The shorter run has time for only one ignored request.
+    for flags in [
+        RUN.to_owned(),
+        RUN.replace("--time-limit 12", "--time-limit 3"),
+    ] {
+        let (status, text) = run(&place, &format!("test -q --strict {flags}"), "dead-handler");
+        assert!(
+            status == 1 && text.contains("n0 stopped answering broadcast"),
+            "{flags}: {text}"
         );
     }
 }
