@@ -280,6 +280,7 @@ impl Source {
 
         for ((node, (_, settings)), _) in numbered {
             results.push(node.and_then(|node| self.measure(node, settings, conditions, clock)));
+            ensure!(!signals::has_arrived(), "interrupted");
         }
         Ok(results)
     }
