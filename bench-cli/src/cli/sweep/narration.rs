@@ -236,7 +236,14 @@ impl<'a> Narration<'a> {
                 .announced
                 .extract_if(.., |told| told.is_about(&answer))
                 .next();
-            let now = Announced::new(&answer);
+            let mut now = Announced::new(&answer);
+            if before.as_ref().map(|told| told.run.configuration())
+                != now.as_ref().map(|now| now.run.configuration())
+                && !plan.is_answered
+                && may_gain_nothing(&answer)
+            {
+                now = None;
+            }
             let title = answer.title();
 
             let is_news = match (&before, &now) {
@@ -371,6 +378,15 @@ impl<'a> Narration<'a> {
         self.unpin_withdrawn(&conclusions);
         artifacts::remove_reports(directory)
     }
+}
+
+/// Returns whether `answer` has a patch that further runs of the unmodified code may show to be needless.
+fn may_gain_nothing(answer: &ChallengeResult<'_, '_>) -> bool {
+    !answer.patches.is_empty()
+        && answer
+            .outcome
+            .passed()
+            .is_some_and(|best| !best.has_known_gain())
 }
 
 impl Observer for Narration<'_> {

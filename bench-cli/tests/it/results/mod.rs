@@ -6,6 +6,7 @@ mod outdated;
 mod record;
 mod screen;
 mod second_constant;
+mod service;
 mod stored;
 mod timers;
 mod truth;

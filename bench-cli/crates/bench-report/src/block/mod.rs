@@ -22,6 +22,7 @@ mod missed;
 mod passed;
 pub mod provisional;
 mod rejections;
+mod service;
 mod step;
 #[cfg(test)]
 mod tests;
@@ -159,6 +160,7 @@ impl Block {
             ChallengeOutcome::Undecided(doubt) => undecided::describe(doubt, answer),
         };
 
+        parts.extend(service::rejection(answer).map(Part::Text));
         parts.extend(rejections::refutations(answer).map(Part::Text));
         parts.extend(
             answer

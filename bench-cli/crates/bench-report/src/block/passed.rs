@@ -10,7 +10,7 @@ use bench_sweep::spec::Parameter;
 
 use super::figures::{name, table};
 use super::missed;
-use super::{Part, cause, failed, rejections, undecided, untested_partitions};
+use super::{Part, cause, failed, rejections, service, undecided, untested_partitions};
 use crate::sentences::answer::values;
 
 /// The ratio to a limit from which another machine or engine can make the difference.
@@ -30,6 +30,7 @@ pub(super) fn describe<'a>(
         sentences.push("Your code needs no change.".to_owned());
     }
     sentences.extend(need_for_patch(best, answer));
+    sentences.extend(service::failures_with_patch(&best.best));
     if let Some(decision) = answer.decision {
         sentences.extend(room_to_save(best, decision, answer));
         sentences.extend(reservations(best, decision, answer));

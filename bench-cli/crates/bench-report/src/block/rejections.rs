@@ -4,6 +4,7 @@ use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
 };
+use bench_sweep::analysis::passing::ConfigurationVerdict;
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
@@ -161,6 +162,9 @@ pub fn withdrawal(run: &RunSpec, answer: &ChallengeResult<'_, '_>) -> String {
         )
         | (_, ChallengeOutcome::Incorrect { failure, .. }) => {
             format!("a later run failed: {}", brief_reason(failure))
+        }
+        (Some(candidate), _) if candidate.judgement == ConfigurationVerdict::ServesLess => {
+            "it serves clients less than your current code".to_owned()
         }
         (Some(candidate), _) if candidate.judgement.is_ruled_out() => {
             "a later run missed a limit".to_owned()

@@ -112,6 +112,7 @@ pub(super) fn obstacle(candidate: &Candidate<'_>, obstacle: Obstacle) -> String 
         }
         Obstacle::TooFewRuns => "has too few usable runs to tell".to_owned(),
         Obstacle::Flaky => "failed in a run that then passed when it was repeated".to_owned(),
+        Obstacle::ServesLess => "serves clients less than your current code".to_owned(),
         Obstacle::TooClose => "is too close to a limit to tell".to_owned(),
     }
 }

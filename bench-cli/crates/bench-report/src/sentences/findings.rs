@@ -178,6 +178,7 @@ fn in_words(candidate: &Candidate<'_>, decision: &Decision<'_>) -> &'static str 
         | ConfigurationVerdict::NoEvidence
         | ConfigurationVerdict::Mixed
         | ConfigurationVerdict::Flaky => VERDICTS[1],
+        ConfigurationVerdict::ServesLess => VERDICTS[4],
         ConfigurationVerdict::Missed => VERDICTS[2],
         ConfigurationVerdict::Failed => VERDICTS[3],
     }

@@ -8,6 +8,7 @@
 //! | [`plan`] | which runs come next |
 //! | [`passing`] | whether a configuration passes |
 //! | [`proof`] | whether the node is correct with it |
+//! | [`service`] | whether it serves clients as well as the code as it is written |
 //! | [`series`] | which runs belong together: one series for each strategy or node and combination of settings |
 //! | [`metric_table`] | what is measured in a run |
 //! | [`metric`] | which metrics are predicted and compared |
@@ -62,6 +63,8 @@ pub mod rounding;
 #[doc(hidden)]
 pub mod runs;
 pub mod series;
+#[doc(hidden)]
+pub mod service;
 pub mod threshold;
 pub mod warning;
 

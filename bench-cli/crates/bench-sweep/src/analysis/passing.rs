@@ -1,15 +1,18 @@
 //! The one rule that says whether a configuration passes.
 //!
 //! A configuration passes if at least two runs count, all of them are correct and within the limits, the next run is
-//! expected to be so too, and no other attempt at it has failed. Tables, recommendations, gates and the search all ask a
+//! expected to be so too, no other attempt at it has failed, and it serves clients about as well as the code as it is
+//! written. Tables, recommendations, gates and the search all ask a
 //! [`Judge`]. They differ only in how they predict the next run: by a prediction interval
 //! ([`super::advice::assess`]), or by the fresh runs of a check.
 
 use std::collections::HashMap;
 
+use super::SweepRuns;
 use super::advice::{PROOF, Verdict};
 use super::proof::Blame;
 use super::runs::Failure;
+use super::service::{Baseline, ServiceChange};
 use crate::record::RunRecord;
 use crate::spec::run::ConfigurationId;
 use crate::spec::{Limits, RunSpec};
@@ -30,6 +33,8 @@ pub enum ConfigurationVerdict {
     WithinSoFar,
     /// No run counts: there is none, or the runner failed, or a busy machine can explain each miss.
     NoEvidence,
+    /// The runs are within the limits, but serve clients clearly less than the code as it is written.
+    ServesLess,
     /// Some runs missed a limit, or lack a limited metric.
     Mixed,
     /// The runs are within the limits, but one of them failed at first.
@@ -46,6 +51,7 @@ pub enum ConfigurationVerdict {
 pub struct Judge {
     /// [`ConfigurationVerdict::Flaky`] or [`ConfigurationVerdict::Failed`].
     failed: HashMap<ConfigurationId, ConfigurationVerdict>,
+    baseline: Baseline,
 }
 
 impl Judge {
@@ -66,7 +72,22 @@ impl Judge {
                 .or_insert(judgement);
             *worst = judgement.max(*worst);
         }
-        Judge { failed }
+        Judge {
+            failed,
+            baseline: Baseline::default(),
+        }
+    }
+
+    /// Also compares each configuration with the runs that `sweep` has of the code as it is written.
+    pub(crate) fn with_baseline(self, sweep: &SweepRuns) -> Judge {
+        Judge {
+            baseline: Baseline::new(sweep),
+            ..self
+        }
+    }
+
+    pub(crate) fn service(&self, repetitions: &[&RunRecord]) -> Option<ServiceChange> {
+        self.baseline.compare(repetitions)
     }
 
     /// Judges the configuration of which `repetitions` are the last attempts.
@@ -76,7 +97,15 @@ impl Judge {
         repetitions: &[&RunRecord],
         next_run: NextRun,
     ) -> ConfigurationVerdict {
-        let by_figures = judge_repetitions(limits, repetitions, next_run);
+        let mut by_figures = judge_repetitions(limits, repetitions, next_run);
+        if by_figures.is_within_limits()
+            && self
+                .service(repetitions)
+                .is_some_and(|change| change.is_clearly_worse())
+        {
+            by_figures = ConfigurationVerdict::ServesLess;
+        }
+
         let by_failures = repetitions
             .first()
             .and_then(|record| self.of_failures(&record.run));
@@ -138,7 +167,8 @@ impl ConfigurationVerdict {
     pub fn is_ruled_out(self) -> bool {
         matches!(
             self,
-            ConfigurationVerdict::Mixed
+            ConfigurationVerdict::ServesLess
+                | ConfigurationVerdict::Mixed
                 | ConfigurationVerdict::Flaky
                 | ConfigurationVerdict::Missed
                 | ConfigurationVerdict::Failed
@@ -151,6 +181,7 @@ impl ConfigurationVerdict {
             ConfigurationVerdict::Passed => Verdict::Pass,
             ConfigurationVerdict::WithinSoFar
             | ConfigurationVerdict::NoEvidence
+            | ConfigurationVerdict::ServesLess
             | ConfigurationVerdict::Mixed
             | ConfigurationVerdict::Flaky => Verdict::Unclear,
             ConfigurationVerdict::Missed | ConfigurationVerdict::Failed => Verdict::Fail,

@@ -5,6 +5,7 @@ use bench_runner::judge::has_healthy_network;
 
 use super::{Checks, GatedSweep};
 use crate::analysis::conclusions::{ChallengeOutcome, ChallengeResult, Doubt, Grade, Miss};
+use crate::analysis::service::MAX_RISE_OF_FAILURES;
 use crate::analysis::{View, conclude};
 use crate::record::RunRecord;
 use crate::spec::Limits;
@@ -131,12 +132,9 @@ impl GatedSweep<'_> {
     /// Fails if a larger share of the operations fails on a healthy network than in `baseline`. They cost neither messages
     /// nor latency, and would pass for a saving.
     pub(super) fn check_failed_operations(&self, baseline: &GatedSweep<'_>, checks: &mut Checks) {
-        /// The refusals of a node that is starting vary by less.
-        const MAX_RISE: f64 = 0.05;
-
         if let Some(before) = baseline.failed_share()
             && let Some(after) = self.failed_share()
-            && after > before + MAX_RISE
+            && after > before + MAX_RISE_OF_FAILURES
         {
             checks.failures.push(format!(
                 "{:.1} % of the operations of {} failed, and only {:.1} % of those of {}",

@@ -7,6 +7,7 @@ use crate::analysis::advice::{Assessed, assess};
 use crate::analysis::passing::{ConfigurationVerdict, Judge, NextRun};
 use crate::analysis::proof::{Blame, Proof, prove_among};
 use crate::analysis::runs::{Confirmation, Failure};
+use crate::analysis::service::ServiceChange;
 use crate::analysis::{MetricDef, Series, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
@@ -27,6 +28,8 @@ pub struct Candidate<'a> {
     pub refutation: Vec<&'a RunRecord>,
     /// The latest check that has confirmed it within these limits.
     pub confirmation: Option<&'a Confirmation>,
+    /// How it serves clients, beside the code as it is written.
+    pub service: Option<ServiceChange>,
 }
 
 impl<'a> Candidate<'a> {
@@ -39,7 +42,7 @@ impl<'a> Candidate<'a> {
     ) -> Vec<Candidate<'a>> {
         let further = sweep.further();
         let incidents = sweep.incidents();
-        let judge = Judge::new(failures);
+        let judge = Judge::new(failures).with_baseline(sweep);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
@@ -83,6 +86,7 @@ impl<'a> Candidate<'a> {
 
             assessed.verdict = judgement.verdict();
             candidates.push(Candidate {
+                service: judge.service(&runs),
                 assessed,
                 judgement,
                 runs,

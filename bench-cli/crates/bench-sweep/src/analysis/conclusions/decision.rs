@@ -44,6 +44,8 @@ pub enum Obstacle {
     Missing(&'static MetricDef),
     /// One of its runs failed, and passed when it was repeated.
     Flaky,
+    /// It serves clients clearly less than the code as it is written.
+    ServesLess,
     /// It has fewer than two runs that count.
     TooFewRuns,
     /// Its prediction interval includes a limit.
@@ -135,7 +137,7 @@ impl<'a> Decision<'a> {
         if decision.is_settled() || has_bug {
             decision.advice.next.clear();
         }
-        decision.drop_repetitions_of_flaky();
+        decision.drop_futile_repetitions();
 
         decision.outcome = ChallengeOutcome::new(&decision, sweep);
         decision.crossing = decision.find_crossing(evidence);
@@ -184,20 +186,21 @@ impl<'a> Decision<'a> {
     }
 
     /// Keeps the advice from asking for more runs of a configuration that no number of them can pass.
-    fn drop_repetitions_of_flaky(&mut self) {
-        for flaky in self
-            .candidates
-            .iter()
-            .filter(|candidate| candidate.judgement == ConfigurationVerdict::Flaky)
-        {
+    fn drop_futile_repetitions(&mut self) {
+        for futile in self.candidates.iter().filter(|candidate| {
+            matches!(
+                candidate.judgement,
+                ConfigurationVerdict::Flaky | ConfigurationVerdict::ServesLess
+            )
+        }) {
             for next in self
                 .advice
                 .next
                 .iter_mut()
-                .filter(|next| next.series == flaky.assessed.series)
+                .filter(|next| next.series == futile.assessed.series)
             {
                 next.timeouts_ms
-                    .retain(|ms| *ms != flaky.assessed.timeout_ms());
+                    .retain(|ms| *ms != futile.assessed.timeout_ms());
             }
         }
         self.advice.next.retain(|next| !next.timeouts_ms.is_empty());
@@ -271,6 +274,14 @@ impl<'a> Decision<'a> {
     /// Returns the better configurations that fresh runs did not confirm.
     pub fn rejections(&self) -> &[Rejection<'a>] {
         &self.rejections
+    }
+
+    /// Returns the costliest of the configurations that would pass if they served clients as well as the code as it is written.
+    pub fn serving_less(&self) -> Option<&Candidate<'a>> {
+        self.candidates
+            .iter()
+            .filter(|candidate| candidate.judgement == ConfigurationVerdict::ServesLess)
+            .max_by(|a, b| a.messages().total_cmp(&b.messages()))
     }
 
     /// Returns what must change, if every configuration misses a limit. It is that of the most promising series.
@@ -376,6 +387,7 @@ impl<'a> Decision<'a> {
             .recommendation()
             .is_some_and(|answer| answer.best.is(contender));
         (!is_recommended
+            && contender.judgement != ConfigurationVerdict::ServesLess
             && contender.failure.is_none()
             && !contender.proof.shows_bug()
             && !self.has_only_rejected(contender))
@@ -464,6 +476,8 @@ impl<'a> Decision<'a> {
         }
         if candidate.judgement == ConfigurationVerdict::Flaky {
             Obstacle::Flaky
+        } else if candidate.judgement == ConfigurationVerdict::ServesLess {
+            Obstacle::ServesLess
         } else if runs.len() < 2 || !runs.iter().all(|run| is_evidence(run)) {
             Obstacle::TooFewRuns
         } else {

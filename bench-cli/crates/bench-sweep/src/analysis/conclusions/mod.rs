@@ -42,7 +42,7 @@ pub use self::lever::Lever;
 pub use self::outcome::{ChallengeOutcome, Doubt, Miss, Pass};
 pub use self::reason::{Grade, Reason};
 pub use self::recommendation::Recommendation;
-pub(crate) use self::recommendation::{MIN_GAIN, is_tried_with_partitions};
+pub(crate) use self::recommendation::{CLEAR_GAIN, MIN_GAIN, is_tried_with_partitions};
 pub use self::rejection::{Objection, Rejection};
 pub use self::remedy::{Remedy, Shortfall};
 pub(crate) use self::remedy::{could_use_tree, routes};

@@ -50,6 +50,7 @@ pub enum Reason {
     Unconfirmed,
     NoEffect,
     OnlyForecast,
+    ServesLess,
 }
 
 impl Reason {
@@ -83,6 +84,7 @@ impl Reason {
             Doubt::Unproven(_, Obstacle::TooFewRuns) => Reason::TooFewRuns,
             Doubt::Unproven(_, Obstacle::TooClose) => Reason::TooClose,
             Doubt::Unproven(_, Obstacle::Missing(_)) => Reason::MissingMetric,
+            Doubt::Unproven(_, Obstacle::ServesLess) => Reason::ServesLess,
             Doubt::Unconfirmed => Reason::Unconfirmed,
             Doubt::NoEffect => Reason::NoEffect,
             Doubt::Storm(_) => Reason::Floods,

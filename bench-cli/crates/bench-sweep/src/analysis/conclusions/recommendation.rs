@@ -13,6 +13,9 @@ use crate::spec::{Node, RunSpec, SweepSpec};
 /// The smallest relative improvement that is worth a change.
 pub(crate) const MIN_GAIN: f64 = 0.03;
 
+/// The saving that a single run can show. Single runs of one configuration differ by less.
+pub(crate) const CLEAR_GAIN: f64 = 0.1;
+
 /// The configuration to use.
 #[derive(Clone, Debug)]
 pub struct Recommendation<'a> {
@@ -67,6 +70,21 @@ impl<'a> Recommendation<'a> {
     /// Returns one run of the configuration.
     pub fn run(&self) -> &'a RunSpec {
         self.best.run()
+    }
+
+    /// Returns whether the runs so far show that a patch is better than the code as it is written.
+    pub fn has_known_gain(&self) -> bool {
+        let Some(written) = &self.instead_of else {
+            return false;
+        };
+        match written.judgement {
+            ConfigurationVerdict::NoEvidence => false,
+            ConfigurationVerdict::WithinSoFar => {
+                self.best.messages() <= written.messages() * (1.0 - CLEAR_GAIN)
+            }
+            // Code that has passed is only replaced for a proven saving.
+            _ => true,
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Why a check did not confirm the configuration that a search had found best.
 
 use super::Candidate;
+use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::check::is_inconclusive;
 use crate::analysis::runs::Check;
 use crate::analysis::{MetricDef, SweepRuns};
@@ -56,6 +57,12 @@ impl<'a> Rejection<'a> {
             let objection = match Objection::new(check, limits) {
                 // The failed attempt was replaced, or was one of another check.
                 Some(Objection::TooClose) if candidate.failure.is_some() => continue,
+                // `Decision::serving_less` has that reason.
+                Some(Objection::TooClose)
+                    if candidate.judgement == ConfigurationVerdict::ServesLess =>
+                {
+                    continue;
+                }
                 Some(objection) => objection,
                 None => continue,
             };

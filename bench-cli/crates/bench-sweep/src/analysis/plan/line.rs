@@ -8,6 +8,7 @@ use bench_runner::runner::estimate::latency_factor;
 
 use crate::analysis::MetricDef;
 use crate::analysis::runs::{Attempt, Length};
+use crate::analysis::service::{Baseline, ServiceChange};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 use crate::stats::ceiling::ceilings;
@@ -65,9 +66,9 @@ pub(super) struct Line {
     pub points: Vec<Point>,
     /// The timeouts at which the node has failed.
     pub failed_ms: Vec<f64>,
-    /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast) or lost values.
+    /// No longer timeout is tried, since one has [spoiled the forecast](Sample::spoils_forecast), lost values or served less.
     pub ceiling_ms: f64,
-    /// No shorter timeout is tried, since one has lost values that the source's own, longer one does not.
+    /// No shorter timeout is tried, since one has lost values or served less, unlike the source's own, longer one.
     pub floor_ms: f64,
 }
 
@@ -236,6 +237,35 @@ impl Line {
             let measured = group[0].record.msgs_per_op().zip(limits.msgs_per_op);
             let load = measured.map_or(0.0, |(messages, limit)| messages / limit);
             point.cost = point.cost.max(of_longer_timeouts.min(load));
+        }
+    }
+
+    /// Keeps the search away from the timeouts at which whole runs among `samples` have served clients clearly less.
+    pub(super) fn avoid_poor_service(
+        &mut self,
+        samples: &[Sample<'_>],
+        baseline: &Baseline,
+        written_ms: u64,
+    ) {
+        let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
+        for sample in samples.iter().filter(|sample| sample.length.is_none()) {
+            let ms = sample.record.batch_timeout_ms().unwrap_or(0);
+            by_timeout.entry(ms).or_default().push(sample.record);
+        }
+
+        for (ms, runs) in by_timeout {
+            let Some(change) = baseline
+                .compare(&runs)
+                .filter(ServiceChange::is_clearly_worse)
+            else {
+                continue;
+            };
+            if ms > written_ms {
+                let tolerable_ms = change.tolerable_ms(written_ms as f64, ms as f64);
+                self.ceiling_ms = self.ceiling_ms.min(tolerable_ms);
+            } else {
+                self.floor_ms = self.floor_ms.max(ms as f64);
+            }
         }
     }
 

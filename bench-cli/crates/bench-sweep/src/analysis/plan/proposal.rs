@@ -23,6 +23,7 @@ pub(crate) fn has_objection(
     let mut measured: Vec<&RunRecord> = runs.rows().iter().chain(runs.further()).collect();
     measured.retain(|record| record.run.configuration() == proposed.configuration());
     if Judge::new(&sweep.failures())
+        .with_baseline(runs)
         .judge(limits, &measured, NextRun::Unknown)
         .is_ruled_out()
     {

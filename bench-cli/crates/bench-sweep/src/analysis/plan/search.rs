@@ -16,10 +16,11 @@ use super::short_runs::{FAR_OFF, ShortRun, max_messages, saves_time};
 use super::wave::at_timeouts;
 use super::{Batch, Halt, Revision, Wave, proposal};
 use crate::analysis::SweepRuns;
-use crate::analysis::conclusions::MIN_GAIN;
+use crate::analysis::conclusions::{CLEAR_GAIN, MIN_GAIN};
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::proof::{Blame, Proof, prove};
 use crate::analysis::runs::{Check, Design, Failure, Purpose};
+use crate::analysis::service::Baseline;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -338,7 +339,7 @@ impl<'a> Search<'a> {
             line = self.safe_line(&known, &failures, &failed_checks)?;
         }
         let aim = self.aim(&line);
-        let judge = Judge::new(&failures);
+        let judge = Judge::new(&failures).with_baseline(self.sweep);
         let mut confirmed = Vec::new();
         for &check in &checks {
             if self.confirms(check, &known, &line, &judge)? {
@@ -487,6 +488,9 @@ impl<'a> Search<'a> {
                 // A node that gives up after some ticks gives up sooner at a shorter timeout.
                 None => line.floor_ms = line.floor_ms.max(ms),
             }
+        }
+        if let Some(written_ms) = self.written_ms {
+            line.avoid_poor_service(known, &Baseline::new(self.sweep), written_ms);
         }
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
         if known
@@ -640,8 +644,6 @@ impl<'a> Search<'a> {
 
     /// Returns whether the first whole run at the source's own timeout leaves it open that `messages` are no saving.
     fn may_be_as_good(&self, written_ms: u64, messages: f64) -> bool {
-        /// Single runs of one configuration differ by less.
-        const CLEAR_GAIN: f64 = 0.1;
         let rows = self.samples(&[Purpose::Grid, Purpose::AsWritten]);
         full_runs_at(&rows, written_ms)
             .into_iter()

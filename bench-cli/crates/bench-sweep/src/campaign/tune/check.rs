@@ -135,7 +135,9 @@ impl Tuner<'_> {
                 Checked::Confirmed => {}
                 unproven => return Ok(unproven),
             }
-
+        }
+        // The proof may have added the first run of the code as it is written, with which the judge compares.
+        if rule(fresh, room, &limits, &self.race.judge) == Ruling::Confirmed {
             sweep.grid.repetitions = u32::try_from(assessed.runs).unwrap_or(u32::MAX);
             let configuration = Assessed {
                 verdict: Verdict::Pass,
@@ -153,6 +155,7 @@ impl Tuner<'_> {
                 return Ok(Checked::Unfinished(Ending::Budget));
             }
             ConfigurationVerdict::Failed | ConfigurationVerdict::Flaky => "a run failed",
+            ConfigurationVerdict::ServesLess => "it serves clients less than your code does",
             _ if missed > 0.0 => "a run missed a limit",
             _ => {
                 // The runs without a result might have confirmed it.

@@ -420,7 +420,7 @@ impl<'a> Tuner<'a> {
         failures.retain(|failure| {
             failure.attempt.retried.is_some() || failure.attempt.purpose != Purpose::Check
         });
-        self.race.judge = Judge::new(&failures);
+        self.race.judge = Judge::new(&failures).with_baseline(&attempts);
         self.attempts = attempts;
     }
 

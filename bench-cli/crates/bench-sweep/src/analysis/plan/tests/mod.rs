@@ -3,6 +3,7 @@
 mod answers;
 pub(crate) mod models;
 pub(crate) mod rows;
+mod service;
 
 use bench_runner::causes::{Causes, Explanation, Habit};
 use bench_runner::options::engine::EngineKind;
