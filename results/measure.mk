@@ -22,6 +22,11 @@ RECORD_FLAGS ?= --engine embedded --strategy hub,direct --batch-timeout 0,485,17
 records: build ## Run the node's best configurations, embedded, into results/records
 	$(BENCH) sweep --out results/records --force $(RECORD_FLAGS)
 
+.PHONY: records-maelstrom
+records-maelstrom: build ## Measure the node's records under Maelstrom: make records-maelstrom MAELSTROM=FOLDER
+	$(BENCH) sweep --out results/records-maelstrom --force --maelstrom $(or $(MAELSTROM),./maelstrom) \
+		--strategy hub --batch-timeout 380,450,1740 --runs 10
+
 # Each command has the exit status 1 if a median is outside the limits, and the next one runs all the same.
 PARITY := $(BENCH) parity --out results/parity
 PARITY_FLAGS ?= --repetitions 14 --jobs 8
