@@ -5,6 +5,7 @@ use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
+use bench_sweep::analysis::runs::Design;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::distinct;
 
@@ -31,8 +32,13 @@ pub(crate) fn named_curves<'a>(selection: &'a Selection<'_>) -> Vec<NamedCurve<'
     let mut named = Vec::new();
     for shown in &selection.shown {
         let name = &shown.series.name;
+        let mut short_name = name.strip_prefix(&prefix).unwrap_or(name).to_owned();
+        // A series that is named after its folder must not pass for a measurement of the node itself.
+        if shown.series.records[0].run.has_batcher() && !name.contains(Design::BATCHER.suffix()) {
+            short_name += Design::BATCHER.suffix();
+        }
         named.push(NamedCurve {
-            name: name.strip_prefix(&prefix).unwrap_or(name).to_owned(),
+            name: short_name,
             curve: &shown.curve,
         });
     }
@@ -186,6 +192,7 @@ pub(crate) fn caption(curves: &[NamedCurve<'_>]) -> String {
     let axes = distinct(
         curves
             .iter()
+            .filter(|named| named.curve.lines().next().is_some())
             .map(|named| equation::axis(named.curve.series())),
     );
     let mut lines = curves.iter().flat_map(|named| named.curve.lines());
