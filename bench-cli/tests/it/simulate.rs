@@ -70,20 +70,23 @@ fn a_seed_gives_the_same_history_in_every_build_and_on_every_platform() {
     assert_eq!(found, PINNED, "the fingerprint is now {found:#018x}");
 }
 
-/// The fingerprints were made with release 9dda3ae2.
+/// The fingerprints were made with release e53309a9. At 200 ms, the hub keeps no schedule, so the histories do not depend
+/// on how it treats the batches that a fault has made late.
 #[test]
 fn saved_seeds_keep_their_histories_under_all_faults() {
-    for (faults, seed, pinned) in [
-        ("kill", 1, 0x48f2_d311_5572_04aa),
-        ("pause", 2, 0x5fee_5d7a_3011_e2f6),
-        ("partition,kill", 3, 0x0151_6ec9_185f_f604),
-        ("partition,kill,pause", 4, 0xdd76_be7a_972d_8c9c),
+    for (faults, seed, timeout, pinned) in [
+        ("kill", 1, 200, 0x20c0_8eaf_3d65_7ebd),
+        ("pause", 2, 200, 0x34e8_a7fc_b986_1f59),
+        ("partition,kill", 3, 200, 0x3ddc_ce73_3a12_c9c8),
+        ("partition,kill", 3, 300, 0x0151_6ec9_185f_f604),
+        ("partition,kill,pause", 4, 200, 0xf47f_d64c_5979_7e86),
+        ("partition,kill,pause", 4, 300, 0xdd76_be7a_972d_8c9c),
     ] {
         let folder = tempfile::tempdir().unwrap();
         let flags = "--node-count 5 --rate 20 --time-limit 5s --nemesis-interval 300ms --out run";
         bench(
             folder.path(),
-            &format!("simulate {flags} --nemesis {faults} --seed {seed}"),
+            &format!("simulate {flags} --batch-timeout {timeout} --nemesis {faults} --seed {seed}"),
         );
         let history = fs::read_to_string(folder.path().join("run/history.edn")).unwrap();
         assert_eq!(fingerprint(&history), pinned, "{faults}");

@@ -70,7 +70,7 @@ pub fn assert_agree(screen: &str, folder: &Path, timeouts: &RangeInclusive<f64>)
         }
 
         let summary = fs::read_to_string(folder.join("summary.md")).unwrap();
-        let (slope, _) = on_screen[0].split_once(')').unwrap();
+        let (slope, _) = on_screen[0].split_once(" · ").unwrap();
         assert!(
             summary.contains(&format!("| {label} | {slope} |")),
             "{summary}"
@@ -91,40 +91,23 @@ fn number(row: &Row, column: &str) -> f64 {
     row[column].parse().unwrap()
 }
 
-/// Finds each `max = (0.91 ± 0.28) · timeout + (100 ± 50) ms`, and returns it from the slope to the intercept's margin.
+/// Finds each `max = (0.91 ± 0.28) · timeout + (100 ± 50) ms`, and returns it from the slope to the unit, without brackets.
+/// An equation for few runs has no margins.
 fn equations(text: &str, label: &str) -> Vec<String> {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    text.split(&format!("{label} = ("))
+    text.split(&format!("{label} = "))
         .skip(1)
-        .map(|rest| rest.split_once(") ms").unwrap().0.to_owned())
+        .map(|rest| rest.split_once(" ms").unwrap().0.replace(['(', ')'], ""))
         .collect()
 }
 
 fn assert_is_rounded(equation: &str, line: &Line) {
-    let words: Vec<&str> = equation
-        .split([' ', '(', ')'])
-        .filter(|word| !word.is_empty())
-        .collect();
-    let [
-        slope,
-        "±",
-        slope_margin,
-        "·",
-        "timeout",
-        sign,
-        intercept,
-        "±",
-        intercept_margin,
-    ] = words[..]
-    else {
-        panic!("not an equation: {equation}");
-    };
+    let (slope, rest) = equation.split_once(" · timeout ").unwrap();
+    let (sign, intercept) = rest.split_once(' ').unwrap();
 
     let sign = if sign == "+" { 1.0 } else { -1.0 };
-    for (shown, margin, exact) in [
-        (slope, slope_margin, line.slope),
-        (intercept, intercept_margin, sign * line.intercept),
-    ] {
+    for (term, exact) in [(slope, line.slope), (intercept, sign * line.intercept)] {
+        let (shown, margin) = term.split_once(" ± ").unwrap_or((term, term));
         let error = (shown.parse::<f64>().unwrap() - exact).abs();
         assert!(
             error <= last_place(margin) / 2.0 + 1e-9,
