@@ -9,6 +9,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Output, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use bench_sweep::record::{Quantile, RunRecord};
@@ -50,12 +51,18 @@ while pids=$(grep -lsF "$1" /proc/[0-9]*/environ | cut -d / -f 3 | grep .); do k
 rm -rf "$1"
 "#;
 
+/// Returns a port below those that the kernel hands out. Any connection could take one of those before Slurm binds it.
 fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0")
+    const FIRST: u32 = 10_000;
+    const COUNT: u32 = 20_000;
+    static TRIED: AtomicU32 = AtomicU32::new(0);
+
+    // Tests run in several processes, each of which begins at another port.
+    let offset = std::process::id() % COUNT * 16;
+    (0..COUNT)
+        .map(|_| (FIRST + (offset + TRIED.fetch_add(1, Ordering::Relaxed)) % COUNT) as u16)
+        .find(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok())
         .unwrap()
-        .local_addr()
-        .unwrap()
-        .port()
 }
 
 /// Starts a daemon of the cluster. [`GUARD`] finds it by the path in `SLURM_CONF`.
