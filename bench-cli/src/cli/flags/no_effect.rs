@@ -6,9 +6,8 @@ use std::path::Path;
 
 use bench_harness::settings::Settings;
 use bench_runner::errln;
-use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::setting_table::SettingDef;
-use bench_runner::options::usage::{BATCH_TIMEOUT_VARIABLE, SOURCE_VARIABLE};
+use bench_runner::options::usage::BATCH_TIMEOUT_VARIABLE;
 use bench_runner::options::{list, shell};
 use bench_sweep::spec::file::{NodeTable, SpecFile};
 use bench_sweep::spec::parameter::BATCH_TIMEOUT;
@@ -67,11 +66,7 @@ pub(crate) fn of_inherited(file: &SpecFile, flags: &NodeTable, merged: &NodeTabl
         }
         None => {}
     }
-    let own = file
-        .node
-        .env
-        .iter()
-        .filter(|old| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&old.name()));
+    let own = file.node.env.iter().filter(|old| old.is_from_user());
     for lost in own.filter(|old| merged.env.iter().all(|new| new.name() != old.name())) {
         let flag = shell::quote(&lost.to_string()).into_owned();
         errln!("warning: a variable of --spec is dropped; to keep it, add --node-env {flag}");

@@ -108,17 +108,7 @@ fn slow_a_sweep_of_ecd01ef6_opens_and_resumes_as_it_is() {
             .unwrap()
             .contains("png")
     );
-    if !has(Tool::Go) {
-        return;
-    }
-
-    assert_eq!(
-        status(place, "sweep --spec out --out out --answer-only --no-plots"),
-        0
-    );
-    assert_eq!(read_record(place, "out"), record);
-    let copy = assert_copy_agrees(place, "out");
-    assert_copy_resumes(place, "out", &copy);
+    assert_resumes_unchanged(place, &record);
 }
 
 #[test]
@@ -130,17 +120,7 @@ fn slow_a_sweep_of_e53309a9_with_control_runs_opens_and_resumes_as_it_is() {
 
     assert_eq!(status(place, "plot out"), 0);
     assert_eq!(answer(place, "out"), released);
-    if !has(Tool::Go) {
-        return;
-    }
-
-    assert_eq!(
-        status(place, "sweep --spec out --out out --answer-only --no-plots"),
-        0
-    );
-    assert_eq!(read_record(place, "out"), record);
-    let copy = assert_copy_agrees(place, "out");
-    assert_copy_resumes(place, "out", &copy);
+    assert_resumes_unchanged(place, &record);
 }
 
 #[test]
@@ -206,4 +186,19 @@ fn slow_a_sweep_of_7c18b02d_opens_and_resumes_into_a_record() {
     fs::write(place.path(&copy).join("all-runs.csv"), "").unwrap();
     let output = place.bench(&["compare", "out", &copy]).output().unwrap();
     assert!(crate::common::stderr(&output).contains("all-runs.csv"));
+}
+
+/// Resumes the sweep of a Go node in `out`, and a copy of it. Neither may change the `record`.
+fn assert_resumes_unchanged(place: &Place, record: &[String; 3]) {
+    if !has(Tool::Go) {
+        return;
+    }
+
+    assert_eq!(
+        status(place, "sweep --spec out --out out --answer-only --no-plots"),
+        0
+    );
+    assert_eq!(read_record(place, "out"), *record);
+    let copy = assert_copy_agrees(place, "out");
+    assert_copy_resumes(place, "out", &copy);
 }

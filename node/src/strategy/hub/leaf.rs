@@ -69,8 +69,8 @@ impl Leaf {
 
         let nearest = next_point(target, self.period, sample - self.period / 2);
         let error = sample.max(nearest).saturating_since(sample.min(nearest));
-        // One large error after a small one comes from a stall, and says nothing about the next batch. Latencies may
-        // also vary, so only a quarter of the rest is corrected.
+        // A large error after a small one comes from a stall, so the smaller of the last two errors counts. The leaf
+        // corrects only a quarter of that, since latencies may vary.
         let step = error.min(self.last_error) / 4;
         self.last_error = error;
         self.target = Some(if sample > nearest {

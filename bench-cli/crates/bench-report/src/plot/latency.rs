@@ -1,5 +1,5 @@
 //! Latency against the x parameter (usually the batch timeout), with fitted lines. One series has all its latencies in
-//! [one chart](super::fitted), and [several](super::trade_off::several) share a chart for each latency.
+//! [one chart](super::fitted), and [several series](super::trade_off::several) share a chart for each latency.
 
 use anyhow::ensure;
 use bench_sweep::analysis::conclusions::Curve;

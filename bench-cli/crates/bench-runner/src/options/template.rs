@@ -5,7 +5,9 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail};
 
+use super::batcher::BATCHER_VARIABLE;
 use super::shell;
+use super::usage::SOURCE_VARIABLE;
 use super::value::Value;
 
 /// The name of the batch timeout as a parameter.
@@ -95,6 +97,12 @@ impl ArgsTemplate {
 impl EnvTemplate {
     pub fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Returns whether the variable is one of `--node-env`, and not one that `--source` or `--batcher` has added.
+    #[doc(hidden)]
+    pub fn is_from_user(&self) -> bool {
+        ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&self.name())
     }
 
     /// Returns the variable's name and its value with the placeholders filled in.

@@ -7,7 +7,7 @@ use bench_runner::judge::has_healthy_network;
 use bench_runner::options::value::Value;
 
 use super::SweepRuns;
-use crate::record::{MaybeMissing as _, RunRecord};
+use crate::record::{MaybeMissing as _, RunRecord, deviation_of_operations};
 use crate::spec::RunSpec;
 use crate::stats::median::Spread;
 
@@ -71,8 +71,8 @@ impl ServiceChange {
 
     fn load_of_waiting(&self) -> f64 {
         let before = self.before.operations.max(1.0);
-        // Intervals are uniform from 0 to twice their mean, so each of the two counts has a variance of a third of its mean.
-        let noise = 4.0 * (2.0 * before / 3.0).sqrt();
+        // The variances of the two counts add up.
+        let noise = 4.0 * deviation_of_operations(2.0 * before);
         (before - self.after.operations) / noise.max(MAX_DROP_OF_OPERATIONS * before)
     }
 

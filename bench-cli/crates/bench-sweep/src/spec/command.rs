@@ -116,7 +116,7 @@ impl SweepSpec {
             words.extend(["--node-args".to_owned(), self.args.to_string()]);
         }
         for variable in &self.env {
-            if ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&variable.name()) {
+            if variable.is_from_user() {
                 words.extend(["--node-env".to_owned(), variable.to_string()]);
             }
         }

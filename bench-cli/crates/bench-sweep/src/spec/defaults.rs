@@ -6,12 +6,10 @@
 
 use std::collections::BTreeSet;
 
-use bench_runner::options::batcher::BATCHER_VARIABLE;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::list::Choice;
 use bench_runner::options::setting_table::SettingDef;
 use bench_runner::options::shell;
-use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_runner::options::value_list::ValueList;
 
 use super::Parameter;
@@ -310,9 +308,7 @@ fn user_parameters(file: &SpecFile) -> BTreeSet<String> {
 
 /// Iterates over the variables of `--node-env`.
 fn user_variables(node: &NodeTable) -> impl Iterator<Item = &EnvTemplate> {
-    node.env
-        .iter()
-        .filter(|variable| ![SOURCE_VARIABLE, BATCHER_VARIABLE].contains(&variable.name()))
+    node.env.iter().filter(|variable| variable.is_from_user())
 }
 
 /// Lists the flags that say how the stored source was built, as far as `given` lacks them.

@@ -408,15 +408,19 @@ fn may_be_slow_spreading(failed: &RunRecord) -> bool {
 fn repetition_with(mut run: RunSpec, failed: Attempt<'_>) -> RunSpec {
     let original = &failed.record.run;
     run.seed = Some(seed_for_control(original));
-    // Maelstrom takes neither a seed nor another recovery.
-    run.engine = match original.engine {
-        EngineKind::Maelstrom => EngineKind::Simulated,
-        engine => engine,
-    };
+    run.engine = engine_for_control(original);
     if let Some(short) = failed.length {
         run.settings.time_limit = short.operations;
     }
     run
+}
+
+/// Maelstrom takes neither a seed nor another recovery, so simulated time stands in for it.
+pub(super) fn engine_for_control(failed: &RunSpec) -> EngineKind {
+    match failed.engine {
+        EngineKind::Maelstrom => EngineKind::Simulated,
+        engine => engine,
+    }
 }
 
 pub(super) fn lengthen_recovery(run: &mut RunSpec) {

@@ -6,10 +6,8 @@
 use std::cmp::Ordering;
 use std::time::Duration;
 
-use bench_runner::options::engine::EngineKind;
-
 use super::blame::Finding;
-use super::controls::{is_variation_of, lengthen_recovery};
+use super::controls::{engine_for_control, is_variation_of, lengthen_recovery};
 use super::missing::at_timeout;
 use super::{Blame, Symptom};
 use crate::analysis::SweepRuns;
@@ -87,7 +85,7 @@ impl SweepRuns {
 
     /// Returns what the control runs for `failed` show, or `None` if some are missing.
     pub(super) fn blame_by_extremes(&self, failed: &RunRecord) -> Option<Finding> {
-        if self.failures_beyond_doubt(failed).next().is_some() {
+        if self.is_shown_to_follow_timeout(failed) {
             return Some((
                 Blame::Configuration,
                 "it is certain at a more extreme timeout",
@@ -107,29 +105,27 @@ impl SweepRuns {
         }
     }
 
-    /// Iterates over the failures like `failed` whose controls have all failed too, and whose timeout is at most as extreme.
-    fn failures_beyond_doubt<'a>(
-        &'a self,
-        failed: &'a RunRecord,
-    ) -> impl Iterator<Item = &'a RunRecord> {
+    /// Returns whether control runs have blamed the same symptom on the timeout of `failed`, or on a less extreme one.
+    fn is_shown_to_follow_timeout(&self, failed: &RunRecord) -> bool {
         let records = self.attempts().into_iter().map(|attempt| attempt.record);
         records
-            .filter(|other| other.has_failed() && Symptom::of(other) == Symptom::of(failed))
+            .filter(|other| fails_alike(other, failed))
             .filter(|other| other.run.is_on_line_of(&failed.run))
             .filter(|other| {
                 other.run.batch_timeout == failed.run.batch_timeout
                     || self.lies_beyond(&failed.run, other)
             })
-            .filter(|other| self.is_made_certain(other))
+            .any(|other| self.is_made_certain(other))
     }
 
     /// Returns whether both control runs for `failed` have failed in the same way.
     pub(crate) fn is_made_certain(&self, failed: &RunRecord) -> bool {
-        let fails_alike = |control: &&RunRecord| {
-            control.has_failed() && Symptom::of(control) == Symptom::of(failed)
-        };
+        if self.side_of(failed).is_none() {
+            return false;
+        }
+
         let controls = self.extreme_controls(failed);
-        self.side_of(failed).is_some() && controls.len() >= RUNS && controls.iter().all(fails_alike)
+        controls.len() >= RUNS && controls.iter().all(|control| fails_alike(control, failed))
     }
 
     /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
@@ -160,12 +156,8 @@ impl SweepRuns {
             });
 
         let mut control = at_timeout(spec, &failed.run, timeout)?;
-        // Maelstrom takes neither a seed nor another recovery.
-        control.engine = match failed.run.engine {
-            EngineKind::Maelstrom => EngineKind::Simulated,
-            engine => engine,
-        };
-        // Otherwise, values that spread slowly would pass for the same loss.
+        control.engine = engine_for_control(&failed.run);
+        // With the usual recovery, values that only spread slowly would count as lost too.
         lengthen_recovery(&mut control);
 
         let mut runs = Vec::new();
@@ -176,4 +168,8 @@ impl SweepRuns {
         }
         Ok(runs)
     }
+}
+
+fn fails_alike(other: &RunRecord, failed: &RunRecord) -> bool {
+    other.has_failed() && Symptom::of(other) == Symptom::of(failed)
 }

@@ -18,7 +18,8 @@ const QUALIFIERS: &str =
 /// How far a typed difference may be from the exact one, as a share of it.
 const ROUNDING: f64 = 0.02;
 
-/// Sets aside the columns such as `Diff` or `Δ median`. Before the metrics, a `threshold` is a parameter.
+/// Ignores columns such as `Diff` or `Δ median`. A column such as `threshold` that stands left of the metrics is kept,
+/// because it is a parameter.
 pub(super) fn set_aside(columns: &mut [Column]) {
     let plain_metrics: Vec<Role> = columns
         .iter()
