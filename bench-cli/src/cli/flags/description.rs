@@ -202,7 +202,7 @@ fn parameter(text: &str) -> Result<(String, ValueList), String> {
 }
 
 /// What a command asks for, before the defaults are filled in.
-pub(crate) struct Request {
+pub(crate) struct ResolvedFlags {
     pub description: Description,
     pub node: KeptNode,
     pub engine_reason: EngineReason,
@@ -213,7 +213,7 @@ pub(crate) struct Request {
     names_timeouts: bool,
 }
 
-impl Request {
+impl ResolvedFlags {
     /// Adds the values that the source has to those of `--param`, for the same reason as its timeout. A patch may have
     /// replaced them since, so the values of the `stored` sweep stay too.
     pub(crate) fn add_own_parameters(&mut self, stored: Option<&Description>) {
@@ -232,7 +232,7 @@ impl Request {
     }
 
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
-    pub(crate) fn with_own_timeout(mut self) -> Request {
+    pub(crate) fn with_own_timeout(mut self) -> ResolvedFlags {
         let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) else {
             return self;
         };
@@ -264,14 +264,14 @@ fn add_values(list: &mut ValueList, parameter: &Parameter, values: &str) {
 
 impl DescriptionArgs {
     /// Lays the flags over the `resumed` sweep, and chooses the engine.
-    pub(crate) fn request(
+    pub(crate) fn resolve(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,
         build: &BuildArgs,
         resumed: Resumed,
         mode: Mode,
-    ) -> anyhow::Result<Request> {
+    ) -> anyhow::Result<ResolvedFlags> {
         let description = self.merged(settings, limits, build)?;
         self.engine.recall(
             resumed
@@ -312,7 +312,7 @@ impl DescriptionArgs {
         }
         description.file.engine = Some(engine);
 
-        Ok(Request {
+        Ok(ResolvedFlags {
             description,
             node,
             engine_reason,
@@ -422,7 +422,7 @@ impl DescriptionArgs {
         description: &Description,
         default_seed: u64,
     ) -> anyhow::Result<SweepSpec> {
-        // `request` has chosen the engine, so `Embedded` is not used.
+        // `DescriptionArgs::resolve` has chosen the engine, so `Embedded` is not used.
         let spec = description.resolve(EngineKind::Embedded, default_seed);
         let spec = spec.map_err(|error| UsageError::caused_by(&error))?;
 

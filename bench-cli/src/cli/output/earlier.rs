@@ -8,7 +8,7 @@ use bench_runner::options::shell;
 use bench_report::block::{Ending, Part, Step};
 use bench_sweep::analysis::compare::answers::{Basis, DesignAtBest, NoAnswer, Unpaired, changes};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
-use bench_sweep::campaign::sweep::succession::Request;
+use bench_sweep::campaign::sweep::succession::WantedRuns;
 use bench_sweep::spec::Limits;
 use bench_sweep::store::versions::{Flaw, History, Member};
 
@@ -37,13 +37,13 @@ struct Version {
 impl Earlier {
     /// Leaves out what cannot be read, since the new sweep does not need it. If that sweep `replaces` the last
     /// version, no other is called so.
-    pub fn read(history: &History, request: Request<'_>, replaces: bool) -> Earlier {
+    pub fn read(history: &History, wanted: WantedRuns<'_>, replaces: bool) -> Earlier {
         /// Each takes time to read, and few want to compare with a much older one.
         const MAX_VERSIONS: usize = 8;
         let mut versions = Vec::new();
         let mut has_later_version = replaces;
         for member in history.earlier.iter().rev().take(MAX_VERSIONS) {
-            let is_repeated = request.repeats(member);
+            let is_repeated = wanted.repeats(member);
             let is_last = !has_later_version;
             has_later_version |= !is_repeated;
 
@@ -64,7 +64,7 @@ impl Earlier {
                     folder_name(member)
                 },
                 runs,
-                is_alike: member.is_like(request.spec),
+                is_alike: member.is_like(wanted.spec),
                 is_repeated,
                 lends_answer: member.is_moved_aside || history.series.is_none(),
             });

@@ -31,17 +31,17 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
     sweep::validate_without_engine(spec, options)?;
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
-    let question = sweep.question(args)?;
-    if options.shard.is_some() || !question.has_follow_up() {
+    let request = sweep.request(args)?;
+    if options.shard.is_some() || !request.has_follow_up() {
         return print_plan(spec, left, None, options);
     }
-    let plan = plan(&question, &answer::attempts_so_far(options))?;
-    if Simulation::before(&question, options)?.is_some() && probe::can_simulate().is_ok() {
+    let plan = plan(&request, &answer::attempts_so_far(options))?;
+    if Simulation::before(&request, options)?.is_some() && probe::can_simulate().is_ok() {
         errln!(
             "if the node can run in simulated time, the search happens there first, and Maelstrom skips the short runs"
         );
     }
-    let skips_listed = plan.abridged.is_some() || args.answer_only && question.may_skip_runs();
+    let skips_listed = plan.abridged.is_some() || args.answer_only && request.may_skip_runs();
     print_plan(
         spec,
         if skips_listed { Some(Vec::new()) } else { left },

@@ -12,7 +12,7 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
-use bench_sweep::analysis::plan::{Agenda, Question};
+use bench_sweep::analysis::plan::{Agenda, SweepRequest};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
@@ -24,7 +24,7 @@ use bench_sweep::supervise::stop::Stop;
 use super::narration::Narration;
 use super::shard::ShardChoice;
 use super::{SweepArgs, done, versions};
-use crate::cli::flags::description::Request;
+use crate::cli::flags::description::ResolvedFlags;
 use crate::cli::flags::engine::EngineReason;
 use crate::cli::flags::limits::LimitArgs;
 use crate::cli::flags::resumed::Resumed;
@@ -86,9 +86,9 @@ impl LocalSweep {
         let is_resumed = stored.is_some();
         // A stored sweep that has left the timeout alone resumes as it began.
         let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
-        let mut request = args
+        let mut flags = args
             .description
-            .request(
+            .resolve(
                 &args.settings,
                 &args.limits,
                 &args.build,
@@ -101,15 +101,15 @@ impl LocalSweep {
             )?
             .with_own_timeout();
         if wants_timeout || stored.as_ref().is_some_and(has_own_parameters) {
-            request.add_own_parameters(stored.as_ref());
+            flags.add_own_parameters(stored.as_ref());
         }
-        let Request {
+        let ResolvedFlags {
             description,
             node,
             engine_reason,
             rebuild,
             ..
-        } = request;
+        } = flags;
 
         let default_seed = if shard.is_some() {
             SHARD_SEED
@@ -143,7 +143,7 @@ impl LocalSweep {
         let earlier = history.map(|history| {
             Earlier::read(
                 &history,
-                versions::request(args, &spec, &options),
+                versions::wanted_runs(args, &spec, &options),
                 existing == Existing::Replace,
             )
         });
@@ -206,24 +206,24 @@ impl LocalSweep {
         }
     }
 
-    pub fn question(&self, args: &SweepArgs) -> anyhow::Result<Question> {
+    pub fn request(&self, args: &SweepArgs) -> anyhow::Result<SweepRequest> {
         let LocalSweep { spec, options, .. } = self;
         let mut freedom =
             args.description
                 .freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
         freedom.skips_rest = args.answer_only;
         freedom.of_runs &= !args.fail_if.given();
-        let mut question = answer::question(spec, args.limits.for_spec(spec)?, freedom, options)?;
-        question.proves_as_written |= args.fail_if.judges_unpatched();
+        let mut request = answer::request(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        request.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
         {
-            question.earlier_answer_ms = question
+            request.earlier_answer_ms = request
                 .earlier_answer_ms
-                .or_else(|| earlier.in_simulated_time().answer_ms(&question.limits))
-                .or_else(|| earlier.answer_ms(&question.limits));
+                .or_else(|| earlier.in_simulated_time().answer_ms(&request.limits))
+                .or_else(|| earlier.answer_ms(&request.limits));
         }
-        Ok(question)
+        Ok(request)
     }
 
     /// Makes the runs. Also returns the last plan.
@@ -243,16 +243,16 @@ impl LocalSweep {
             return Ok((Ended { sweep, end }, Agenda::default()));
         }
         sweep::validate_without_engine(spec, options)?;
-        let question = self.question(args)?;
-        if args.answer_only && !question.may_skip_runs() {
+        let request = self.request(args)?;
+        if args.answer_only && !request.may_skip_runs() {
             no_effect::warn(
                 "--answer-only",
                 "here: it needs --source or --batcher, a batch timeout, a latency limit, and no --nemesis",
             );
         }
 
-        let mut narration = Narration::new(screen, &question, self, args);
-        let result = answer::run(&question, options, &mut narration);
+        let mut narration = Narration::new(screen, &request, self, args);
+        let result = answer::run(&request, options, &mut narration);
         let has_begun = narration.finish();
 
         // A sweep that ends without a report still shows what it knows.
@@ -261,7 +261,7 @@ impl LocalSweep {
             .is_ok_and(|(ended, _)| self.gets_report(&ended.sweep));
         if has_begun
             && !has_report
-            && question.has_follow_up()
+            && request.has_follow_up()
             && let Err(error) = output::publish_answer(&options.directory, &args.limits)
         {
             errln!("warning: {error:#}");

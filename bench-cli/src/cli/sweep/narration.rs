@@ -6,7 +6,7 @@ use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
-use bench_sweep::analysis::plan::{Agenda, Question, plan};
+use bench_sweep::analysis::plan::{Agenda, SweepRequest, plan};
 use bench_sweep::analysis::runs::{Design, Length, Purpose};
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
@@ -25,7 +25,7 @@ use crate::cli::output::{answer, answer_files, artifacts, provisional, status_ar
 
 pub(super) struct Narration<'a> {
     screen: &'a mut Screen,
-    question: &'a Question,
+    request: &'a SweepRequest,
     sweep: &'a LocalSweep,
     args: &'a SweepArgs,
     results: Results,
@@ -75,13 +75,13 @@ impl Announced {
 impl<'a> Narration<'a> {
     pub fn new(
         screen: &'a mut Screen,
-        question: &'a Question,
+        request: &'a SweepRequest,
         sweep: &'a LocalSweep,
         args: &'a SweepArgs,
     ) -> Narration<'a> {
         Narration {
             screen,
-            question,
+            request,
             sweep,
             args,
             results: Results::default(),
@@ -113,7 +113,7 @@ impl<'a> Narration<'a> {
     }
 
     fn goals(&self) -> Vec<Goal> {
-        self.question.limits.iter().map(Limits::goal).collect()
+        self.request.limits.iter().map(Limits::goal).collect()
     }
 
     fn update_files(&self, conclusions: &Conclusions<'_>) -> anyhow::Result<()> {
@@ -150,7 +150,7 @@ impl<'a> Narration<'a> {
                 cuts: Some(_),
                 ..
             } = answer.outcome
-                && self.question.is_as_written(&failure.run)
+                && self.request.is_as_written(&failure.run)
                 && !std::mem::replace(&mut self.has_told_failure, true)
             {
                 if status_area::is_open() {
@@ -197,7 +197,7 @@ impl<'a> Narration<'a> {
         // A forecast begins only after the node's own search has ended.
         attempts.gaps.search = None;
         attempts.gaps.grid = None;
-        let conclusions = conclude(&attempts, View::new(&self.question.limits));
+        let conclusions = conclude(&attempts, View::new(&self.request.limits));
         let mut answers = conclusions.answers();
         answers.retain(|answer| {
             matches!(
@@ -214,7 +214,7 @@ impl<'a> Narration<'a> {
     fn watch_first_run(&self, plan: &Agenda) -> Option<MessageWatch> {
         let batch = plan.wave.as_ref()?.batches.first()?;
         let [run] = &batch.runs[..] else { return None };
-        let is_unmodified = self.question.is_unmodified(run);
+        let is_unmodified = self.request.is_unmodified(run);
         if batch.purpose != Purpose::Probe || !is_unmodified || self.args.runs.verbosity.quiet {
             return None;
         }
@@ -225,7 +225,7 @@ impl<'a> Narration<'a> {
         }
         Some(MessageWatch::start(
             directory.join(&batch.folder).join(folder::RUNS_FOLDER),
-            self.question.limits.clone(),
+            self.request.limits.clone(),
         ))
     }
 
@@ -296,7 +296,7 @@ impl<'a> Narration<'a> {
     fn offer_to_stop(&mut self, plan: &Agenda) {
         let has_answer = plan.is_answered && (!self.announced.is_empty() || self.has_told_failure);
         if has_answer
-            && !self.question.freedom.skips_rest
+            && !self.request.freedom.skips_rest
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
         {
             self.screen.progress("The other runs are for the plots. Ctrl-C keeps this result, and --answer-only skips them.");
@@ -304,7 +304,7 @@ impl<'a> Narration<'a> {
     }
 
     fn tell_simulated_answer(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
-        let conclusions = conclude(attempts, View::new(&self.question.limits));
+        let conclusions = conclude(attempts, View::new(&self.request.limits));
         self.update_files(&conclusions)?;
 
         if let Some((earlier, simulated)) = self.sweep.earlier.as_ref().zip(conclusions.simulated())
@@ -323,7 +323,7 @@ impl<'a> Narration<'a> {
 
     /// Replaces the note on Maelstrom's check, which is true only while the simulated result stands unchecked.
     fn show_that_maelstrom_measures(&self) {
-        if self.question.spec.engine == EngineKind::Maelstrom {
+        if self.request.spec.engine == EngineKind::Maelstrom {
             status_area::activity("Maelstrom is measuring. Ctrl-C keeps the finished runs.");
         }
     }
@@ -346,7 +346,7 @@ impl<'a> Narration<'a> {
     /// Names a faster engine, before Maelstrom spends minutes on a new sweep.
     fn suggest_faster_engine(&self, may_simulate: bool) -> anyhow::Result<()> {
         if folder::engine_in(&self.sweep.options.directory).is_none() {
-            let runs = plan(self.question, &SweepRuns::default())?.runs_left();
+            let runs = plan(self.request, &SweepRuns::default())?.runs_left();
             let engine = &self.args.description.engine;
             if let Some(hint) = engine.faster_than_maelstrom(&self.sweep.spec, runs, may_simulate) {
                 self.screen.note(&hint);
@@ -357,7 +357,7 @@ impl<'a> Narration<'a> {
 
     /// Withdraws a refuted result at once, since its wave may go on for minutes, or be killed.
     fn reconsider_after(&self, record: &RunRecord) -> anyhow::Result<()> {
-        let limits = &self.question.limits;
+        let limits = &self.request.limits;
         let directory = &self.sweep.options.directory;
         if self.is_simulated_part || limits.iter().all(|limits| limits.are_met_by(record)) {
             return Ok(());
@@ -460,16 +460,16 @@ impl Narrator for Narration<'_> {
         if plan.wave.is_some()
             && !self.args.runs.verbosity.quiet
             && let Some(estimate) =
-                attempts.and_then(|attempts| first_estimate(self.question, attempts))
+                attempts.and_then(|attempts| first_estimate(self.request, attempts))
         {
-            provisional::announce(estimate, &self.question.limits);
+            provisional::announce(estimate, &self.request.limits);
         }
 
         if let Some(attempts) = attempts
             && plan.has_follow_up
             && !attempts.grid().is_empty()
         {
-            let conclusions = conclude(attempts, View::new(&self.question.limits));
+            let conclusions = conclude(attempts, View::new(&self.request.limits));
             if !self.is_simulated_part {
                 self.update_files(&conclusions)?;
                 self.tell_changes(plan, &conclusions);
@@ -485,7 +485,7 @@ impl Narrator for Narration<'_> {
         self.introduce_batcher(plan, attempts);
         self.message_watch = self.watch_first_run(plan);
         if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
-            let full = Length::of(&self.question.spec.first_run()?.settings);
+            let full = Length::of(&self.request.spec.first_run()?.settings);
             self.screen
                 .expect(plan.wave.as_ref(), plan.runs_after, full);
         }
@@ -493,9 +493,9 @@ impl Narrator for Narration<'_> {
         // A pipe has a line for each run, and a grid of several series would fill the screen.
         if let Some(wave) = &plan.wave
             && self.screen.hides_runs()
-            && self.question.is_one_line()
+            && self.request.is_one_line()
         {
-            self.results = Results::new(wave, |run| self.question.is_unmodified(run));
+            self.results = Results::new(wave, |run| self.request.is_unmodified(run));
         }
         Ok(())
     }

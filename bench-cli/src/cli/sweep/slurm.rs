@@ -22,7 +22,7 @@ use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use clap::Args;
 
 use super::{SweepArgs, finish};
-use crate::cli::flags::description::Request;
+use crate::cli::flags::description::ResolvedFlags;
 use crate::cli::flags::resumed::Resumed;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
@@ -61,7 +61,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
     );
     let replaces = existing == Existing::Replace;
     let resumed = Resumed::read(&[&directory], existing)?;
-    let Request {
+    let ResolvedFlags {
         description,
         node,
         engine_reason,
@@ -69,7 +69,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         ..
     } = args
         .description
-        .request(
+        .resolve(
             &args.settings,
             &args.limits,
             &args.build,

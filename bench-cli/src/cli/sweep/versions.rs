@@ -5,7 +5,7 @@ use std::path::Path;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
-use bench_sweep::campaign::sweep::succession::{Reason, Request, Succession, ignored_parameter};
+use bench_sweep::campaign::sweep::succession::{Reason, Succession, WantedRuns, ignored_parameter};
 use bench_sweep::campaign::sweep::{Existing, Options};
 use bench_sweep::spec::names::first_names;
 use bench_sweep::spec::{Node, SweepSpec};
@@ -27,12 +27,12 @@ pub(super) fn version(history: &History, args: &SweepArgs, options: &Options) ->
     }
 }
 
-pub(super) fn request<'a>(
+pub(super) fn wanted_runs<'a>(
     args: &'a SweepArgs,
     spec: &'a SweepSpec,
     options: &'a Options,
-) -> Request<'a> {
-    Request {
+) -> WantedRuns<'a> {
+    WantedRuns {
         spec,
         options,
         challenge: args.description.challenge(),
@@ -48,7 +48,7 @@ pub(super) fn make_way(
     options: &mut Options,
 ) -> anyhow::Result<()> {
     let description = &args.description;
-    let mut succession = Succession::new(history, request(args, spec, options))?;
+    let mut succession = Succession::new(history, wanted_runs(args, spec, options))?;
     // Every change of a source is noticed without a run.
     if succession.is_empty()
         && !args.dry_run
@@ -60,7 +60,7 @@ pub(super) fn make_way(
             "checking whether the node still ignores the {}",
             parameter.words()
         ));
-        succession.notice_indirect_change(request(args, spec, options))?;
+        succession.notice_indirect_change(wanted_runs(args, spec, options))?;
     }
     if succession.is_empty() {
         return Ok(());

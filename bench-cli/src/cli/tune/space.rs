@@ -13,7 +13,7 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Parameter};
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
-use crate::cli::flags::description::{self, Request};
+use crate::cli::flags::description::{self, ResolvedFlags};
 use crate::cli::flags::resumed::Resumed;
 
 impl TuneArgs {
@@ -40,13 +40,13 @@ impl TuneArgs {
         {
             stored.description.file.limits.clear();
         }
-        let Request {
+        let ResolvedFlags {
             mut description,
             node,
             engine_reason,
             rebuild,
             ..
-        } = self.description.request(
+        } = self.description.resolve(
             &self.settings,
             &self.limits,
             &self.build,

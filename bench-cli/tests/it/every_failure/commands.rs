@@ -148,8 +148,8 @@ impl Project {
                 of_topology: true,
                 skips_rest: true,
             };
-            let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, &options)?;
-            answer::run(&question, &options, &mut ()).map(drop)
+            let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, &options)?;
+            answer::run(&request, &options, &mut ()).map(drop)
         })
     }
 
@@ -248,9 +248,9 @@ impl Project {
             of_topology: true,
             skips_rest: false,
         };
-        let question = answer::question(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
+        let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
 
-        answer::run(&question, options, narrator).unwrap();
+        answer::run(&request, options, narrator).unwrap();
     }
 
     fn tune(&self, given: Option<&StoredSweep>, options: &Options) {

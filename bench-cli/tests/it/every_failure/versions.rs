@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bench_sweep::campaign::sweep::Existing;
-use bench_sweep::campaign::sweep::succession::{Request, Succession};
+use bench_sweep::campaign::sweep::succession::{Succession, WantedRuns};
 use bench_sweep::store::versions::{History, Relocation};
 
 use super::cluster::{Cluster, Mishap, Node};
@@ -14,13 +14,13 @@ use crate::common::{folder_in_memory, records};
 fn make_way(project: &Project, folder: &Path, mut files: usize) -> bool {
     Relocation::complete(folder).unwrap();
     let history = History::read(folder, true, None);
-    let request = Request {
+    let wanted = WantedRuns {
         spec: &project.spec,
         options: &project.options(folder),
         challenge: None,
         has_seed: false,
     };
-    for relocation in Succession::new(&history, request)
+    for relocation in Succession::new(&history, wanted)
         .unwrap()
         .relocations(|_| false)
     {

@@ -196,13 +196,10 @@ impl Subject {
 
     pub fn planned_sweep(&self, freedom: Freedom) -> Swept {
         self.in_new_folder(|options| {
-            let mut question =
-                answer::question(&self.project.spec, vec![self.limits], freedom, options).unwrap();
-            question.ends_at_failure = true;
-            answer::run(&question, options, &mut Strict)
-                .unwrap()
-                .0
-                .sweep
+            let mut request =
+                answer::request(&self.project.spec, vec![self.limits], freedom, options).unwrap();
+            request.ends_at_failure = true;
+            answer::run(&request, options, &mut Strict).unwrap().0.sweep
         })
     }
 

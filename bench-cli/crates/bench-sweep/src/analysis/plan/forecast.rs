@@ -39,7 +39,7 @@ impl<'a> Planner<'a> {
         };
         let mut is_confirmed = false;
         if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
-            for &limits in &self.question.limits {
+            for &limits in &self.request.limits {
                 let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
                 is_confirmed |= self
                     .search_from_probes(&search, None)?
@@ -62,12 +62,12 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the batcher's timeouts are open. A given list is theirs only if the node has no timer of its own.
     pub(super) fn chooses_batcher_timeouts(&self) -> bool {
-        self.question.freedom.of_timeouts || self.has_timeouts()
+        self.request.freedom.of_timeouts || self.has_timeouts()
     }
 
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
         let Some(mut spec) = self
-            .question
+            .request
             .batched
             .clone()
             .filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
@@ -120,7 +120,7 @@ impl<'a> Planner<'a> {
         };
         let is_starving = |spec: &SweepSpec| {
             let mut searches = self
-                .question
+                .request
                 .limits
                 .iter()
                 .map(|limits| Search::new(self.sweep, Design::BATCHER, spec.clone(), *limits));
@@ -150,7 +150,7 @@ impl<'a> Planner<'a> {
                 .decisions()
                 .any(|(_, decision)| decision.needs_batching()),
             (None, Some(look)) => self
-                .question
+                .request
                 .limits
                 .iter()
                 .any(|limits| only_lacks_batching(&look, limits)),
@@ -163,7 +163,7 @@ impl<'a> Planner<'a> {
         let mut open = self
             .found
             .iter()
-            .zip(&self.question.limits)
+            .zip(&self.request.limits)
             .filter(|(found, _)| found.confirmed_ms.is_none());
         open.find_map(|(found, limits)| match found.aim {
             // Replies wait in the batcher too, so a short timer would retry even more.
@@ -188,7 +188,7 @@ impl<'a> Planner<'a> {
         // Later rows must not add a forecast to an answer that has been announced.
         attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
         let runs: Vec<Sample<'_>> = attempts.iter().map(Sample::of).collect();
-        let mut missed = self.question.limits.iter();
+        let mut missed = self.request.limits.iter();
         let limits =
             missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
         let suitable = runs.iter().filter(|run| {
@@ -200,13 +200,13 @@ impl<'a> Planner<'a> {
         suitable
             .filter_map(|run| run.record.batch_timeout_ms())
             .min()
-            .filter(|_| self.question.is_one_line())
+            .filter(|_| self.request.is_one_line())
     }
 
     /// Measures the forecast at the timeouts of its line, after its answer is known.
     pub(super) fn forecast_line(&self) -> Result<(), Halt> {
         match &self.batched {
-            Some(spec) if !self.question.freedom.skips_rest && !self.is_forecast_futile() => {
+            Some(spec) if !self.request.freedom.skips_rest && !self.is_forecast_futile() => {
                 self.measure_forecast(&self.line_spec(spec)?)
             }
             _ => Ok(()),
@@ -215,7 +215,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the listed runs of the forecast `spec`. Once they have begun, they stay as they are.
     fn line_spec(&self, spec: &SweepSpec) -> anyhow::Result<SweepSpec> {
-        let freedom = self.question.freedom;
+        let freedom = self.request.freedom;
         if !(self.chooses_batcher_timeouts() && self.can_probe(spec)) {
             return Ok(spec.clone());
         }
@@ -257,7 +257,7 @@ impl<'a> Planner<'a> {
         let answer = answers
             .filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
             .last();
-        let limits = self.question.limits[self.question.limits.len() - 1];
+        let limits = self.request.limits[self.request.limits.len() - 1];
         let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
         let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
@@ -286,7 +286,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the design that `tree4` would change, if the sweep may forecast that.
     pub(super) fn design_for_tree(&self) -> Option<Design> {
-        let freedom = self.question.freedom;
+        let freedom = self.request.freedom;
         let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
         let design = if self.batched.is_some() {
             Design::BATCHER
@@ -318,7 +318,7 @@ impl<'a> Planner<'a> {
         };
         let mut run = start.run.clone();
         run.settings.topology = Topology::Tree4;
-        let spec = self.batched.as_ref().unwrap_or(&self.question.spec);
+        let spec = self.batched.as_ref().unwrap_or(&self.request.spec);
         let mut spec = Batch::like(base, Purpose::Grid, spec, vec![run])?.spec;
         spec.grid.repetitions = FRESH_RUNS;
         let search = Search::new(self.sweep, base.on_tree(), spec, *decision.limits())?;

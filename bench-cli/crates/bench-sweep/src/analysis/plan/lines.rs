@@ -4,7 +4,7 @@ use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
-use super::{Abridged, Halt, Question, Revision, proposal, varies_only_timeout};
+use super::{Abridged, Halt, Revision, SweepRequest, proposal, varies_only_timeout};
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::runs::{Design, Purpose};
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
@@ -20,12 +20,12 @@ struct Contender<'a> {
 impl<'a> Planner<'a> {
     /// Returns whether each line gets a search in place of its listed runs.
     pub(super) fn searches_each_line(&self) -> bool {
-        let Question {
+        let SweepRequest {
             spec,
             freedom,
             can_search,
             ..
-        } = self.question;
+        } = self.request;
         freedom.skips_rest && freedom.of_timeouts && *can_search && self.has_timeouts()
             && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
             // A finished grid tells more than short runs would.
@@ -36,7 +36,7 @@ impl<'a> Planner<'a> {
     pub(super) fn search_each_line(&mut self) -> Result<(), Halt> {
         self.abridge(Abridged::OnRequest);
         let mut runs = self.one_run_of_each_line()?;
-        let mut missing = missing_rows(self.sweep, &self.question.spec)?;
+        let mut missing = missing_rows(self.sweep, &self.request.spec)?;
         missing.retain(|run| runs.contains(run));
         if !missing.is_empty() {
             return Halt::run("Measuring each combination once", self.rows(missing));
@@ -54,7 +54,7 @@ impl<'a> Planner<'a> {
             let rivals: Vec<RunSpec> = runs
                 .extract_if(.., |run| run.settings == settings)
                 .collect();
-            for &limits in &self.question.limits {
+            for &limits in &self.request.limits {
                 self.choose_among(&rivals, limits)?;
             }
         }
@@ -64,7 +64,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the first listed run of each line at the source's own timeout, or else at a middle one.
     fn one_run_of_each_line(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let mut runs = self.question.spec.runs()?;
+        let mut runs = self.request.spec.runs()?;
         let mut timeouts: Vec<u64> = runs.iter().filter_map(RunSpec::batch_timeout_ms).collect();
         timeouts.sort_unstable();
         let middle = timeouts.get(timeouts.len() / 2).copied();
@@ -78,7 +78,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the sweep of all listed timeouts, with the other values of `run`.
     fn line_of(&self, run: &RunSpec) -> SweepSpec {
-        let whole = &self.question.spec;
+        let whole = &self.request.spec;
         let mut grid = whole.grid.clone().among(&[run]);
         for (parameter, values) in &mut grid.axes {
             if *parameter == Parameter::BatchTimeout {
@@ -145,7 +145,7 @@ impl<'a> Planner<'a> {
         let search = Search {
             written_ms: self
                 .written_ms()
-                .filter(|_| self.question.is_as_written(run)),
+                .filter(|_| self.request.is_as_written(run)),
             proposed_ms: proposal::timeout_on_line_ms(self.sweep, run, limits),
             ..Search::new(self.sweep, Design::OWN, self.line_of(run), limits)?
         };

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use bench_runner::options::list::Choice;
 
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, Question};
+use super::{Abridged, Batch, Halt, SweepRequest};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::RunRecord;
@@ -14,7 +14,7 @@ use crate::spec::{RunSpec, SweepSpec};
 impl<'a> Planner<'a> {
     /// Returns the first listed run of the node as it is written.
     pub(super) fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
-        let mut runs = self.question.spec.runs()?.into_iter();
+        let mut runs = self.request.spec.runs()?.into_iter();
         Ok(runs.find(|run| self.is_as_written(run)))
     }
 
@@ -28,7 +28,7 @@ impl<'a> Planner<'a> {
     }
 
     fn is_as_written(&self, run: &RunSpec) -> bool {
-        run.batch_timeout.is_none() || self.question.is_as_written(run)
+        run.batch_timeout.is_none() || self.request.is_as_written(run)
     }
 
     /// Returns whether a whole run of the node as it is written would take minutes, and the user has not asked for it.
@@ -40,21 +40,21 @@ impl<'a> Planner<'a> {
             .and_then(|simulated| simulated.storm());
         let is_storm = self.look.is_some_and(|look| look.is_storm())
             || simulated.is_some_and(|storm| self.is_as_written(&storm.run));
-        self.question.freedom.of_runs && is_storm
+        self.request.freedom.of_runs && is_storm
     }
 
     /// Returns the listed runs that are wanted and have not been made.
     pub(super) fn missing_listed(&self) -> anyhow::Result<Vec<RunSpec>> {
-        if !self.question.is_listed {
+        if !self.request.is_listed {
             return Ok(Vec::new());
         }
         match (self.abridged, self.row_as_written()) {
-            (None, _) => missing_rows(self.sweep, &self.question.spec),
+            (None, _) => missing_rows(self.sweep, &self.request.spec),
             // A later comparison needs repetitions, however clear the verdict is.
             (Some(Abridged::ClearMiss | Abridged::NoBatchTimeout), _)
-                if !self.question.freedom.skips_rest && !self.is_storm_as_written() =>
+                if !self.request.freedom.skips_rest && !self.is_storm_as_written() =>
             {
-                let mut runs = missing_rows(self.sweep, &self.question.spec)?;
+                let mut runs = missing_rows(self.sweep, &self.request.spec)?;
                 runs.retain(|run| self.is_as_written(run));
                 Ok(runs)
             }
@@ -75,9 +75,9 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        let batch = Batch::new(Design::OWN, Purpose::Grid, self.question.spec.clone(), runs);
+        let batch = Batch::new(Design::OWN, Purpose::Grid, self.request.spec.clone(), runs);
         Batch {
-            is_for_answer: self.question.freedom.skips_rest,
+            is_for_answer: self.request.freedom.skips_rest,
             ..batch
         }
     }
@@ -95,7 +95,7 @@ impl<'a> Planner<'a> {
         }
         let is_slow = self.is_storm_as_written()
             || is_checking && self.abridged.is_none() && self.look_exceeds(2.0);
-        let mut runs = self.question.spec.runs()?;
+        let mut runs = self.request.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
         let written = if is_slow {
             None
@@ -109,10 +109,10 @@ impl<'a> Planner<'a> {
 
     /// Measures the values of the source, if the grid lacks them.
     pub(super) fn as_written(&self) -> Result<(), Halt> {
-        let Question {
+        let SweepRequest {
             spec, can_search, ..
-        } = self.question;
-        if self.question.written.is_empty()
+        } = self.request;
+        if self.request.written.is_empty()
             || !can_search
             || !self.sweep.grid().iter().any(RunRecord::is_ok)
         {
@@ -121,7 +121,7 @@ impl<'a> Planner<'a> {
         let mut written = spec.clone();
         for (parameter, choices) in &mut written.grid.axes {
             let Some((_, value)) = self
-                .question
+                .request
                 .written
                 .iter()
                 .find(|(name, _)| name == parameter.name())

@@ -8,7 +8,7 @@ use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, as_trial, max_messages, saves_time};
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, Question};
+use super::{Abridged, Batch, Halt, SweepRequest};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
@@ -24,7 +24,7 @@ impl<'a> Planner<'a> {
     }
 
     fn exceeds(&self, sample: Sample<'_>, factor: f64) -> bool {
-        let mut limits = self.question.limits.iter();
+        let mut limits = self.request.limits.iter();
         sample.is_storm()
             || limits.all(|limits| {
                 sample
@@ -69,7 +69,7 @@ impl<'a> Planner<'a> {
 
     /// Returns a short run of the node as it is written, or its first row where that costs little more.
     pub(super) fn look(&self) -> Result<Option<Sample<'a>>, Halt> {
-        let Question { spec, limits, .. } = self.question;
+        let SweepRequest { spec, limits, .. } = self.request;
         let Some(whole) = self.run_as_written()? else {
             return Ok(None);
         };
@@ -97,7 +97,7 @@ impl<'a> Planner<'a> {
             self.rows(vec![whole])
         } else {
             let trial = self
-                .question
+                .request
                 .trial
                 .and_then(|(length, seed)| as_trial(&whole, length, seed));
             let short = trial.unwrap_or(short);
@@ -118,7 +118,7 @@ impl<'a> Planner<'a> {
         let Some(row) = self.row_as_written() else {
             return Halt::run("Measuring your node in a full run", self.rows(vec![run]));
         };
-        if row.has_failed() && self.question.ends_at_failure {
+        if row.has_failed() && self.request.ends_at_failure {
             self.abridge(Abridged::Fails);
         }
         Ok(())
@@ -126,7 +126,7 @@ impl<'a> Planner<'a> {
 
     /// Makes the listed runs of a node without a timeout, unless one shows a clear miss. Until then, the look stands in.
     pub(super) fn measure_without_timeout(&mut self) -> Result<(), Halt> {
-        let mut limits = self.question.limits.iter();
+        let mut limits = self.request.limits.iter();
         match self.row_as_written().map(Sample::whole).or(self.look) {
             Some(first) if first.record.has_failed() => self.examine_failure()?,
             Some(first) if limits.all(|limits| !first.missed(limits, CLEAR_MISS).is_empty()) => {
@@ -143,7 +143,7 @@ impl<'a> Planner<'a> {
 
     /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
     pub(super) fn repeat_while_too_close(&self) -> Result<(), Halt> {
-        let may_add_runs = self.question.freedom.of_runs && self.question.is_one_line();
+        let may_add_runs = self.request.freedom.of_runs && self.request.is_one_line();
         if self.has_timeouts() || self.abridged.is_some() || !may_add_runs {
             return Ok(());
         }
@@ -158,7 +158,7 @@ impl<'a> Planner<'a> {
         if further as usize >= MAX_FRESH_RUNS {
             return Ok(());
         }
-        let mut spec = self.question.spec.clone();
+        let mut spec = self.request.spec.clone();
         spec.grid.repetitions += (further / FRESH_RUNS + 1) * FRESH_RUNS;
         let mut runs = spec.runs()?;
         runs.retain(|run| {

@@ -1,4 +1,4 @@
-//! Chooses the runs of a sweep: one pure function from the question and the attempts so far to the next wave.
+//! Chooses the runs of a sweep: one pure function from the request and the attempts so far to the next wave.
 //!
 //! ```text
 //! look ─► probes ─► fresh runs and partitions ─► the answer ─► the listed values, a forecast's line, tree4
@@ -67,7 +67,7 @@ use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
 /// What the user asks of a sweep.
 #[derive(Clone, Debug)]
-pub struct Question {
+pub struct SweepRequest {
     /// The node and its settings.
     pub spec: SweepSpec,
     /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
@@ -183,15 +183,15 @@ impl From<anyhow::Error> for Halt {
     }
 }
 
-/// Returns the next wave for `question`, or that there is none.
+/// Returns the next wave for `request`, or that there is none.
 ///
 /// # Errors
 /// If the node's arguments cannot be built for a run.
-pub fn plan(question: &Question, attempts: &SweepRuns) -> anyhow::Result<Agenda> {
+pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Agenda> {
     let mut attempts = Cow::Borrowed(attempts);
     let mut revisions = Vec::new();
     loop {
-        let mut planner = Planner::new(question, &attempts);
+        let mut planner = Planner::new(request, &attempts);
         let wave = match planner.walk_until_blocked() {
             Ok(()) | Err(Halt::Machine) => None,
             Err(Halt::Run(mut wave)) => {
@@ -234,7 +234,7 @@ pub fn varies_only_timeout(spec: &SweepSpec) -> bool {
         .all(|(parameter, values)| values.len() == 1 || *parameter == Parameter::BatchTimeout)
 }
 
-impl Question {
+impl SweepRequest {
     /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
     pub fn is_one_line(&self) -> bool {
         self.spec.node != Node::Bundled && varies_only_timeout(&self.spec)
@@ -242,7 +242,7 @@ impl Question {
 
     /// Returns whether the sweep may have other runs than its listed ones.
     pub fn has_follow_up(&self) -> bool {
-        let Question {
+        let SweepRequest {
             spec,
             can_search,
             batched,
@@ -285,7 +285,7 @@ impl Question {
     }
 
     /// Returns what was asked of a stored sweep, but within `limits`. Returns `None` if that is not stored.
-    pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<Question> {
+    pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<SweepRequest> {
         let spec = attempts.spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
             || attempts
@@ -299,7 +299,7 @@ impl Question {
                 .of_design(Design::BATCHER)
                 .and_then(|forecast| forecast.spec.clone()),
         };
-        Some(Question {
+        Some(SweepRequest {
             is_listed: attempts.gaps.grid.is_some(),
             limits: limits.to_vec(),
             written: attempts.written.clone(),

@@ -3,7 +3,7 @@
 use super::check::FRESH_RUNS;
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
-use super::{Agenda, Batch, Question, Wave, plan};
+use super::{Agenda, Batch, SweepRequest, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
 use crate::analysis::runs::Cuts;
@@ -31,11 +31,11 @@ impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let gaps = &sweep.gaps;
-        let question = Question::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
+        let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
         let skips_rest = sweep.freedom.is_some_and(|freedom| freedom.skips_rest);
         let mut missing = match (
             gaps.search,
-            question.and_then(|question| plan(&question, sweep).ok()),
+            request.and_then(|request| plan(&request, sweep).ok()),
         ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
             (None, Some(plan)) if has_ended_by_its_own_rules(sweep, limits, &plan) => Vec::new(),
@@ -72,7 +72,7 @@ impl Planner<'_> {
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),
             revisions: Vec::new(),
-            has_follow_up: self.question.has_follow_up(),
+            has_follow_up: self.request.has_follow_up(),
             is_answered: self.is_answered,
             is_blocked: self.is_blocked,
             abridged: self.abridged,
@@ -101,7 +101,7 @@ impl Planner<'_> {
         let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
         let is_skipped =
-            self.question.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
+            self.request.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
         if is_skipped {
             left = usize::from(self.row_as_written().is_none());
         }
@@ -122,18 +122,18 @@ impl Planner<'_> {
 
     /// Guesses the later steps, each with its runs of full length.
     fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
-        let Question {
+        let SweepRequest {
             freedom,
             can_search,
             limits,
             ..
-        } = self.question;
+        } = self.request;
         let runs_in_wave =
             |step: fn(&Batch) -> bool| wave.runs().filter(|(batch, _)| step(batch)).count();
         let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
-            || !self.has_timeouts() && self.question.batched.is_some() && !self.is_answered;
+            || !self.has_timeouts() && self.request.batched.is_some() && !self.is_answered;
         let will_search = (*can_search && self.has_timeouts() && freedom.of_timeouts
             || may_batch && self.chooses_batcher_timeouts())
             && !limits.is_empty();
@@ -169,7 +169,7 @@ impl Planner<'_> {
                 .of_design(Design::BATCHER)
                 .is_some_and(|forecast| !forecast.grid().is_empty());
         if let Some(batched) = self
-            .question
+            .request
             .batched
             .as_ref()
             .filter(|_| may_batch && !has_line && !freedom.skips_rest)
@@ -201,7 +201,7 @@ impl Planner<'_> {
             .iter()
             .filter(|found| found.confirmed_ms.is_some())
             .count();
-        self.is_answered || self.batched.is_none() && confirmed == self.question.limits.len()
+        self.is_answered || self.batched.is_none() && confirmed == self.request.limits.len()
     }
 
     fn expects_tree(&self) -> bool {
@@ -211,7 +211,7 @@ impl Planner<'_> {
             .map(|attempt| attempt.record)
             .find(|record| record.is_ok());
         self.design_for_tree().is_some()
-            && self.question.has_follow_up()
+            && self.request.has_follow_up()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
     }
 }

@@ -3,7 +3,7 @@
 use bench_runner::options::engine::EngineKind;
 
 use super::steps::Planner;
-use super::{Batch, Halt, Question, Wave};
+use super::{Batch, Halt, SweepRequest, Wave};
 use crate::analysis::Conclusions;
 use crate::analysis::proof::missing::{self, batches};
 use crate::analysis::runs::{Design, Purpose};
@@ -22,8 +22,8 @@ impl Planner<'_> {
         if purpose == Purpose::Check && !self.can_postpone_partitions(&wave.batches[0]) {
             let runs = self.missing_partitions(design, &runs[0], &spec.limits[0]);
             let spec = SweepSpec {
-                seed: self.question.spec.seed,
-                limits: self.question.spec.limits.clone(),
+                seed: self.request.spec.seed,
+                limits: self.request.spec.limits.clone(),
                 ..spec
             };
             let with_partitions = batches(design, &spec, &runs)?;
@@ -74,12 +74,12 @@ impl Planner<'_> {
 
     /// Makes the runs that tell whether a failure is the fault of the node or of the tried value.
     pub(super) fn blame(&self) -> Result<(), Halt> {
-        if !self.question.has_follow_up() {
+        if !self.request.has_follow_up() {
             return Ok(());
         }
-        let spec = &self.question.spec;
+        let spec = &self.request.spec;
         halt(missing::control(self.sweep, spec)?)?;
-        if self.has_fault() || !self.question.can_search && !self.sweep.written.is_empty() {
+        if self.has_fault() || !self.request.can_search && !self.sweep.written.is_empty() {
             return Ok(());
         }
 
@@ -92,20 +92,16 @@ impl Planner<'_> {
         let mut parts = [self.sweep]
             .into_iter()
             .chain(self.sweep.simulated.as_deref());
-        self.question.is_one_line() && parts.any(|part| !part.faults().is_empty())
+        self.request.is_one_line() && parts.any(|part| !part.faults().is_empty())
     }
 
     /// Gives the unmodified code its runs with partitions if it meets the limits, so that it can pass without a patch.
     pub(super) fn prove_as_written(&self) -> Result<(), Halt> {
-        if !self.question.proves_as_written {
+        if !self.request.proves_as_written {
             return Ok(());
         }
-        for limits in &self.question.limits {
-            halt(missing::as_written(
-                self.sweep,
-                &self.question.spec,
-                limits,
-            )?)?;
+        for limits in &self.request.limits {
+            halt(missing::as_written(self.sweep, &self.request.spec, limits)?)?;
         }
         Ok(())
     }
@@ -143,7 +139,7 @@ impl Planner<'_> {
 
     /// Runs a node that has no timeout to choose with partitions, whatever its figures. A loss is what it must hear first.
     pub(super) fn partitions_as_written(&self) -> Result<(), Halt> {
-        let Question { spec, limits, .. } = self.question;
+        let SweepRequest { spec, limits, .. } = self.request;
         let has_failed = self.row_as_written().is_some_and(|row| row.has_failed());
         let challenge = limits.iter().find(|limits| !limits.challenge().is_empty());
         let Some((run, limits)) = self
@@ -175,7 +171,7 @@ impl Planner<'_> {
             .sweep
             .failed_with_partitions()
             .map(|attempt| &attempt.record.run);
-        self.question.is_one_line()
+        self.request.is_one_line()
             && failed.any(|run| run.batch_timeout.is_none() || self.sweep.is_as_written(run))
     }
 
@@ -186,7 +182,7 @@ impl Planner<'_> {
             return Vec::new();
         }
 
-        missing::partitions(self.sweep, design, &self.question.spec, run, limits)
+        missing::partitions(self.sweep, design, &self.request.spec, run, limits)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use bench_runner::runner::estimate::Estimate;
 
-use super::Question;
+use super::SweepRequest;
 use super::line::Sample;
 use super::look::CLEAR_MISS;
 use crate::analysis::conclusions::routes;
@@ -51,12 +51,12 @@ impl Provisional {
 }
 
 /// Returns the estimate from the short run of the unmodified node, if that is the sweep's only run so far.
-pub fn first_estimate(question: &Question, sweep: &SweepRuns) -> Option<Estimate> {
+pub fn first_estimate(request: &SweepRequest, sweep: &SweepRuns) -> Option<Estimate> {
     let [attempt] = &sweep.attempts()[..] else {
         return None;
     };
     let record = attempt.record;
-    let is_unmodified = attempt.design == Design::OWN && question.is_unmodified(&record.run);
+    let is_unmodified = attempt.design == Design::OWN && request.is_unmodified(&record.run);
     if attempt.length.is_none() || !is_unmodified || record.is_late() {
         return None;
     }

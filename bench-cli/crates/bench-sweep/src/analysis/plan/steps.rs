@@ -5,7 +5,7 @@ use bench_runner::options::value::Value;
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
-use super::{Abridged, Halt, Question, varies_only_timeout};
+use super::{Abridged, Halt, SweepRequest, varies_only_timeout};
 use crate::analysis::conclusions::{self, Candidate, Decision};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
@@ -14,7 +14,7 @@ use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// One walk through the steps.
 pub(super) struct Planner<'a> {
-    pub question: &'a Question,
+    pub request: &'a SweepRequest,
     pub sweep: &'a SweepRuns,
     /// The first run of the node as it is written.
     pub look: Option<Sample<'a>>,
@@ -29,9 +29,9 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(super) fn new(question: &'a Question, sweep: &'a SweepRuns) -> Planner<'a> {
+    pub(super) fn new(request: &'a SweepRequest, sweep: &'a SweepRuns) -> Planner<'a> {
         Planner {
-            question,
+            request,
             sweep,
             look: None,
             found: Vec::new(),
@@ -50,7 +50,7 @@ impl<'a> Planner<'a> {
             other => return other,
         }
 
-        let freedom = self.question.freedom;
+        let freedom = self.request.freedom;
         if freedom.of_runs || freedom.skips_rest {
             self.first_row()
         } else {
@@ -59,7 +59,7 @@ impl<'a> Planner<'a> {
     }
 
     fn walk(&mut self) -> Result<(), Halt> {
-        let spec = &self.question.spec;
+        let spec = &self.request.spec;
         self.blame()?;
         if self.has_fault() {
             return self.end_at_fault();
@@ -72,8 +72,8 @@ impl<'a> Planner<'a> {
         } else {
             if !self.has_timeouts()
                 && spec.has_source()
-                && self.question.is_one_line()
-                && self.question.is_listed
+                && self.request.is_one_line()
+                && self.request.is_listed
             {
                 self.first_row()?;
                 self.partitions_as_written()?;
@@ -83,7 +83,7 @@ impl<'a> Planner<'a> {
             self.search_after_grid(Design::OWN, spec)?;
         }
         if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm))
-            || !self.question.has_follow_up()
+            || !self.request.has_follow_up()
         {
             return Ok(());
         }
@@ -105,7 +105,7 @@ impl<'a> Planner<'a> {
     fn end_at_fault(&mut self) -> Result<(), Halt> {
         if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
             self.look = self.look()?;
-            if self.question.ends_at_failure || self.question.freedom.skips_rest {
+            if self.request.ends_at_failure || self.request.freedom.skips_rest {
                 self.abridge(Abridged::Fails);
             }
         }
@@ -121,13 +121,13 @@ impl<'a> Planner<'a> {
 
     /// Returns whether short runs can stand in for the grid: it is one line, whose timeouts the user has not chosen.
     pub(super) fn begins_with_answer(&self) -> bool {
-        let Question {
+        let SweepRequest {
             spec,
             freedom,
             can_search,
             batched,
             ..
-        } = self.question;
+        } = self.request;
         let is_open = if self.has_timeouts() {
             *can_search && freedom.of_timeouts
         } else {
@@ -137,7 +137,7 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn can_probe(&self, spec: &SweepSpec) -> bool {
-        let limits = &self.question.limits;
+        let limits = &self.request.limits;
         // A short run may end before the first fault.
         let is_steady = spec.first_run().is_ok_and(|run| {
             run.settings.nemesis.faults.is_empty() && run.settings.workload.has_stable_latencies()
@@ -153,7 +153,7 @@ impl<'a> Planner<'a> {
 
     pub(super) fn has_timeouts(&self) -> bool {
         !self
-            .question
+            .request
             .spec
             .grid
             .values(&Parameter::BatchTimeout)
@@ -161,7 +161,7 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn written_ms(&self) -> Option<u64> {
-        self.question
+        self.request
             .written
             .iter()
             .find_map(|(name, value)| match value {
@@ -174,7 +174,7 @@ impl<'a> Planner<'a> {
 
     /// Leaves out the listed runs, unless the user has asked for them.
     pub(super) fn abridge(&mut self, reason: Abridged) {
-        let freedom = self.question.freedom;
+        let freedom = self.request.freedom;
         if freedom.of_runs || freedom.skips_rest && reason != Abridged::Storm {
             self.abridged.get_or_insert(reason);
         }
@@ -184,13 +184,13 @@ impl<'a> Planner<'a> {
         Ok(Search {
             written_ms: self.written_ms(),
             earlier_ms: self.earlier_answer_ms(&limits),
-            ..Search::new(self.sweep, Design::OWN, self.question.spec.clone(), limits)?
+            ..Search::new(self.sweep, Design::OWN, self.request.spec.clone(), limits)?
         })
     }
 
     fn earlier_answer_ms(&self, limits: &Limits) -> Option<u64> {
-        if self.question.limits.last() == Some(limits) {
-            self.question.earlier_answer_ms
+        if self.request.limits.last() == Some(limits) {
+            self.request.earlier_answer_ms
         } else {
             None
         }
@@ -225,7 +225,7 @@ impl<'a> Planner<'a> {
         if !self.has_timeouts() {
             return self.measure_without_timeout();
         }
-        for &limits in &self.question.limits {
+        for &limits in &self.request.limits {
             self.found
                 .extend(self.search_from_probes(&self.own_search(limits)?, start)?);
         }
@@ -235,7 +235,7 @@ impl<'a> Planner<'a> {
         } else if self.is_no_batch_timeout() {
             self.abridge(Abridged::NoBatchTimeout);
         }
-        if self.question.freedom.skips_rest {
+        if self.request.freedom.skips_rest {
             self.abridge(Abridged::OnRequest);
         }
         Ok(())
@@ -243,7 +243,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the look. If that is a storm, which a longer timeout may end, returns a probe at such a timeout.
     fn start_of_search(&self) -> Result<Option<Sample<'a>>, Halt> {
-        let limits = self.question.limits[self.question.limits.len() - 1];
+        let limits = self.request.limits[self.request.limits.len() - 1];
         let long_ms = limits.timeout_bound_ms().unwrap_or(0) / 2;
         if self.is_storm_as_written()
             && self.look.is_some()
@@ -257,7 +257,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the timer delays no value, and none of its values reaches the limits.
     fn is_no_batch_timeout(&self) -> bool {
-        let has_all_limits = self.found.len() == self.question.limits.len();
+        let has_all_limits = self.found.len() == self.request.limits.len();
         (has_all_limits || self.sweep.gaps.abridged == Some(Abridged::NoBatchTimeout))
             && self
                 .found
@@ -342,12 +342,12 @@ impl<'a> Planner<'a> {
         design: Design,
         spec: &SweepSpec,
     ) -> Result<(), Halt> {
-        let Question {
+        let SweepRequest {
             freedom,
             can_search,
             limits,
             ..
-        } = self.question;
+        } = self.request;
         let Some(runs) = self
             .sweep
             .of_design(design)
@@ -416,9 +416,9 @@ impl<'a> Planner<'a> {
             );
             let mut candidates = decision.candidates().iter().map(Candidate::run);
             let has_written = candidates
-                .any(|other| other.is_on_line_of(run) && self.question.is_as_written(other));
+                .any(|other| other.is_on_line_of(run) && self.request.is_as_written(other));
             search.written_ms = self.written_ms().filter(|_| has_written && !design.batcher);
-            if !self.question.freedom.of_timeouts {
+            if !self.request.freedom.of_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
             }
@@ -438,10 +438,7 @@ impl<'a> Planner<'a> {
             .sweep
             .of_design(design)
             .filter(|runs| !runs.rows().is_empty())?;
-        Some(conclusions::conclude(
-            runs,
-            View::new(&self.question.limits),
-        ))
+        Some(conclusions::conclude(runs, View::new(&self.request.limits)))
     }
 }
 

@@ -18,7 +18,7 @@ use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, Freedom, Question};
+use crate::analysis::plan::{Agenda, Freedom, SweepRequest};
 pub use crate::analysis::runs::patch_file;
 use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
@@ -56,13 +56,13 @@ pub enum Stage<'a> {
     OnlyMaelstrom { obstacle: Option<&'a str> },
 }
 
-/// Returns the question of a sweep of `spec`. What an earlier command was given stays given.
-pub fn question(
+/// Builds the request for a sweep of `spec`. A flag that an earlier command gave still restricts the planner.
+pub fn request(
     spec: &SweepSpec,
     limits: Vec<Limits>,
     mut freedom: Freedom,
     options: &Options,
-) -> anyhow::Result<Question> {
+) -> anyhow::Result<SweepRequest> {
     let stored = if options.existing == Existing::Replace {
         None
     } else {
@@ -75,7 +75,7 @@ pub fn question(
         freedom.of_topology &= earlier.of_topology;
     }
 
-    Ok(Question {
+    Ok(SweepRequest {
         spec: spec.clone(),
         is_listed: true,
         limits,
@@ -113,33 +113,33 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
     attempts
 }
 
-/// Makes the runs that `question` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
+/// Makes the runs that `request` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
 ///
 /// Also returns the last plan, which says what is left, or left out.
 ///
 /// # Errors
 /// As [`super::sweep::run`]. The folder then holds an unfinished sweep.
 pub fn run(
-    question: &Question,
+    request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
-    in_session(options, || run_on_engines(question, options, narrator))
+    in_session(options, || run_on_engines(request, options, narrator))
 }
 
 fn run_on_engines(
-    question: &Question,
+    request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
-    if question.spec.engine != EngineKind::Maelstrom {
-        return waves::run(question, options, narrator);
+    if request.spec.engine != EngineKind::Maelstrom {
+        return waves::run(request, options, narrator);
     }
 
     let mut obstacle = None;
-    if let Some(simulation) = Simulation::before(question, options)? {
+    if let Some(simulation) = Simulation::before(request, options)? {
         match simulation.find_obstacle()? {
-            None => return simulation.run_before_maelstrom(question, options, narrator),
+            None => return simulation.run_before_maelstrom(request, options, narrator),
             found => obstacle = found,
         }
     }
@@ -147,7 +147,7 @@ fn run_on_engines(
     narrator.begins(Stage::OnlyMaelstrom {
         obstacle: obstacle.as_deref(),
     })?;
-    waves::run(question, options, narrator)
+    waves::run(request, options, narrator)
 }
 
 fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
@@ -156,7 +156,7 @@ fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
 
 /// Stores what the rows do not say: the confirmations, the patches, the failures, and whether runs are to come.
 fn store(
-    question: &Question,
+    request: &SweepRequest,
     plan: &Agenda,
     attempts: &mut SweepRuns,
     options: &Options,
@@ -180,25 +180,25 @@ fn store(
         .and_then(|manifest| manifest.source)
         .map(|source| reader::patch_base(&SweepFolder::on_disk(directory), &source));
 
-    if !question.limits.is_empty()
+    if !request.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())
         && plan.has_follow_up
     {
         Manifest::update(directory, |manifest| {
-            manifest.freedom = Some(question.freedom);
-            manifest.earlier_answer_ms = question.earlier_answer_ms;
+            manifest.freedom = Some(request.freedom);
+            manifest.earlier_answer_ms = request.earlier_answer_ms;
         })?;
     }
 
     // The runs that `--answer-only` has left out may yet contradict the search.
-    if has_ended && !question.freedom.skips_rest {
+    if has_ended && !request.freedom.skips_rest {
         for design in plan
             .searched
             .iter()
             .filter(|design| attempts.of_design(**design).is_some())
         {
             Manifest::update(&directory.join(design.folder()), |manifest| {
-                manifest.end_search(&question.limits)
+                manifest.end_search(&request.limits)
             })?;
         }
     }
@@ -209,11 +209,11 @@ fn store(
     attempts.gaps.may_lack_answer = false;
     attempts
         .former_timeouts_ms
-        .retain(|ms| !question.lists_timeout(*ms));
+        .retain(|ms| !request.lists_timeout(*ms));
 
     if let Some(source) = options.kept_node.source()
         && let [timer] = &source.varied()[..]
-        && question.is_one_line()
+        && request.is_one_line()
     {
         attempts.timer = Some(timer.to_string());
         attempts.set_batching(attempts.measure_batching().or(attempts.batches));

@@ -10,7 +10,7 @@ use bench_runner::runner::probe;
 use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Abridged, Agenda, Freedom, Question, plan};
+use crate::analysis::plan::{Abridged, Agenda, Freedom, SweepRequest, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
@@ -24,21 +24,21 @@ use crate::store::manifest::{self, Manifest};
 use crate::supervise::stop::Stop;
 
 pub struct Simulation {
-    question: Question,
+    request: SweepRequest,
     options: Options,
 }
 
 impl Simulation {
-    /// Returns `None` unless Maelstrom is about to search for the answer to `question`, or to go on checking it.
-    pub fn before(question: &Question, options: &Options) -> anyhow::Result<Option<Simulation>> {
+    /// Returns `None` unless Maelstrom is about to search for the answer to `request`, or to go on checking it.
+    pub fn before(request: &SweepRequest, options: &Options) -> anyhow::Result<Option<Simulation>> {
         let spec = SweepSpec {
             engine: EngineKind::Simulated,
-            ..question.spec.clone()
+            ..request.spec.clone()
         };
-        let may_search = question.spec.engine == EngineKind::Maelstrom
-            && question.may_skip_runs()
+        let may_search = request.spec.engine == EngineKind::Maelstrom
+            && request.may_skip_runs()
             && spec.node != Node::Bundled;
-        if !may_search || spec.ensure_settings_exist().is_err() || !is_of_use(question, options)? {
+        if !may_search || spec.ensure_settings_exist().is_err() || !is_of_use(request, options)? {
             return Ok(None);
         }
 
@@ -49,15 +49,15 @@ impl Simulation {
         };
         let freedom = Freedom {
             skips_rest: true,
-            ..question.freedom
+            ..request.freedom
         };
-        let mut simulated = super::question(&spec, question.limits.clone(), freedom, &options)?;
+        let mut simulated = super::request(&spec, request.limits.clone(), freedom, &options)?;
         if !options.directory.exists() {
-            simulated.earlier_answer_ms = question.earlier_answer_ms;
+            simulated.earlier_answer_ms = request.earlier_answer_ms;
         }
 
         Ok(Some(Simulation {
-            question: simulated,
+            request: simulated,
             options: after_opening(&options),
         }))
     }
@@ -79,7 +79,7 @@ impl Simulation {
     }
 
     fn try_cluster(&self) -> anyhow::Result<Option<String>> {
-        let run = self.question.spec.first_run()?;
+        let run = self.request.spec.first_run()?;
         self.options.kept_node.build(std::slice::from_ref(&run))?;
 
         let node = self.options.node_command(&run)?;
@@ -88,10 +88,10 @@ impl Simulation {
         Ok(simulated.err())
     }
 
-    /// Makes the simulated runs, and then those that `question` needs of Maelstrom.
+    /// Makes the simulated runs, and then those that `request` needs of Maelstrom.
     pub(super) fn run_before_maelstrom(
         &self,
-        question: &Question,
+        request: &SweepRequest,
         options: &Options,
         narrator: &mut dyn Narrator,
     ) -> anyhow::Result<(Ended, Agenda)> {
@@ -105,40 +105,39 @@ impl Simulation {
         } else {
             Preflight::Skip
         };
-        let mut opened = batches::open(&question.spec, options, preflight, narrator)?;
+        let mut opened = batches::open(&request.spec, options, preflight, narrator)?;
         if opened.sweep.stopped {
             return Ok((opened, Agenda::default()));
         }
 
         let options = &after_opening(options);
         Manifest::update(&options.directory, |_| ())?;
-        store_progress(question, options)?;
+        store_progress(request, options)?;
 
         narrator.begins(Stage::Simulation)?;
-        let (simulated, agenda) = waves::run(&self.question, &self.options, narrator)?;
+        let (simulated, agenda) = waves::run(&self.request, &self.options, narrator)?;
         if matches!(simulated.end, End::Interrupted) {
             opened.sweep.stopped = true;
             opened.end = End::Interrupted;
         } else {
             take_over_partitions(&self.options.directory, &options.directory)?;
         }
-        let attempts = store_progress(question, options)?;
+        let attempts = store_progress(request, options)?;
         if opened.sweep.stopped || agenda.abridged == Some(Abridged::Storm) {
             return Ok((opened, agenda));
         }
 
         // Only a check that can begin is announced.
         if options.preflight && !checks_first {
-            batches::open(&question.spec, options, Preflight::Check, narrator)
-                .context(UNCHECKED)?;
+            batches::open(&request.spec, options, Preflight::Check, narrator).context(UNCHECKED)?;
         }
-        let (runs, duration) = cost_of_check(question, &attempts, options)?;
+        let (runs, duration) = cost_of_check(request, &attempts, options)?;
         narrator.begins(Stage::Check {
             attempts: &attempts,
             runs,
             duration,
         })?;
-        waves::run(question, options, narrator).map_err(|error| {
+        waves::run(request, options, narrator).map_err(|error| {
             if error.is::<PreflightError>() {
                 error.context(UNCHECKED)
             } else {
@@ -148,9 +147,9 @@ impl Simulation {
     }
 }
 
-fn is_of_use(question: &Question, options: &Options) -> anyhow::Result<bool> {
+fn is_of_use(request: &SweepRequest, options: &Options) -> anyhow::Result<bool> {
     let attempts = attempts_so_far(options);
-    let agenda = plan(question, &attempts)?;
+    let agenda = plan(request, &attempts)?;
 
     let is_resumed = attempts.simulated.is_some() && attempts.gaps.search.is_some();
     let next = agenda.wave.as_ref().and_then(|wave| wave.batches.first());
@@ -172,14 +171,9 @@ fn after_opening(options: &Options) -> Options {
 }
 
 /// Stores the patches of the simulated part in the sweep's own folder, and returns all that the folder has.
-fn store_progress(question: &Question, options: &Options) -> anyhow::Result<SweepRuns> {
+fn store_progress(request: &SweepRequest, options: &Options) -> anyhow::Result<SweepRuns> {
     let mut attempts = attempts_so_far(options);
-    store(
-        question,
-        &plan(question, &attempts)?,
-        &mut attempts,
-        options,
-    )?;
+    store(request, &plan(request, &attempts)?, &mut attempts, options)?;
     Ok(attempts_so_far(options))
 }
 
@@ -206,11 +200,11 @@ fn take_over_partitions(simulated: &Path, sweep: &Path) -> anyhow::Result<()> {
 
 /// Returns how many runs Maelstrom needs to confirm the simulated answers, and how long they take.
 fn cost_of_check(
-    question: &Question,
+    request: &SweepRequest,
     attempts: &SweepRuns,
     options: &Options,
 ) -> anyhow::Result<(usize, Duration)> {
-    let conclusions = conclude(attempts, View::new(&question.limits));
+    let conclusions = conclude(attempts, View::new(&request.limits));
     let mut unchecked = conclusions.answers();
     unchecked.retain(|answer| {
         let is_open = matches!(answer.basis, Basis::AwaitsMaelstrom | Basis::Unchecked(_));
@@ -220,7 +214,7 @@ fn cost_of_check(
                 .is_some_and(|(_, best)| best.confirmation.is_some())
     });
 
-    let wave = plan(question, attempts)?.wave.unwrap_or_default();
+    let wave = plan(request, attempts)?.wave.unwrap_or_default();
     let in_first_wave = wave
         .runs()
         .filter(|(_, run)| run.engine == EngineKind::Maelstrom)
@@ -229,9 +223,9 @@ fn cost_of_check(
     let count = in_first_wave.max(in_checks);
 
     let engine = Engine::new(EngineKind::Maelstrom, &options.programs)?;
-    let runs = vec![question.spec.first_run()?; count];
+    let runs = vec![request.spec.first_run()?; count];
     let each = expected_duration(&engine, &runs);
-    let jobs = options.jobs_of(&engine, &question.spec.node);
+    let jobs = options.jobs_of(&engine, &request.spec.node);
     Ok((
         count,
         jobs.duration(count, options.interval(&engine, &runs, each))

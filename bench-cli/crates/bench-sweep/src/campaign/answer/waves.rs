@@ -3,7 +3,7 @@
 use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, Question, Wave, plan};
+use crate::analysis::plan::{Agenda, SweepRequest, Wave, plan};
 use crate::analysis::runs::{IgnoredFinding, Purpose};
 use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{End, Ended, Event, Existing, Futility, Options, SweepResult};
@@ -13,12 +13,12 @@ use crate::supervise::stop::Stop;
 const MAX_UNBUILDABLE: usize = 12;
 
 pub(super) fn run(
-    question: &Question,
+    request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
 ) -> anyhow::Result<(Ended, Agenda)> {
     let mut unbuildable_ms = Vec::new();
-    let mut ended = run_first(question, options, &mut unbuildable_ms, narrator)?;
+    let mut ended = run_first(request, options, &mut unbuildable_ms, narrator)?;
 
     let options = &Options {
         existing: Existing::Resume,
@@ -28,15 +28,15 @@ pub(super) fn run(
     loop {
         // A stop during the builds of a wave has opened no folder.
         if ended.sweep.stopped && ended.sweep.records.is_empty() {
-            return Ok((ended, plan(question, &attempts_so_far(options))?));
+            return Ok((ended, plan(request, &attempts_so_far(options))?));
         }
 
         let mut attempts = read(&ended.sweep, options);
         attempts.unbuildable_ms.clone_from(&unbuildable_ms);
         update_ignored(&mut attempts, &ended);
         attempts.log_blames();
-        let next = plan(question, &attempts)?;
-        store(question, &next, &mut attempts, options)?;
+        let next = plan(request, &attempts)?;
+        store(request, &next, &mut attempts, options)?;
 
         let progress = attempts.attempts().len() + unbuildable_ms.len();
         let is_stuck = progress_before.replace(progress) == Some(progress);
@@ -49,7 +49,7 @@ pub(super) fn run(
             return Ok((ended, next));
         };
 
-        match SweepWave::new(wave, &question.spec, options).execute(Preflight::Skip, narrator) {
+        match SweepWave::new(wave, &request.spec, options).execute(Preflight::Skip, narrator) {
             // The rows of the earlier waves still get their report.
             Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
                 ended = Ended {
@@ -79,7 +79,7 @@ fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
 
 /// Executes the first wave, which also opens the folder and repeats the runs that have no result.
 fn run_first(
-    question: &Question,
+    request: &SweepRequest,
     options: &Options,
     unbuildable_ms: &mut Vec<u64>,
     narrator: &mut dyn Narrator,
@@ -87,11 +87,11 @@ fn run_first(
     let mut attempts = attempts_so_far(options);
     loop {
         attempts.unbuildable_ms.clone_from(unbuildable_ms);
-        let agenda = plan(question, &attempts)?;
+        let agenda = plan(request, &attempts)?;
         narrator.planned(&agenda, None)?;
 
         let wave = agenda.wave.unwrap_or_default();
-        let mut first = SweepWave::new(&wave, &question.spec, options);
+        let mut first = SweepWave::new(&wave, &request.spec, options);
         first.add_repetitions(&attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {

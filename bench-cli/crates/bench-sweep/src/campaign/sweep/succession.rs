@@ -20,9 +20,9 @@ use crate::store::versions::history::{is_varied_by_only_one, settings_that_diffe
 use crate::store::versions::relocation::discard;
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 
-/// What a command wants of its folder.
+/// The runs that a command wants to make. They decide which version of a sweep it can resume.
 #[derive(Clone, Copy, Debug)]
-pub struct Request<'a> {
+pub struct WantedRuns<'a> {
     pub spec: &'a SweepSpec,
     pub options: &'a Options,
     /// The value of `--challenge`.
@@ -62,7 +62,7 @@ pub struct Succession<'h> {
 
 impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
-    pub fn new(history: &'h History, request: Request<'_>) -> anyhow::Result<Succession<'h>> {
+    pub fn new(history: &'h History, wanted: WantedRuns<'_>) -> anyhow::Result<Succession<'h>> {
         let latest = &history.latest;
         let mut succession = Succession {
             history,
@@ -75,7 +75,7 @@ impl<'h> Succession<'h> {
             return Ok(succession);
         };
         let flaw = Flaw::find(latest);
-        if request.works_in(latest) || flaw.is_none() && stored.is_none() && has_runs(latest) {
+        if wanted.works_in(latest) || flaw.is_none() && stored.is_none() && has_runs(latest) {
             return Ok(succession);
         }
 
@@ -85,7 +85,7 @@ impl<'h> Succession<'h> {
                 history.folder_with(history.next_number()),
             ));
         } else if let Some(stored) = &stored {
-            let Some(reason) = request.reason_to_leave(latest, stored)? else {
+            let Some(reason) = wanted.reason_to_leave(latest, stored)? else {
                 return Ok(succession);
             };
             succession.discards = !has_runs(latest);
@@ -95,8 +95,8 @@ impl<'h> Succession<'h> {
         }
         for member in history.moved_aside() {
             // A folder that does not exist lends nothing, so only the same question comes back to it.
-            let has_limits = stored.is_some() || member.spec.limits == request.spec.limits;
-            if has_limits && request.can_resume(member) {
+            let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
+            if has_limits && wanted.can_resume(member) {
                 succession.back = Some(member);
                 break;
             }
@@ -104,21 +104,20 @@ impl<'h> Succession<'h> {
         if let (Some((Reason::Flaw(_), _)), None, Some(stored)) =
             (&succession.aside, succession.back, &stored)
         {
-            succession.reunite(request, stored);
+            succession.reunite(wanted, stored);
         }
         Ok(succession)
     }
 
     /// Looks for the rest of the sweep whose committed files, with the spec `stored`, git has put into the folder.
-    fn reunite(&mut self, request: Request<'_>, stored: &SweepSpec) {
-        if stored.seed != request.spec.seed
-            || !settings_that_differ(stored, request.spec).is_empty()
+    fn reunite(&mut self, wanted: WantedRuns<'_>, stored: &SweepSpec) {
+        if stored.seed != wanted.spec.seed || !settings_that_differ(stored, wanted.spec).is_empty()
         {
             return;
         }
 
         for member in self.history.moved_aside() {
-            if let Ok(Some(true)) = request.has_measured(&member.folder, stored)
+            if let Ok(Some(true)) = wanted.has_measured(&member.folder, stored)
                 && let Some(entries) = entries_that_complete(&member.folder, &self.history.latest)
             {
                 self.back = Some(member);
@@ -130,7 +129,7 @@ impl<'h> Succession<'h> {
 
     /// Moves the sweep aside if its node now reads the parameter that it has ignored, although the node's own file is
     /// unchanged. It may be a script that starts another program. This makes control runs.
-    pub fn notice_indirect_change(&mut self, request: Request<'_>) -> anyhow::Result<()> {
+    pub fn notice_indirect_change(&mut self, wanted: WantedRuns<'_>) -> anyhow::Result<()> {
         let latest = &self.history.latest;
         let (Some(parameter), Some(stored)) = (ignored_parameter(latest), folder::spec_in(latest)?)
         else {
@@ -138,7 +137,7 @@ impl<'h> Succession<'h> {
         };
 
         let records = folder::records_in(latest)?;
-        if stopping::has_gained_effect(&stored, &parameter, request.options, &records)? {
+        if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
             let aside = self.history.folder_with(self.history.next_number());
             self.aside = Some((Reason::Node(Vec::new()), aside));
         }
@@ -227,7 +226,7 @@ pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
     ledger::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
 }
 
-impl Request<'_> {
+impl WantedRuns<'_> {
     /// Returns whether `directory` holds the node, or the directory of this command.
     fn works_in(&self, directory: &Path) -> bool {
         let Ok(directory) = directory.canonicalize() else {

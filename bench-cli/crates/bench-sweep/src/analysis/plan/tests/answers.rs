@@ -28,10 +28,10 @@ fn assert_answers_pass(seeds: u64, skips_rest: bool) {
         let mut regret = Vec::new();
         for seed in 0..seeds {
             let mut sweep = Sweep::with_timer(120, 1000 * seed);
-            sweep.question.freedom.skips_rest = skips_rest;
+            sweep.request.freedom.skips_rest = skips_rest;
             let sweep = sweep.finished(&|run| in_groups(run, noise, fast));
             let timeout = sweep.answer_ms().unwrap();
-            let mut fresh = at_timeouts(&sweep.question.spec, &[timeout], FRESH);
+            let mut fresh = at_timeouts(&sweep.request.spec, &[timeout], FRESH);
             fresh.seed += 500;
             let fresh = fresh
                 .runs()

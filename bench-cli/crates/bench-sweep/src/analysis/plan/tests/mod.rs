@@ -77,14 +77,14 @@ fn the_listed_values_can_be_skipped_and_made_later() {
         (sweep.run_count(), sweep.abridged),
         (10, Some(Abridged::OnRequest))
     );
-    sweep.question.freedom.skips_rest = false;
+    sweep.request.freedom.skips_rest = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
 }
 
 #[test]
 fn given_timeouts_keep_their_full_product_and_come_first() {
     let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.of_timeouts = false;
+    sweep.request.freedom.of_timeouts = false;
     let sweep = sweep.finished(&quiet(go_node));
     assert_eq!(sweep.waves, ["21 Grid", "1 Partitions + 1 Partitions"]);
 }
@@ -249,7 +249,7 @@ fn postponed_partitions_count_among_the_remaining_runs() {
         assert!(sweep.step(usize::MAX, &close_to_the_limit));
     }
 
-    let next = plan(&sweep.question, &sweep.attempts).unwrap();
+    let next = plan(&sweep.request, &sweep.attempts).unwrap();
     assert_eq!(next.missing, [Missing::Search, Missing::Partitions]);
     assert_eq!(next.runs_after, 2);
 }
@@ -398,14 +398,14 @@ fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips
     }
 
     let mut stored = sweep.attempts;
-    stored.freedom = Some(sweep.question.freedom);
+    stored.freedom = Some(sweep.request.freedom);
     stored.gaps.search = Some(Searcher::Sweep);
     stored.gaps.grid = Some(RunCount {
         done: 1,
         planned: 18,
     });
     assert_eq!(
-        Missing::all(&stored, &sweep.question.limits),
+        Missing::all(&stored, &sweep.request.limits),
         [Missing::Rest]
     );
 }
@@ -456,7 +456,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
     };
     for (own_ms, is_open) in [(120, true), (700, true), (120, false)] {
         let mut sweep = Sweep::with_timer(own_ms, 1);
-        sweep.question.freedom.of_timeouts = is_open;
+        sweep.request.freedom.of_timeouts = is_open;
         let sweep = sweep.finished(&one_by_one);
         assert!(
             sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(),
@@ -485,7 +485,7 @@ fn a_sweep_that_is_stopped_after_each_run_ends_with_the_same_answer() {
         let mut stopped = Sweep::new(own_ms, 1, EngineKind::Simulated);
         let whole = stopped.clone().finished(measure);
         while stopped.step(1, measure) {
-            let next = plan(&stopped.question, &stopped.attempts).unwrap();
+            let next = plan(&stopped.request, &stopped.attempts).unwrap();
             assert_eq!(next.wave.is_some(), !next.missing.is_empty());
         }
         assert_eq!(
@@ -504,7 +504,7 @@ fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
     }
 
     assert_eq!(
-        plan(&sweep.question, &sweep.attempts).unwrap().runs_left(),
+        plan(&sweep.request, &sweep.attempts).unwrap().runs_left(),
         1
     );
 }
@@ -512,7 +512,7 @@ fn a_sweep_that_is_stopped_before_its_last_run_expects_no_further_search() {
 #[test]
 fn the_first_wave_knows_the_size_of_the_plan_within_a_factor_of_two() {
     let sweep = Sweep::with_timer(120, 1);
-    let first = plan(&sweep.question, &sweep.attempts).unwrap();
+    let first = plan(&sweep.request, &sweep.attempts).unwrap();
     let made = sweep.finished(&quiet(go_node)).run_count();
     assert!(
         (made / 2..made * 2).contains(&first.runs_after),
@@ -533,15 +533,15 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
         .finished(&quiet(go_node));
     for (loses_at_24, winner) in [(false, "24"), (true, "5")] {
         let mut sweep = Sweep::with_timer(120, 1).answer_only();
-        sweep.question.batched = None;
-        sweep.question.spec.env.push("K={fanout}".parse().unwrap());
-        sweep.question.spec.grid.give("fanout", "2,24,5").unwrap();
+        sweep.request.batched = None;
+        sweep.request.spec.env.push("K={fanout}".parse().unwrap());
+        sweep.request.spec.grid.give("fanout", "2,24,5").unwrap();
         sweep
-            .question
+            .request
             .written
-            .extend(sweep.question.spec.first_run().unwrap().parameters);
-        sweep.attempts.written.clone_from(&sweep.question.written);
-        sweep.attempts.spec = Some(sweep.question.spec.clone());
+            .extend(sweep.request.spec.first_run().unwrap().parameters);
+        sweep.attempts.written.clone_from(&sweep.request.written);
+        sweep.attempts.spec = Some(sweep.request.spec.clone());
 
         let sweep = sweep.finished(&|run| match run.parameters[0].1.to_string().as_str() {
             "2" => quiet(|ms| (900.0 / ms, 600.0 + 3.0 * ms))(run),

@@ -7,7 +7,7 @@ use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::analysis::plan::{Abridged, Agenda, Batch, Freedom, Question, plan};
+use crate::analysis::plan::{Abridged, Agenda, Batch, Freedom, SweepRequest, plan};
 use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -20,7 +20,7 @@ pub(crate) type Measure<'a> = &'a dyn Fn(RunSpec) -> RunRecord;
 /// A sweep of `--source . --challenge 3e`.
 #[derive(Clone)]
 pub(crate) struct Sweep {
-    pub question: Question,
+    pub request: SweepRequest,
     pub attempts: SweepRuns,
     /// The runs of each wave so far, in words.
     pub waves: Vec<String>,
@@ -79,7 +79,7 @@ impl Sweep {
         if own_ms.is_some() {
             *batched.env.last_mut().unwrap() = "FLUSH={timer}".parse().unwrap();
         }
-        let question = Question {
+        let request = SweepRequest {
             is_listed: true,
             limits: vec![LIMITS],
             freedom: Freedom {
@@ -98,7 +98,7 @@ impl Sweep {
             spec,
         };
         Sweep {
-            question,
+            request,
             attempts,
             waves: Vec::new(),
             first_answer: None,
@@ -108,7 +108,7 @@ impl Sweep {
 
     /// Adds `--answer-only`.
     pub fn answer_only(mut self) -> Sweep {
-        self.question.freedom.skips_rest = true;
+        self.request.freedom.skips_rest = true;
         self
     }
 
@@ -127,7 +127,7 @@ impl Sweep {
             is_answered,
             abridged,
             ..
-        } = plan(&self.question, &self.attempts).unwrap();
+        } = plan(&self.request, &self.attempts).unwrap();
         revisions
             .iter()
             .for_each(|revision| self.attempts.revise(revision));
@@ -145,7 +145,7 @@ impl Sweep {
     }
 
     fn store(&mut self, batch: &Batch, record: RunRecord) {
-        let full = Length::of(&self.question.spec.first_run().unwrap().settings);
+        let full = Length::of(&self.request.spec.first_run().unwrap().settings);
         let owner = if batch.is_short() {
             Design {
                 tree4: false,
@@ -182,7 +182,7 @@ impl Sweep {
 
     /// Returns the recommended timeout: the node's own, or else that of a batcher.
     pub fn answer_ms(&self) -> Option<u64> {
-        let conclusions = conclude(&self.attempts, View::new(&self.question.limits));
+        let conclusions = conclude(&self.attempts, View::new(&self.request.limits));
         let designs = [&conclusions].into_iter().chain(conclusions.with_batcher());
         let mut decisions = designs.flat_map(|conclusions| conclusions.decisions());
         decisions.find_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())

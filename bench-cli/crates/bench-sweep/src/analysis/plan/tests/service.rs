@@ -22,7 +22,7 @@ fn serving(service: fn(f64) -> (f64, f64)) -> impl Fn(RunSpec) -> RunRecord {
 }
 
 fn reason(sweep: &Sweep) -> Reason {
-    conclude(&sweep.attempts, View::new(&sweep.question.limits)).answers()[0].reason()
+    conclude(&sweep.attempts, View::new(&sweep.request.limits)).answers()[0].reason()
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_node_that_meets_the_limits_only_by_serving_less_is_undecided() {
     let node = serving(|ms| (1.0, if ms > 5.0 { 0.2 } else { 0.0 }));
     let sweep = Sweep::with_timer(5, 1).finished(&node);
 
-    let conclusions = conclude(&sweep.attempts, View::new(&sweep.question.limits));
+    let conclusions = conclude(&sweep.attempts, View::new(&sweep.request.limits));
     let answer = &conclusions.answers()[0];
     assert_eq!(answer.reason(), Reason::ServesLess);
     assert!(answer.patches.is_empty());
@@ -82,7 +82,7 @@ fn a_node_that_meets_the_limits_only_by_serving_less_is_undecided() {
 #[test]
 fn a_listed_timeout_that_serves_less_is_not_recommended() {
     let mut sweep = Sweep::with_timer(120, 1);
-    sweep.question.freedom.of_timeouts = false;
+    sweep.request.freedom.of_timeouts = false;
     let sweep = sweep.finished(&serving(|ms| (1.0, ms / 4000.0)));
     assert_eq!(sweep.answer_ms(), Some(300));
 }
@@ -94,7 +94,7 @@ fn known_gains(own_ms: u64) -> Vec<bool> {
     while sweep.step(usize::MAX, &serving(|_| (1.0, 0.0))) {
         let mut attempts = sweep.clone();
         attempts.step(0, &serving(|_| (1.0, 0.0)));
-        let conclusions = conclude(&attempts.attempts, View::new(&sweep.question.limits));
+        let conclusions = conclude(&attempts.attempts, View::new(&sweep.request.limits));
         for answer in conclusions.answers() {
             let patch = answer.outcome.passed().filter(|best| !best.is_as_written);
             gains.extend(patch.map(|best| best.has_known_gain()));
