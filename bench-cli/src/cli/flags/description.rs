@@ -463,7 +463,7 @@ impl DescriptionArgs {
                 && spec.grid.repetitions == DEFAULT_REPETITIONS
                 && (self.spec.is_none() || is_resumed),
             of_topology: !has_chosen_topology,
-            skips_rest: false,
+            answer_only: false,
         }
     }
 

@@ -211,7 +211,7 @@ impl LocalSweep {
         let mut freedom =
             args.description
                 .freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
-        freedom.skips_rest = args.answer_only;
+        freedom.answer_only = args.answer_only;
         freedom.of_runs &= !args.fail_if.given();
         let mut request = answer::request(spec, args.limits.for_spec(spec)?, freedom, options)?;
         request.proves_as_written |= args.fail_if.judges_unpatched();

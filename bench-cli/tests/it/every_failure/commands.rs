@@ -146,7 +146,7 @@ impl Project {
                 of_timeouts: true,
                 of_runs: true,
                 of_topology: true,
-                skips_rest: true,
+                answer_only: true,
             };
             let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, &options)?;
             answer::run(&request, &options, &mut ()).map(drop)
@@ -246,7 +246,7 @@ impl Project {
             of_timeouts: true,
             of_runs: true,
             of_topology: true,
-            skips_rest: false,
+            answer_only: false,
         };
         let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
 

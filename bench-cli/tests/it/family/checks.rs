@@ -16,7 +16,7 @@ const DEFAULT: Freedom = Freedom {
     of_timeouts: true,
     of_runs: true,
     of_topology: false,
-    skips_rest: false,
+    answer_only: false,
 };
 
 /// A value has room to spare if all its runs stay below this share of each limit.
@@ -39,7 +39,7 @@ impl Examination {
         let plain = subject.plain_sweep();
         let default = subject.planned_sweep(DEFAULT);
         let answer_only = subject.planned_sweep(Freedom {
-            skips_rest: true,
+            answer_only: true,
             ..DEFAULT
         });
         let mut examination = Examination {

@@ -14,7 +14,7 @@ const ANSWER_ONLY: Freedom = Freedom {
     of_timeouts: true,
     of_runs: true,
     of_topology: false,
-    skips_rest: true,
+    answer_only: true,
 };
 const SEEDS: u64 = 10;
 

@@ -214,7 +214,7 @@ impl<'a> GatedSweep<'a> {
         matches!(
             self.runs.gaps.abridged,
             Some(Abridged::ClearMiss | Abridged::NoBatchTimeout)
-        ) && !self.runs.freedom.is_some_and(|freedom| freedom.skips_rest)
+        ) && !self.runs.freedom.is_some_and(|freedom| freedom.answer_only)
             && self
                 .spec
                 .is_some_and(|spec| spec.grid.values(&Parameter::BatchTimeout).len() > 1)

@@ -206,7 +206,7 @@ impl<'a> Planner<'a> {
     /// Measures the forecast at the timeouts of its line, after its answer is known.
     pub(super) fn forecast_line(&self) -> Result<(), Halt> {
         match &self.batched {
-            Some(spec) if !self.request.freedom.skips_rest && !self.is_forecast_futile() => {
+            Some(spec) if !self.request.freedom.answer_only && !self.is_forecast_futile() => {
                 self.measure_forecast(&self.line_spec(spec)?)
             }
             _ => Ok(()),
@@ -287,7 +287,7 @@ impl<'a> Planner<'a> {
     /// Returns the design that `tree4` would change, if the sweep may forecast that.
     pub(super) fn design_for_tree(&self) -> Option<Design> {
         let freedom = self.request.freedom;
-        let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.skips_rest;
+        let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.answer_only;
         let design = if self.batched.is_some() {
             Design::BATCHER
         } else {

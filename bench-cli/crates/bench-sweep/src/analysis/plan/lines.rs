@@ -26,7 +26,7 @@ impl<'a> Planner<'a> {
             can_search,
             ..
         } = self.request;
-        freedom.skips_rest && freedom.of_timeouts && *can_search && self.has_timeouts()
+        freedom.answer_only && freedom.of_timeouts && *can_search && self.has_timeouts()
             && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
             // A finished grid tells more than short runs would.
             && missing_rows(self.sweep, spec).is_ok_and(|runs| !runs.is_empty())

@@ -101,7 +101,8 @@ pub struct Freedom {
     /// `--topology` was left out.
     pub of_topology: bool,
     /// `--answer-only` was given.
-    pub skips_rest: bool,
+    #[serde(rename = "skips_rest")]
+    pub answer_only: bool,
 }
 
 /// What to do next.
@@ -264,7 +265,7 @@ impl SweepRequest {
     /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
     pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
         if self.freedom.of_timeouts {
-            return !self.freedom.skips_rest
+            return !self.freedom.answer_only
                 && DEFAULT_BATCH_TIMEOUTS
                     .split(',')
                     .any(|listed| listed.parse() == Ok(ms));

@@ -32,7 +32,7 @@ impl Missing {
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let gaps = &sweep.gaps;
         let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
-        let skips_rest = sweep.freedom.is_some_and(|freedom| freedom.skips_rest);
+        let answer_only = sweep.freedom.is_some_and(|freedom| freedom.answer_only);
         let mut missing = match (
             gaps.search,
             request.and_then(|request| plan(&request, sweep).ok()),
@@ -42,7 +42,7 @@ impl Missing {
             (_, Some(plan)) if plan.wave.is_some() => plan.missing,
             (_, Some(plan)) if plan.is_blocked => vec![Missing::Search],
             // Without the source, the forecast for a node with a timer cannot be planned.
-            (Some(Searcher::Sweep), _) if skips_rest && !sweep.forecasts.is_empty() => {
+            (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts.is_empty() => {
                 vec![Missing::Rest]
             }
             _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
@@ -101,7 +101,7 @@ impl Planner<'_> {
         let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
         let is_skipped =
-            self.request.freedom.skips_rest && self.begins_with_answer() && self.has_timeouts();
+            self.request.freedom.answer_only && self.begins_with_answer() && self.has_timeouts();
         if is_skipped {
             left = usize::from(self.row_as_written().is_none());
         }
@@ -172,7 +172,7 @@ impl Planner<'_> {
             .request
             .batched
             .as_ref()
-            .filter(|_| may_batch && !has_line && !freedom.skips_rest)
+            .filter(|_| may_batch && !has_line && !freedom.answer_only)
         {
             let repetitions = if freedom.of_runs {
                 LINE_RUNS

@@ -51,7 +51,7 @@ impl<'a> Planner<'a> {
         }
 
         let freedom = self.request.freedom;
-        if freedom.of_runs || freedom.skips_rest {
+        if freedom.of_runs || freedom.answer_only {
             self.first_row()
         } else {
             self.listed()
@@ -105,7 +105,7 @@ impl<'a> Planner<'a> {
     fn end_at_fault(&mut self) -> Result<(), Halt> {
         if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
             self.look = self.look()?;
-            if self.request.ends_at_failure || self.request.freedom.skips_rest {
+            if self.request.ends_at_failure || self.request.freedom.answer_only {
                 self.abridge(Abridged::Fails);
             }
         }
@@ -175,7 +175,7 @@ impl<'a> Planner<'a> {
     /// Leaves out the listed runs, unless the user has asked for them.
     pub(super) fn abridge(&mut self, reason: Abridged) {
         let freedom = self.request.freedom;
-        if freedom.of_runs || freedom.skips_rest && reason != Abridged::Storm {
+        if freedom.of_runs || freedom.answer_only && reason != Abridged::Storm {
             self.abridged.get_or_insert(reason);
         }
     }
@@ -235,7 +235,7 @@ impl<'a> Planner<'a> {
         } else if self.is_no_batch_timeout() {
             self.abridge(Abridged::NoBatchTimeout);
         }
-        if self.request.freedom.skips_rest {
+        if self.request.freedom.answer_only {
             self.abridge(Abridged::OnRequest);
         }
         Ok(())

@@ -191,7 +191,7 @@ fn store(
     }
 
     // The runs that `--answer-only` has left out may yet contradict the search.
-    if has_ended && !request.freedom.skips_rest {
+    if has_ended && !request.freedom.answer_only {
         for design in plan
             .searched
             .iter()

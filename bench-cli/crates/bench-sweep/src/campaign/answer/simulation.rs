@@ -48,7 +48,7 @@ impl Simulation {
             ..options.clone()
         };
         let freedom = Freedom {
-            skips_rest: true,
+            answer_only: true,
             ..request.freedom
         };
         let mut simulated = super::request(&spec, request.limits.clone(), freedom, &options)?;

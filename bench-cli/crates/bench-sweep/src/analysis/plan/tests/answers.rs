@@ -19,7 +19,7 @@ fn follow(own_ms: u64, seed: u64, measure: Measure<'_>) -> (Option<u64>, usize) 
 }
 
 /// Asserts how often the answer passes fresh runs, and what it costs beside the longest timeout at which 95 % pass.
-fn assert_answers_pass(seeds: u64, skips_rest: bool) {
+fn assert_answers_pass(seeds: u64, answer_only: bool) {
     const FRESH: u32 = 20;
     for (noise, fast) in [(0.005, 0), (0.025, 0), (0.05, 0), (0.01, 30), (0.01, 60)] {
         let best = go_node((1000.0 / (1.0 + 1.645 * noise) + 15.0) / 1.457).0;
@@ -28,7 +28,7 @@ fn assert_answers_pass(seeds: u64, skips_rest: bool) {
         let mut regret = Vec::new();
         for seed in 0..seeds {
             let mut sweep = Sweep::with_timer(120, 1000 * seed);
-            sweep.request.freedom.skips_rest = skips_rest;
+            sweep.request.freedom.answer_only = answer_only;
             let sweep = sweep.finished(&|run| in_groups(run, noise, fast));
             let timeout = sweep.answer_ms().unwrap();
             let mut fresh = at_timeouts(&sweep.request.spec, &[timeout], FRESH);

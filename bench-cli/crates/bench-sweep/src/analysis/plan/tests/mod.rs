@@ -77,7 +77,7 @@ fn the_listed_values_can_be_skipped_and_made_later() {
         (sweep.run_count(), sweep.abridged),
         (10, Some(Abridged::OnRequest))
     );
-    sweep.request.freedom.skips_rest = false;
+    sweep.request.freedom.answer_only = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
 }
 

@@ -86,7 +86,7 @@ impl Sweep {
                 of_timeouts: true,
                 of_runs: true,
                 of_topology: false,
-                skips_rest: false,
+                answer_only: false,
             },
             written: attempts.written.clone(),
             can_search: true,
@@ -108,7 +108,7 @@ impl Sweep {
 
     /// Adds `--answer-only`.
     pub fn answer_only(mut self) -> Sweep {
-        self.request.freedom.skips_rest = true;
+        self.request.freedom.answer_only = true;
         self
     }
 
