@@ -10,7 +10,7 @@ use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, outln};
 use bench_source::Source;
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::campaign::sweep::KeptNode;
 use bench_sweep::spec::defaults::includes_default_timeouts;
 use bench_sweep::spec::description::{Build, Description, SourceTable};
@@ -437,18 +437,18 @@ impl DescriptionArgs {
     }
 
     /// Returns which choices are left to the planner. A new sweep from `--spec` repeats all its runs.
-    pub(crate) fn freedom(
+    pub(crate) fn planning_options(
         &self,
         spec: &SweepSpec,
         node: &KeptNode,
         settings: &SettingsArgs,
         is_resumed: bool,
-    ) -> Freedom {
+    ) -> PlanningOptions {
         let of_batcher = node.batcher_timeouts();
         let has_defaults =
             spec.has_default_timeouts() || of_batcher.is_some_and(includes_default_timeouts);
 
-        // What a resumed sweep supplies was given by an earlier command.
+        // A value that a resumed sweep has stored counts as given, unless it is the default.
         let has_timeouts =
             of_batcher.is_some() || !spec.grid.values(&Parameter::BatchTimeout).is_empty();
         let has_listed_timeouts =
@@ -456,13 +456,13 @@ impl DescriptionArgs {
         let has_chosen_topology =
             settings.given.contains_key("topology") || is_resumed && !has_default_topology(spec);
 
-        Freedom {
-            of_timeouts: !has_listed_timeouts && has_defaults,
-            of_runs: self.repetitions.is_none()
+        PlanningOptions {
+            may_choose_timeouts: !has_listed_timeouts && has_defaults,
+            may_choose_runs: self.repetitions.is_none()
                 && !has_listed_timeouts
                 && spec.grid.repetitions == DEFAULT_REPETITIONS
                 && (self.spec.is_none() || is_resumed),
-            of_topology: !has_chosen_topology,
+            may_choose_topology: !has_chosen_topology,
             answer_only: false,
         }
     }

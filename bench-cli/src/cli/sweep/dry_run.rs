@@ -41,7 +41,8 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
             "if the node can run in simulated time, the search happens there first, and Maelstrom skips the short runs"
         );
     }
-    let skips_listed = plan.abridged.is_some() || args.answer_only && request.may_skip_runs();
+    let skips_listed =
+        plan.abridged.is_some() || args.answer_only && request.supports_answer_only();
     print_plan(
         spec,
         if skips_listed { Some(Vec::new()) } else { left },

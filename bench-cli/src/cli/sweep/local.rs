@@ -208,12 +208,19 @@ impl LocalSweep {
 
     pub fn request(&self, args: &SweepArgs) -> anyhow::Result<SweepRequest> {
         let LocalSweep { spec, options, .. } = self;
-        let mut freedom =
-            args.description
-                .freedom(spec, &options.kept_node, &args.settings, self.is_resumed);
-        freedom.answer_only = args.answer_only;
-        freedom.of_runs &= !args.fail_if.given();
-        let mut request = answer::request(spec, args.limits.for_spec(spec)?, freedom, options)?;
+        let mut planning = args.description.planning_options(
+            spec,
+            &options.kept_node,
+            &args.settings,
+            self.is_resumed,
+        );
+        planning.answer_only = args.answer_only;
+        // A gate must see all listed runs.
+        if args.fail_if.given() {
+            planning.may_choose_runs = false;
+        }
+
+        let mut request = answer::request(spec, args.limits.for_spec(spec)?, planning, options)?;
         request.proves_as_written |= args.fail_if.judges_unpatched();
         if let Some(earlier) = &self.earlier
             && !folder::has_rows(&options.directory)
@@ -244,7 +251,7 @@ impl LocalSweep {
         }
         sweep::validate_without_engine(spec, options)?;
         let request = self.request(args)?;
-        if args.answer_only && !request.may_skip_runs() {
+        if args.answer_only && !request.supports_answer_only() {
             no_effect::warn(
                 "--answer-only",
                 "here: it needs --source or --batcher, a batch timeout, a latency limit, and no --nemesis",

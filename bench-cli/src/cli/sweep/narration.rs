@@ -296,7 +296,7 @@ impl<'a> Narration<'a> {
     fn offer_to_stop(&mut self, plan: &Agenda) {
         let has_answer = plan.is_answered && (!self.announced.is_empty() || self.has_told_failure);
         if has_answer
-            && !self.request.freedom.answer_only
+            && !self.request.planning.answer_only
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
         {
             self.screen.progress("The other runs are for the plots. Ctrl-C keeps this result, and --answer-only skips them.");

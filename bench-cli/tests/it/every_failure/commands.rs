@@ -7,7 +7,7 @@ use std::path::Path;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::options::value_list::ValueList;
 use bench_source::{Profile, Purpose, Recipe, Source};
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::analysis::{Metric, SweepRuns, View, conclude};
 
 use bench_sweep::campaign::sweep::{
@@ -142,13 +142,13 @@ impl Project {
                 stop,
                 ..self.options(folder)
             };
-            let freedom = Freedom {
-                of_timeouts: true,
-                of_runs: true,
-                of_topology: true,
+            let planning = PlanningOptions {
+                may_choose_timeouts: true,
+                may_choose_runs: true,
+                may_choose_topology: true,
                 answer_only: true,
             };
-            let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, &options)?;
+            let request = answer::request(&self.spec, LIMITS.to_vec(), planning, &options)?;
             answer::run(&request, &options, &mut ()).map(drop)
         })
     }
@@ -242,13 +242,13 @@ impl Project {
     }
 
     fn sweep(&self, options: &Options, narrator: &mut dyn answer::Narrator) {
-        let freedom = Freedom {
-            of_timeouts: true,
-            of_runs: true,
-            of_topology: true,
+        let planning = PlanningOptions {
+            may_choose_timeouts: true,
+            may_choose_runs: true,
+            may_choose_topology: true,
             answer_only: false,
         };
-        let request = answer::request(&self.spec, LIMITS.to_vec(), freedom, options).unwrap();
+        let request = answer::request(&self.spec, LIMITS.to_vec(), planning, options).unwrap();
 
         answer::run(&request, options, narrator).unwrap();
     }

@@ -3,7 +3,7 @@
 use bench_harness::settings::Faults;
 use bench_runner::causes::Habit;
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::analysis::runs::Design as Variant;
 use bench_sweep::gate::has_failed;
 use bench_sweep::record::RunRecord;
@@ -12,10 +12,10 @@ use test_family::{Bug, Design};
 
 use super::subject::{Size, Subject, Swept};
 
-const DEFAULT: Freedom = Freedom {
-    of_timeouts: true,
-    of_runs: true,
-    of_topology: false,
+const DEFAULT: PlanningOptions = PlanningOptions {
+    may_choose_timeouts: true,
+    may_choose_runs: true,
+    may_choose_topology: false,
     answer_only: false,
 };
 
@@ -38,7 +38,7 @@ impl Examination {
         let subject = Subject::new(design, size, seed);
         let plain = subject.plain_sweep();
         let default = subject.planned_sweep(DEFAULT);
-        let answer_only = subject.planned_sweep(Freedom {
+        let answer_only = subject.planned_sweep(PlanningOptions {
             answer_only: true,
             ..DEFAULT
         });
@@ -101,8 +101,8 @@ impl Examination {
     ) {
         // This is what `--fail-if` does on the sweep's own command line.
         let unabridged = default.runs.gaps.abridged.map(|_| {
-            subject.planned_sweep(Freedom {
-                of_runs: false,
+            subject.planned_sweep(PlanningOptions {
+                may_choose_runs: false,
                 ..DEFAULT
             })
         });

@@ -3,7 +3,7 @@
 use bench_harness::settings::Faults;
 use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::analysis::conclusions::ChallengeOutcome;
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::spec::{Limits, RunSpec};
 use test_family::{Bug, Design, Sends};
 
@@ -16,10 +16,10 @@ const SIZE: Size = Size {
     timeouts: "120,300,800",
     limits: Limits::CHALLENGES[1],
 };
-const ANSWER_ONLY: Freedom = Freedom {
-    of_timeouts: true,
-    of_runs: true,
-    of_topology: false,
+const ANSWER_ONLY: PlanningOptions = PlanningOptions {
+    may_choose_timeouts: true,
+    may_choose_runs: true,
+    may_choose_topology: false,
     answer_only: true,
 };
 const SEEDS: u64 = 20;

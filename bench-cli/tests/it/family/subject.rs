@@ -10,7 +10,7 @@ use std::time::Duration;
 use bench_report::formats::terminal::short;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::runner::{PLAN_FILE, budget};
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::{self, CSV_FILE, Options, StoredSweep};
@@ -194,10 +194,10 @@ impl Subject {
         self.in_new_folder(|options| sweep::run(&self.project.spec, options, &mut Strict).unwrap())
     }
 
-    pub fn planned_sweep(&self, freedom: Freedom) -> Swept {
+    pub fn planned_sweep(&self, planning: PlanningOptions) -> Swept {
         self.in_new_folder(|options| {
             let mut request =
-                answer::request(&self.project.spec, vec![self.limits], freedom, options).unwrap();
+                answer::request(&self.project.spec, vec![self.limits], planning, options).unwrap();
             request.ends_at_failure = true;
             answer::run(&request, options, &mut Strict).unwrap().0.sweep
         })

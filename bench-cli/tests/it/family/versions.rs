@@ -4,16 +4,16 @@ use bench_sweep::analysis::Metric;
 use bench_sweep::analysis::compare::NEGLIGIBLE;
 use bench_sweep::analysis::compare::answers::pair;
 use bench_sweep::analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
-use bench_sweep::analysis::plan::Freedom;
+use bench_sweep::analysis::plan::PlanningOptions;
 use test_family::{Content, Design, Replies, Sends};
 
 use super::SMALL;
 use super::subject::{Subject, Swept};
 
-const ANSWER_ONLY: Freedom = Freedom {
-    of_timeouts: true,
-    of_runs: true,
-    of_topology: false,
+const ANSWER_ONLY: PlanningOptions = PlanningOptions {
+    may_choose_timeouts: true,
+    may_choose_runs: true,
+    may_choose_topology: false,
     answer_only: true,
 };
 const SEEDS: u64 = 10;

@@ -97,7 +97,7 @@ fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]
     };
 
     let mut flags = flags.to_vec();
-    if runs.freedom.is_some_and(|freedom| freedom.answer_only) {
+    if runs.planning.is_some_and(|planning| planning.answer_only) {
         flags.push("--answer-only".to_owned());
     }
     format!("{command} {}", shell::join(&flags))

@@ -18,7 +18,7 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
 
     let skips_plots = [sweep, sweep.or_simulated()]
         .iter()
-        .any(|part| part.freedom.is_some_and(|freedom| freedom.answer_only));
+        .any(|part| part.planning.is_some_and(|planning| planning.answer_only));
     let names = distinct(
         conclusions
             .missing()

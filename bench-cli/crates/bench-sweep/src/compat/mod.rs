@@ -46,7 +46,7 @@ pub(crate) fn has_ended_by_its_own_rules(
         .as_ref()
         .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
-    let has_ended = sweep.freedom.is_some()
+    let has_ended = sweep.planning.is_some()
         || plan.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
     has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
 }

@@ -214,7 +214,10 @@ impl<'a> GatedSweep<'a> {
         matches!(
             self.runs.gaps.abridged,
             Some(Abridged::ClearMiss | Abridged::NoBatchTimeout)
-        ) && !self.runs.freedom.is_some_and(|freedom| freedom.answer_only)
+        ) && !self
+            .runs
+            .planning
+            .is_some_and(|planning| planning.answer_only)
             && self
                 .spec
                 .is_some_and(|spec| spec.grid.values(&Parameter::BatchTimeout).len() > 1)

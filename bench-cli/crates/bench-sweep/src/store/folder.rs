@@ -500,7 +500,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
             "{name} is unfinished: it stopped before a full run had ended. It cannot be resumed, because the node has changed ({files}){simulated}"
         );
     }
-    let flag = if runs.freedom.is_some_and(|freedom| freedom.answer_only) {
+    let flag = if runs.planning.is_some_and(|planning| planning.answer_only) {
         " --answer-only"
     } else {
         ""

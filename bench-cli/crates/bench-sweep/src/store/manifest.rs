@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::folder::{files_in, read_toml, replace_file};
 use super::integrity::has_run_logs_in_answer;
-use crate::analysis::plan::{Freedom, Revision};
+use crate::analysis::plan::{PlanningOptions, Revision};
 use crate::analysis::runs::Design;
 use crate::spec::Limits;
 use crate::spec::file::SPEC_FILE;
@@ -27,7 +27,8 @@ pub(crate) struct Manifest {
     /// The limits of `tune`, if it has made the folder.
     pub tuned: Option<Limits>,
     /// What the user left for the sweep to choose.
-    pub freedom: Option<Freedom>,
+    #[serde(rename = "freedom")]
+    pub planning: Option<PlanningOptions>,
     /// Oldest first.
     pub confirmed: Vec<Confirmed>,
     /// The limits within which the search after the grid has ended, or was not needed.

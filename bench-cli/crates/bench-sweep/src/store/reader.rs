@@ -395,7 +395,7 @@ impl Reader<'_> {
                 runs,
             });
         }
-        self.runs.freedom = manifest.freedom;
+        self.runs.planning = manifest.planning;
         self.runs.earlier_answer_ms = manifest.earlier_answer_ms;
         self.runs.tuned = manifest.tuned.as_ref().map(Limits::goal);
         self.runs.searched = manifest.searched.iter().map(Limits::goal).collect();

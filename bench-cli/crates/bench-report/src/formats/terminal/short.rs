@@ -116,8 +116,8 @@ fn needs_table(conclusions: &Conclusions<'_>) -> bool {
             conclusions.limits().is_empty()
                 || !conclusions
                     .runs()
-                    .freedom
-                    .is_some_and(|freedom| freedom.of_timeouts)
+                    .planning
+                    .is_some_and(|planning| planning.may_choose_timeouts)
         }
         _ => true,
     }

@@ -200,8 +200,8 @@ fn scope(sweep: &SweepRuns) -> Scope {
 pub fn has_searched(sweep: &SweepRuns) -> bool {
     let can_search =
         sweep.patch_base.is_some() || sweep.spec.as_ref().is_some_and(|spec| spec.has_batcher());
-    let is_free = sweep.freedom.map_or(!sweep.checks.is_empty(), |freedom| {
-        freedom.of_timeouts && can_search
+    let is_free = sweep.planning.map_or(!sweep.checks.is_empty(), |planning| {
+        planning.may_choose_timeouts && can_search
     });
     is_free || sweep.tuned.is_some()
 }

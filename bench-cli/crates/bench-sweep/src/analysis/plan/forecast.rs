@@ -62,7 +62,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether the batcher's timeouts are open. A given list is theirs only if the node has no timer of its own.
     pub(super) fn chooses_batcher_timeouts(&self) -> bool {
-        self.request.freedom.of_timeouts || self.has_timeouts()
+        self.request.planning.may_choose_timeouts || self.has_timeouts()
     }
 
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
@@ -206,7 +206,7 @@ impl<'a> Planner<'a> {
     /// Measures the forecast at the timeouts of its line, after its answer is known.
     pub(super) fn forecast_line(&self) -> Result<(), Halt> {
         match &self.batched {
-            Some(spec) if !self.request.freedom.answer_only && !self.is_forecast_futile() => {
+            Some(spec) if !self.request.planning.answer_only && !self.is_forecast_futile() => {
                 self.measure_forecast(&self.line_spec(spec)?)
             }
             _ => Ok(()),
@@ -215,7 +215,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the listed runs of the forecast `spec`. Once they have begun, they stay as they are.
     fn line_spec(&self, spec: &SweepSpec) -> anyhow::Result<SweepSpec> {
-        let freedom = self.request.freedom;
+        let planning = self.request.planning;
         if !(self.chooses_batcher_timeouts() && self.can_probe(spec)) {
             return Ok(spec.clone());
         }
@@ -226,7 +226,7 @@ impl<'a> Planner<'a> {
         let stored = stored.and_then(|runs| runs.spec.as_ref());
         let repetitions = match (
             stored.map(|stored| stored.grid.repetitions),
-            freedom.of_runs,
+            planning.may_choose_runs,
         ) {
             (begun, true) => begun.unwrap_or(LINE_RUNS),
             (begun, false) => spec.grid.repetitions.max(begun.unwrap_or(0)),
@@ -286,8 +286,9 @@ impl<'a> Planner<'a> {
 
     /// Returns the design that `tree4` would change, if the sweep may forecast that.
     pub(super) fn design_for_tree(&self) -> Option<Design> {
-        let freedom = self.request.freedom;
-        let is_wanted = freedom.of_topology && freedom.of_timeouts && !freedom.answer_only;
+        let planning = self.request.planning;
+        let is_wanted =
+            planning.may_choose_topology && planning.may_choose_timeouts && !planning.answer_only;
         let design = if self.batched.is_some() {
             Design::BATCHER
         } else {

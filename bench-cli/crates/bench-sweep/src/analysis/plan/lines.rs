@@ -22,11 +22,11 @@ impl<'a> Planner<'a> {
     pub(super) fn searches_each_line(&self) -> bool {
         let SweepRequest {
             spec,
-            freedom,
+            planning,
             can_search,
             ..
         } = self.request;
-        freedom.answer_only && freedom.of_timeouts && *can_search && self.has_timeouts()
+        planning.answer_only && planning.may_choose_timeouts && *can_search && self.has_timeouts()
             && !varies_only_timeout(spec) && spec.grid.sample.is_none() && self.sweep.tuned.is_none()
             // A finished grid tells more than short runs would.
             && missing_rows(self.sweep, spec).is_ok_and(|runs| !runs.is_empty())

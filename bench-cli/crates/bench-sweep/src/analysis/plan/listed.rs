@@ -40,7 +40,7 @@ impl<'a> Planner<'a> {
             .and_then(|simulated| simulated.storm());
         let is_storm = self.look.is_some_and(|look| look.is_storm())
             || simulated.is_some_and(|storm| self.is_as_written(&storm.run));
-        self.request.freedom.of_runs && is_storm
+        self.request.planning.may_choose_runs && is_storm
     }
 
     /// Returns the listed runs that are wanted and have not been made.
@@ -52,7 +52,7 @@ impl<'a> Planner<'a> {
             (None, _) => missing_rows(self.sweep, &self.request.spec),
             // A later comparison needs repetitions, however clear the verdict is.
             (Some(Abridged::ClearMiss | Abridged::NoBatchTimeout), _)
-                if !self.request.freedom.answer_only && !self.is_storm_as_written() =>
+                if !self.request.planning.answer_only && !self.is_storm_as_written() =>
             {
                 let mut runs = missing_rows(self.sweep, &self.request.spec)?;
                 runs.retain(|run| self.is_as_written(run));
@@ -77,7 +77,7 @@ impl<'a> Planner<'a> {
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
         let batch = Batch::new(Design::OWN, Purpose::Grid, self.request.spec.clone(), runs);
         Batch {
-            is_for_answer: self.request.freedom.answer_only,
+            is_for_answer: self.request.planning.answer_only,
             ..batch
         }
     }

@@ -143,7 +143,7 @@ impl<'a> Planner<'a> {
 
     /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
     pub(super) fn repeat_while_too_close(&self) -> Result<(), Halt> {
-        let may_add_runs = self.request.freedom.of_runs && self.request.is_one_line();
+        let may_add_runs = self.request.planning.may_choose_runs && self.request.is_one_line();
         if self.has_timeouts() || self.abridged.is_some() || !may_add_runs {
             return Ok(());
         }

@@ -73,7 +73,7 @@ pub struct SweepRequest {
     /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
     pub is_listed: bool,
     pub limits: Vec<Limits>,
-    pub freedom: Freedom,
+    pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
     pub written: Vec<(String, Value)>,
     /// Whether any timeout can be the answer, because it becomes a patch or is that of a batcher.
@@ -90,17 +90,20 @@ pub struct SweepRequest {
     pub trial: Option<(Length, u64)>,
 }
 
-/// What the user has left for the sweep to choose.
+/// What the planner may choose, because the user has left out the flag that would fix it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Freedom {
+pub struct PlanningOptions {
     /// `--batch-timeout` was left out, so the search may go beyond the default timeouts.
-    pub of_timeouts: bool,
-    /// `--runs`, `--batch-timeout` and `--fail-if` were left out, so listed runs may be skipped.
-    pub of_runs: bool,
-    /// `--topology` was left out.
-    pub of_topology: bool,
-    /// `--answer-only` was given.
+    #[serde(rename = "of_timeouts")]
+    pub may_choose_timeouts: bool,
+    /// `--runs`, `--batch-timeout` and `--fail-if` were left out, so the planner may skip listed runs, or add repetitions.
+    #[serde(rename = "of_runs")]
+    pub may_choose_runs: bool,
+    /// `--topology` was left out, so the planner may add a forecast on `tree4`.
+    #[serde(rename = "of_topology")]
+    pub may_choose_topology: bool,
+    /// `--answer-only` was given, so the runs that only the plots need are skipped.
     #[serde(rename = "skips_rest")]
     pub answer_only: bool,
 }
@@ -264,8 +267,8 @@ impl SweepRequest {
 
     /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
     pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
-        if self.freedom.of_timeouts {
-            return !self.freedom.answer_only
+        if self.planning.may_choose_timeouts {
+            return !self.planning.answer_only
                 && DEFAULT_BATCH_TIMEOUTS
                     .split(',')
                     .any(|listed| listed.parse() == Ok(ms));
@@ -277,7 +280,7 @@ impl SweepRequest {
     }
 
     /// Returns whether an answer can come before runs that `--answer-only` would skip.
-    pub fn may_skip_runs(&self) -> bool {
+    pub fn supports_answer_only(&self) -> bool {
         let attempts = SweepRuns::default();
         let planner = Planner::new(self, &attempts);
         planner.begins_with_answer()
@@ -304,9 +307,9 @@ impl SweepRequest {
             is_listed: attempts.gaps.grid.is_some(),
             limits: limits.to_vec(),
             written: attempts.written.clone(),
-            freedom: attempts.freedom.unwrap_or(Freedom {
-                of_timeouts: has_defaults,
-                ..Freedom::default()
+            planning: attempts.planning.unwrap_or(PlanningOptions {
+                may_choose_timeouts: has_defaults,
+                ..PlanningOptions::default()
             }),
             can_search: attempts.tuned.is_none()
                 && (attempts.patch_base.is_some() || spec.has_batcher()),

@@ -32,7 +32,7 @@ impl Missing {
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
         let gaps = &sweep.gaps;
         let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
-        let answer_only = sweep.freedom.is_some_and(|freedom| freedom.answer_only);
+        let answer_only = sweep.planning.is_some_and(|planning| planning.answer_only);
         let mut missing = match (
             gaps.search,
             request.and_then(|request| plan(&request, sweep).ok()),
@@ -101,7 +101,7 @@ impl Planner<'_> {
         let mut left = self.missing_listed().map_or(0, |runs| runs.len());
         let done = self.sweep.grid().len();
         let is_skipped =
-            self.request.freedom.answer_only && self.begins_with_answer() && self.has_timeouts();
+            self.request.planning.answer_only && self.begins_with_answer() && self.has_timeouts();
         if is_skipped {
             left = usize::from(self.row_as_written().is_none());
         }
@@ -123,7 +123,7 @@ impl Planner<'_> {
     /// Guesses the later steps, each with its runs of full length.
     fn steps_after(&self, wave: &Wave) -> Vec<(Missing, usize)> {
         let SweepRequest {
-            freedom,
+            planning,
             can_search,
             limits,
             ..
@@ -134,7 +134,7 @@ impl Planner<'_> {
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
             || !self.has_timeouts() && self.request.batched.is_some() && !self.is_answered;
-        let will_search = (*can_search && self.has_timeouts() && freedom.of_timeouts
+        let will_search = (*can_search && self.has_timeouts() && planning.may_choose_timeouts
             || may_batch && self.chooses_batcher_timeouts())
             && !limits.is_empty();
         let follows_check = wave.batches[0].purpose == Purpose::Partitions
@@ -172,9 +172,9 @@ impl Planner<'_> {
             .request
             .batched
             .as_ref()
-            .filter(|_| may_batch && !has_line && !freedom.answer_only)
+            .filter(|_| may_batch && !has_line && !planning.answer_only)
         {
-            let repetitions = if freedom.of_runs {
+            let repetitions = if planning.may_choose_runs {
                 LINE_RUNS
             } else {
                 batched.grid.repetitions

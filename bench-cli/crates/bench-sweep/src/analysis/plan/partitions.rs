@@ -83,7 +83,7 @@ impl Planner<'_> {
             return Ok(());
         }
 
-        let is_under_way = self.sweep.freedom.is_some() && self.sweep.searched.is_empty();
+        let is_under_way = self.sweep.planning.is_some() && self.sweep.searched.is_empty();
         halt(missing::reference(self.sweep, spec, is_under_way)?)
     }
 

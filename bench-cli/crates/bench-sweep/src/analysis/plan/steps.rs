@@ -50,8 +50,8 @@ impl<'a> Planner<'a> {
             other => return other,
         }
 
-        let freedom = self.request.freedom;
-        if freedom.of_runs || freedom.answer_only {
+        let planning = self.request.planning;
+        if planning.may_choose_runs || planning.answer_only {
             self.first_row()
         } else {
             self.listed()
@@ -105,7 +105,7 @@ impl<'a> Planner<'a> {
     fn end_at_fault(&mut self) -> Result<(), Halt> {
         if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
             self.look = self.look()?;
-            if self.request.ends_at_failure || self.request.freedom.answer_only {
+            if self.request.ends_at_failure || self.request.planning.answer_only {
                 self.abridge(Abridged::Fails);
             }
         }
@@ -123,15 +123,15 @@ impl<'a> Planner<'a> {
     pub(super) fn begins_with_answer(&self) -> bool {
         let SweepRequest {
             spec,
-            freedom,
+            planning,
             can_search,
             batched,
             ..
         } = self.request;
         let is_open = if self.has_timeouts() {
-            *can_search && freedom.of_timeouts
+            *can_search && planning.may_choose_timeouts
         } else {
-            batched.is_some() && freedom.of_runs
+            batched.is_some() && planning.may_choose_runs
         };
         is_open && self.sweep.tuned.is_none() && self.can_probe(spec)
     }
@@ -174,8 +174,8 @@ impl<'a> Planner<'a> {
 
     /// Leaves out the listed runs, unless the user has asked for them.
     pub(super) fn abridge(&mut self, reason: Abridged) {
-        let freedom = self.request.freedom;
-        if freedom.of_runs || freedom.answer_only && reason != Abridged::Storm {
+        let planning = self.request.planning;
+        if planning.may_choose_runs || planning.answer_only && reason != Abridged::Storm {
             self.abridged.get_or_insert(reason);
         }
     }
@@ -235,7 +235,7 @@ impl<'a> Planner<'a> {
         } else if self.is_no_batch_timeout() {
             self.abridge(Abridged::NoBatchTimeout);
         }
-        if self.request.freedom.answer_only {
+        if self.request.planning.answer_only {
             self.abridge(Abridged::OnRequest);
         }
         Ok(())
@@ -343,7 +343,7 @@ impl<'a> Planner<'a> {
         spec: &SweepSpec,
     ) -> Result<(), Halt> {
         let SweepRequest {
-            freedom,
+            planning,
             can_search,
             limits,
             ..
@@ -365,7 +365,7 @@ impl<'a> Planner<'a> {
         );
         rows.written.clone_from(&runs.written);
         for (_, decision) in conclude(&rows, View::new(limits)).decisions() {
-            if !is_worth_a_search(decision, freedom.of_timeouts) {
+            if !is_worth_a_search(decision, planning.may_choose_timeouts) {
                 continue;
             }
             let Some(search) = self.best_series(decision, design, spec)? else {
@@ -418,7 +418,7 @@ impl<'a> Planner<'a> {
             let has_written = candidates
                 .any(|other| other.is_on_line_of(run) && self.request.is_as_written(other));
             search.written_ms = self.written_ms().filter(|_| has_written && !design.batcher);
-            if !self.request.freedom.of_timeouts {
+            if !self.request.planning.may_choose_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
             }

@@ -114,7 +114,7 @@ impl SweepRuns {
     /// Returns whether the runs at a more extreme timeout are the next step for `incident`.
     fn awaits_extremes(&self, incident: &Failure<'_>) -> bool {
         // A finished sweep of an earlier release stays finished.
-        let is_finished = self.freedom.is_some() && self.gaps.search.is_none();
+        let is_finished = self.planning.is_some() && self.gaps.search.is_none();
         (incident.blame == Blame::Unexplained || !is_finished)
             && self
                 .blame_without_controls(incident.attempt, incident.attempt)

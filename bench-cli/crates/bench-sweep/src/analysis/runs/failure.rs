@@ -97,7 +97,7 @@ impl SweepRuns {
         self.blame_parameters(&mut incidents);
 
         // With `--answer-only`, the listed values are only candidates for the search.
-        if self.is_only_answer() || self.freedom.is_some_and(|freedom| freedom.answer_only) {
+        if self.is_only_answer() || self.planning.is_some_and(|planning| planning.answer_only) {
             for incident in &mut incidents {
                 if incident.chooser == Chooser::User
                     && incident.blame.is_value()

@@ -22,7 +22,7 @@ pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 use super::Goal;
 use super::conclusions::routes;
-use super::plan::{Abridged, Freedom, Revision};
+use super::plan::{Abridged, PlanningOptions, Revision};
 use super::series::routes_show_idle_timer;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord, Validity};
@@ -186,7 +186,7 @@ pub struct SweepRuns {
     /// written.
     pub batcher_timeouts: Option<ValueList>,
     /// What the user left for the sweep to choose, if that is stored.
-    pub freedom: Option<Freedom>,
+    pub planning: Option<PlanningOptions>,
     /// Whether values wait for the varied timer of a source. If not, it is no batch timeout.
     pub batches: Option<bool>,
     /// Where the source has that timer, as `--vary` names it.

@@ -18,7 +18,7 @@ use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, Freedom, SweepRequest};
+use crate::analysis::plan::{Agenda, PlanningOptions, SweepRequest};
 pub use crate::analysis::runs::patch_file;
 use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
@@ -60,7 +60,7 @@ pub enum Stage<'a> {
 pub fn request(
     spec: &SweepSpec,
     limits: Vec<Limits>,
-    mut freedom: Freedom,
+    mut planning: PlanningOptions,
     options: &Options,
 ) -> anyhow::Result<SweepRequest> {
     let stored = if options.existing == Existing::Replace {
@@ -69,17 +69,17 @@ pub fn request(
         SweepFolder::open(&options.directory).manifest()?
     };
     let stored = stored.unwrap_or_default();
-    if let Some(earlier) = stored.freedom {
-        freedom.of_timeouts &= earlier.of_timeouts;
-        freedom.of_runs &= earlier.of_runs;
-        freedom.of_topology &= earlier.of_topology;
+    if let Some(earlier) = stored.planning {
+        planning.may_choose_timeouts &= earlier.may_choose_timeouts;
+        planning.may_choose_runs &= earlier.may_choose_runs;
+        planning.may_choose_topology &= earlier.may_choose_topology;
     }
 
     Ok(SweepRequest {
         spec: spec.clone(),
         is_listed: true,
         limits,
-        freedom,
+        planning,
         written: options.kept_node.own_values(),
         can_search: options.kept_node.source().is_some() || spec.has_batcher(),
         batched: options.kept_node.spec_behind_batcher(spec)?,
@@ -185,13 +185,13 @@ fn store(
         && plan.has_follow_up
     {
         Manifest::update(directory, |manifest| {
-            manifest.freedom = Some(request.freedom);
+            manifest.planning = Some(request.planning);
             manifest.earlier_answer_ms = request.earlier_answer_ms;
         })?;
     }
 
     // The runs that `--answer-only` has left out may yet contradict the search.
-    if has_ended && !request.freedom.answer_only {
+    if has_ended && !request.planning.answer_only {
         for design in plan
             .searched
             .iter()

@@ -10,7 +10,7 @@ use bench_runner::runner::probe;
 use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Abridged, Agenda, Freedom, SweepRequest, plan};
+use crate::analysis::plan::{Abridged, Agenda, PlanningOptions, SweepRequest, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
@@ -36,7 +36,7 @@ impl Simulation {
             ..request.spec.clone()
         };
         let may_search = request.spec.engine == EngineKind::Maelstrom
-            && request.may_skip_runs()
+            && request.supports_answer_only()
             && spec.node != Node::Bundled;
         if !may_search || spec.ensure_settings_exist().is_err() || !is_of_use(request, options)? {
             return Ok(None);
@@ -47,11 +47,11 @@ impl Simulation {
             measured_jobs: MeasuredJobs::default(),
             ..options.clone()
         };
-        let freedom = Freedom {
+        let planning = PlanningOptions {
             answer_only: true,
-            ..request.freedom
+            ..request.planning
         };
-        let mut simulated = super::request(&spec, request.limits.clone(), freedom, &options)?;
+        let mut simulated = super::request(&spec, request.limits.clone(), planning, &options)?;
         if !options.directory.exists() {
             simulated.earlier_answer_ms = request.earlier_answer_ms;
         }

@@ -28,7 +28,7 @@ fn assert_answers_pass(seeds: u64, answer_only: bool) {
         let mut regret = Vec::new();
         for seed in 0..seeds {
             let mut sweep = Sweep::with_timer(120, 1000 * seed);
-            sweep.request.freedom.answer_only = answer_only;
+            sweep.request.planning.answer_only = answer_only;
             let sweep = sweep.finished(&|run| in_groups(run, noise, fast));
             let timeout = sweep.answer_ms().unwrap();
             let mut fresh = at_timeouts(&sweep.request.spec, &[timeout], FRESH);

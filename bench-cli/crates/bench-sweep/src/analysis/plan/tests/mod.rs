@@ -77,14 +77,14 @@ fn the_listed_values_can_be_skipped_and_made_later() {
         (sweep.run_count(), sweep.abridged),
         (10, Some(Abridged::OnRequest))
     );
-    sweep.request.freedom.answer_only = false;
+    sweep.request.planning.answer_only = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
 }
 
 #[test]
 fn given_timeouts_keep_their_full_product_and_come_first() {
     let mut sweep = Sweep::with_timer(120, 1);
-    sweep.request.freedom.of_timeouts = false;
+    sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&quiet(go_node));
     assert_eq!(sweep.waves, ["21 Grid", "1 Partitions + 1 Partitions"]);
 }
@@ -398,7 +398,7 @@ fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips
     }
 
     let mut stored = sweep.attempts;
-    stored.freedom = Some(sweep.request.freedom);
+    stored.planning = Some(sweep.request.planning);
     stored.gaps.search = Some(Searcher::Sweep);
     stored.gaps.grid = Some(RunCount {
         done: 1,
@@ -456,7 +456,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
     };
     for (own_ms, is_open) in [(120, true), (700, true), (120, false)] {
         let mut sweep = Sweep::with_timer(own_ms, 1);
-        sweep.request.freedom.of_timeouts = is_open;
+        sweep.request.planning.may_choose_timeouts = is_open;
         let sweep = sweep.finished(&one_by_one);
         assert!(
             sweep.answer_ms().is_some() && sweep.attempts.checks.is_empty(),

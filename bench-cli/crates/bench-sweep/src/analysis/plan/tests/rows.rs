@@ -7,7 +7,7 @@ use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::analysis::plan::{Abridged, Agenda, Batch, Freedom, SweepRequest, plan};
+use crate::analysis::plan::{Abridged, Agenda, Batch, PlanningOptions, SweepRequest, plan};
 use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -82,10 +82,10 @@ impl Sweep {
         let request = SweepRequest {
             is_listed: true,
             limits: vec![LIMITS],
-            freedom: Freedom {
-                of_timeouts: true,
-                of_runs: true,
-                of_topology: false,
+            planning: PlanningOptions {
+                may_choose_timeouts: true,
+                may_choose_runs: true,
+                may_choose_topology: false,
                 answer_only: false,
             },
             written: attempts.written.clone(),
@@ -108,7 +108,7 @@ impl Sweep {
 
     /// Adds `--answer-only`.
     pub fn answer_only(mut self) -> Sweep {
-        self.request.freedom.answer_only = true;
+        self.request.planning.answer_only = true;
         self
     }
 

@@ -82,7 +82,7 @@ fn a_node_that_meets_the_limits_only_by_serving_less_is_undecided() {
 #[test]
 fn a_listed_timeout_that_serves_less_is_not_recommended() {
     let mut sweep = Sweep::with_timer(120, 1);
-    sweep.request.freedom.of_timeouts = false;
+    sweep.request.planning.may_choose_timeouts = false;
     let sweep = sweep.finished(&serving(|ms| (1.0, ms / 4000.0)));
     assert_eq!(sweep.answer_ms(), Some(300));
 }
