@@ -8,7 +8,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::parallel::cores;
 use bench_runner::runner::probe;
 use bench_runner::{errln, outln};
-use bench_sweep::analysis::plan::{Agenda, plan};
+use bench_sweep::analysis::plan::{NextSteps, plan};
 use bench_sweep::campaign::answer::simulation::Simulation;
 use bench_sweep::campaign::sweep::{Existing, Jobs, Options, StoredSweep};
 use bench_sweep::campaign::{answer, sweep};
@@ -56,12 +56,12 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
 fn print_plan(
     spec: &SweepSpec,
     left: Option<Vec<RunSpec>>,
-    plan: Option<&Agenda>,
+    plan: Option<&NextSteps>,
     options: &Options,
 ) -> anyhow::Result<ExitCode> {
     /// The maximum number of runs to list, which keeps the output of a huge sweep readable.
     const MAX_LISTED_RUNS: usize = 1000;
-    let planned = plan.map_or(0, Agenda::runs_left);
+    let planned = plan.map_or(0, NextSteps::runs_left);
     if left.as_ref().is_some_and(Vec::is_empty) && planned == 0 {
         errln!("all runs are done already; nothing was done");
         return Ok(ExitCode::SUCCESS);

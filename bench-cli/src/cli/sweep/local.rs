@@ -12,7 +12,7 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
-use bench_sweep::analysis::plan::{Agenda, SweepRequest};
+use bench_sweep::analysis::plan::{NextSteps, SweepRequest};
 use bench_sweep::campaign::answer;
 use bench_sweep::campaign::sweep::Futility;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
@@ -233,12 +233,12 @@ impl LocalSweep {
         Ok(request)
     }
 
-    /// Makes the runs. Also returns the last plan.
+    /// Makes the runs. Also returns the planner's last decision.
     pub fn execute(
         &self,
         args: &SweepArgs,
         screen: &mut Screen,
-    ) -> anyhow::Result<(Ended, Agenda)> {
+    ) -> anyhow::Result<(Ended, NextSteps)> {
         let LocalSweep { spec, options, .. } = self;
         if options.shard.is_some() {
             let sweep = sweep::run(spec, options, screen)?;
@@ -247,7 +247,7 @@ impl LocalSweep {
             } else {
                 End::Finished
             };
-            return Ok((Ended { sweep, end }, Agenda::default()));
+            return Ok((Ended { sweep, end }, NextSteps::default()));
         }
         sweep::validate_without_engine(spec, options)?;
         let request = self.request(args)?;

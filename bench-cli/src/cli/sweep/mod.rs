@@ -22,7 +22,7 @@ use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_runner::options::engine::ClockKind;
 
 use bench_runner::errln;
-use bench_sweep::analysis::plan::{Abridged, Agenda};
+use bench_sweep::analysis::plan::{Abridged, NextSteps};
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 
@@ -186,11 +186,11 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         return Ok(ExitCode::from(INTERRUPTED));
     }
 
-    let (ended, plan) = measure(spec, options, &mut screen, commands, |screen| {
+    let (ended, next_steps) = measure(spec, options, &mut screen, commands, |screen| {
         sweep.execute(args, screen)
     })?;
 
-    if plan.abridged == Some(Abridged::Fails) {
+    if next_steps.abridged == Some(Abridged::Fails) {
         screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
     }
     sweep.report(args, &ended, &screen)?;
@@ -198,12 +198,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
     match ended.end {
         End::Finished => finish(args, ended.sweep, directory, None),
         End::Interrupted => {
-            if !plan.is_answered && !has_result(directory, args) {
+            if !next_steps.is_answered && !has_result(directory, args) {
                 provisional::repeat();
             }
             errln!(
                 "{}; to resume:\n  {}",
-                interruption(&ended.sweep, &plan, directory),
+                interruption(&ended.sweep, &next_steps, directory),
                 commands.resume
             );
             Ok(ExitCode::from(INTERRUPTED))
@@ -236,11 +236,11 @@ fn has_result(directory: &Path, args: &SweepArgs) -> bool {
 }
 
 /// Says how far an interrupted sweep has got. The rows alone tell that only if the sweep has no other runs.
-fn interruption(sweep: &SweepResult, plan: &Agenda, directory: &Path) -> String {
-    let left = plan.runs_left();
-    if plan.has_follow_up && left > 0 {
+fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
+    let left = next_steps.runs_left();
+    if next_steps.has_follow_up && left > 0 {
         format!("interrupted, with about {} left", count(left, "run"))
-    } else if plan.has_follow_up || sweep.records.len() >= sweep.planned {
+    } else if next_steps.has_follow_up || sweep.records.len() >= sweep.planned {
         "interrupted; finished runs are saved".to_owned()
     } else {
         format!(

@@ -6,7 +6,7 @@ use bench_report::sentences;
 use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
-use bench_sweep::analysis::plan::{Agenda, SweepRequest, plan};
+use bench_sweep::analysis::plan::{NextSteps, SweepRequest, plan};
 use bench_sweep::analysis::runs::{Design, Length, Purpose};
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
@@ -178,8 +178,8 @@ impl<'a> Narration<'a> {
     }
 
     /// Explains the batcher before its first run, since the user has not asked for one.
-    fn introduce_batcher(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) {
-        let mut batches = plan.wave.iter().flat_map(|wave| &wave.batches);
+    fn introduce_batcher(&mut self, next_steps: &NextSteps, attempts: Option<&SweepRuns>) {
+        let mut batches = next_steps.wave.iter().flat_map(|wave| &wave.batches);
         if !self.has_introduced_batcher && batches.any(|batch| batch.design.batcher) {
             self.has_introduced_batcher = true;
             if let Some(attempts) = attempts {
@@ -211,8 +211,8 @@ impl<'a> Narration<'a> {
     }
 
     /// Returns `None` unless the next wave is the short run of the unmodified node.
-    fn watch_first_run(&self, plan: &Agenda) -> Option<MessageWatch> {
-        let batch = plan.wave.as_ref()?.batches.first()?;
+    fn watch_first_run(&self, next_steps: &NextSteps) -> Option<MessageWatch> {
+        let batch = next_steps.wave.as_ref()?.batches.first()?;
         let [run] = &batch.runs[..] else { return None };
         let is_unmodified = self.request.is_unmodified(run);
         if batch.purpose != Purpose::Probe || !is_unmodified || self.args.runs.verbosity.quiet {
@@ -230,7 +230,7 @@ impl<'a> Narration<'a> {
     }
 
     /// Says how the answers have changed since they were last told.
-    fn tell_changes(&mut self, plan: &Agenda, conclusions: &Conclusions<'_>) {
+    fn tell_changes(&mut self, next_steps: &NextSteps, conclusions: &Conclusions<'_>) {
         for answer in conclusions.answers() {
             let before = self
                 .announced
@@ -239,7 +239,7 @@ impl<'a> Narration<'a> {
             let mut now = Announced::new(&answer);
             if before.as_ref().map(|told| told.run.configuration())
                 != now.as_ref().map(|now| now.run.configuration())
-                && !plan.is_answered
+                && !next_steps.is_answered
                 && may_gain_nothing(&answer)
             {
                 now = None;
@@ -282,9 +282,9 @@ impl<'a> Narration<'a> {
                 (None, _) => now.is_some(),
             };
 
-            if is_news && plan.wave.is_some() {
+            if is_news && next_steps.wave.is_some() {
                 self.show(&[answer], conclusions);
-                if !plan.is_answered {
+                if !next_steps.is_answered {
                     self.screen
                         .progress("The search goes on. Ctrl-C keeps this result.");
                 }
@@ -293,8 +293,9 @@ impl<'a> Narration<'a> {
         }
     }
 
-    fn offer_to_stop(&mut self, plan: &Agenda) {
-        let has_answer = plan.is_answered && (!self.announced.is_empty() || self.has_told_failure);
+    fn offer_to_stop(&mut self, next_steps: &NextSteps) {
+        let has_answer =
+            next_steps.is_answered && (!self.announced.is_empty() || self.has_told_failure);
         if has_answer
             && !self.request.planning.answer_only
             && !std::mem::replace(&mut self.has_offered_to_stop, true)
@@ -456,8 +457,12 @@ impl Narrator for Narration<'_> {
         Ok(())
     }
 
-    fn planned(&mut self, plan: &Agenda, attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
-        if plan.wave.is_some()
+    fn planned(
+        &mut self,
+        next_steps: &NextSteps,
+        attempts: Option<&SweepRuns>,
+    ) -> anyhow::Result<()> {
+        if next_steps.wave.is_some()
             && !self.args.runs.verbosity.quiet
             && let Some(estimate) =
                 attempts.and_then(|attempts| first_estimate(self.request, attempts))
@@ -466,32 +471,32 @@ impl Narrator for Narration<'_> {
         }
 
         if let Some(attempts) = attempts
-            && plan.has_follow_up
+            && next_steps.has_follow_up
             && !attempts.grid().is_empty()
         {
             let conclusions = conclude(attempts, View::new(&self.request.limits));
             if !self.is_simulated_part {
                 self.update_files(&conclusions)?;
-                self.tell_changes(plan, &conclusions);
+                self.tell_changes(next_steps, &conclusions);
             }
-            if plan.wave.is_some() {
+            if next_steps.wave.is_some() {
                 self.tell_failure(&conclusions);
                 if !self.is_simulated_part {
-                    self.offer_to_stop(plan);
+                    self.offer_to_stop(next_steps);
                 }
             }
         }
 
-        self.introduce_batcher(plan, attempts);
-        self.message_watch = self.watch_first_run(plan);
-        if plan.has_follow_up && (plan.wave.is_some() || attempts.is_none()) {
+        self.introduce_batcher(next_steps, attempts);
+        self.message_watch = self.watch_first_run(next_steps);
+        if next_steps.has_follow_up && (next_steps.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.request.spec.first_run()?.settings);
             self.screen
-                .expect(plan.wave.as_ref(), plan.runs_after, full);
+                .expect(next_steps.wave.as_ref(), next_steps.runs_after, full);
         }
 
         // A pipe has a line for each run, and a grid of several series would fill the screen.
-        if let Some(wave) = &plan.wave
+        if let Some(wave) = &next_steps.wave
             && self.screen.hides_runs()
             && self.request.is_one_line()
         {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use bench_sweep::analysis::SweepRuns;
-use bench_sweep::analysis::plan::Agenda;
+use bench_sweep::analysis::plan::NextSteps;
 use bench_sweep::campaign::answer::Narrator;
 use bench_sweep::campaign::sweep::{Event, Observer};
 use bench_sweep::engine::RunRequest;
@@ -68,7 +68,7 @@ impl Observer for Recorder<'_> {
 }
 
 impl Narrator for Recorder<'_> {
-    fn planned(&mut self, _: &Agenda, _: Option<&SweepRuns>) -> anyhow::Result<()> {
+    fn planned(&mut self, _: &NextSteps, _: Option<&SweepRuns>) -> anyhow::Result<()> {
         let folder = folder_in_memory();
         copy_folder(self.folder, folder.path());
         self.checkpoints.push(Checkpoint {

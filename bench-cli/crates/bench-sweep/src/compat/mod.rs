@@ -12,7 +12,7 @@ use bench_runner::spacing::evenly_spaced;
 use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
-use crate::analysis::plan::{Agenda, Missing};
+use crate::analysis::plan::{Missing, NextSteps};
 use crate::analysis::runs::Cuts;
 use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, SweepRuns, Warning};
 use crate::engine::in_process::SimulatedRun;
@@ -38,7 +38,7 @@ pub(crate) mod versions;
 pub(crate) fn has_ended_by_its_own_rules(
     sweep: &SweepRuns,
     limits: &[Limits],
-    plan: &Agenda,
+    next_steps: &NextSteps,
 ) -> bool {
     let bounds = |limits: &Limits| limits.goal().bounds;
     let has_same_limits = sweep
@@ -47,8 +47,8 @@ pub(crate) fn has_ended_by_its_own_rules(
         .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.planning.is_some()
-        || plan.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
-    has_ended && has_same_limits && sweep.gaps.grid.is_none() && plan.revisions.is_empty()
+        || next_steps.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
+    has_ended && has_same_limits && sweep.gaps.grid.is_none() && next_steps.revisions.is_empty()
 }
 
 /// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.

@@ -108,9 +108,9 @@ pub struct PlanningOptions {
     pub answer_only: bool,
 }
 
-/// What to do next.
+/// The planner's decision: the next wave of runs, and what is expected after it.
 #[derive(Clone, Debug, Default)]
-pub struct Agenda {
+pub struct NextSteps {
     /// `None` if the sweep is finished or blocked.
     pub wave: Option<Wave>,
     /// The steps that `wave` and the later ones belong to.
@@ -131,7 +131,7 @@ pub struct Agenda {
     pub searched: Vec<Design>,
 }
 
-impl Agenda {
+impl NextSteps {
     /// Returns the number of runs that are expected from now on.
     pub fn runs_left(&self) -> usize {
         self.wave.iter().flat_map(Wave::runs).count() + self.runs_after
@@ -191,7 +191,7 @@ impl From<anyhow::Error> for Halt {
 ///
 /// # Errors
 /// If the node's arguments cannot be built for a run.
-pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Agenda> {
+pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<NextSteps> {
     let mut attempts = Cow::Borrowed(attempts);
     let mut revisions = Vec::new();
     loop {
@@ -223,9 +223,9 @@ pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Agen
                 planner.is_blocked
             ),
         }
-        return Ok(Agenda {
+        return Ok(NextSteps {
             revisions,
-            ..planner.into_plan(wave)
+            ..planner.into_next_steps(wave)
         });
     }
 }

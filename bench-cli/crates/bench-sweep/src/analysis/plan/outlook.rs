@@ -3,7 +3,7 @@
 use super::check::FRESH_RUNS;
 use super::forecast::{LINE_RUNS, LINE_TIMEOUTS};
 use super::steps::Planner;
-use super::{Agenda, Batch, SweepRequest, Wave, plan};
+use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
 use crate::analysis::runs::Cuts;
@@ -55,7 +55,7 @@ impl Missing {
 }
 
 impl Planner<'_> {
-    pub(super) fn into_plan(self, wave: Option<Wave>) -> Agenda {
+    pub(super) fn into_next_steps(self, wave: Option<Wave>) -> NextSteps {
         let mut steps: Vec<(Missing, usize)> = Vec::new();
         if let Some(wave) = &wave {
             steps.extend(wave.batches.iter().map(|batch| (self.step_of(batch), 0)));
@@ -67,7 +67,7 @@ impl Planner<'_> {
                 missing.push(step);
             }
         }
-        Agenda {
+        NextSteps {
             wave,
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),

@@ -18,7 +18,7 @@ use self::simulation::Simulation;
 use super::sweep::{Ended, Existing, Observer, Options, SweepResult};
 use super::tune::{self, Searches};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, PlanningOptions, SweepRequest};
+use crate::analysis::plan::{NextSteps, PlanningOptions, SweepRequest};
 pub use crate::analysis::runs::patch_file;
 use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
@@ -34,7 +34,11 @@ pub trait Narrator: Observer {
     }
 
     /// Announces the next wave. The `attempts` so far are absent until the folder is known to hold this sweep.
-    fn planned(&mut self, _plan: &Agenda, _attempts: Option<&SweepRuns>) -> anyhow::Result<()> {
+    fn planned(
+        &mut self,
+        _next_steps: &NextSteps,
+        _attempts: Option<&SweepRuns>,
+    ) -> anyhow::Result<()> {
         Ok(())
     }
 }
@@ -115,7 +119,7 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
 
 /// Makes the runs that `request` needs. Under Maelstrom, simulated time searches first, and Maelstrom checks its result.
 ///
-/// Also returns the last plan, which says what is left, or left out.
+/// Also returns the planner's last decision, which says which runs remain and which were skipped.
 ///
 /// # Errors
 /// As [`super::sweep::run`]. The folder then holds an unfinished sweep.
@@ -123,7 +127,7 @@ pub fn run(
     request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, Agenda)> {
+) -> anyhow::Result<(Ended, NextSteps)> {
     in_session(options, || run_on_engines(request, options, narrator))
 }
 
@@ -131,7 +135,7 @@ fn run_on_engines(
     request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, Agenda)> {
+) -> anyhow::Result<(Ended, NextSteps)> {
     if request.spec.engine != EngineKind::Maelstrom {
         return waves::run(request, options, narrator);
     }
@@ -157,7 +161,7 @@ fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
 /// Stores what the rows do not say: the confirmations, the patches, the failures, and whether runs are to come.
 fn store(
     request: &SweepRequest,
-    plan: &Agenda,
+    next_steps: &NextSteps,
     attempts: &mut SweepRuns,
     options: &Options,
 ) -> anyhow::Result<()> {
@@ -165,10 +169,10 @@ fn store(
     // A timeout that does not build today may be the one that passes.
     let has_gap = !attempts.unbuildable_ms.is_empty()
         && attempts.confirmations.is_empty()
-        && plan.revisions.is_empty();
-    let has_ended = plan.wave.is_none() && !plan.is_blocked && !has_gap;
+        && next_steps.revisions.is_empty();
+    let has_ended = next_steps.wave.is_none() && !next_steps.is_blocked && !has_gap;
 
-    for revision in &plan.revisions {
+    for revision in &next_steps.revisions {
         attempts.revise(revision);
         Manifest::update(&directory.join(revision.design.folder()), |manifest| {
             manifest.revise(revision)
@@ -182,7 +186,7 @@ fn store(
 
     if !request.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())
-        && plan.has_follow_up
+        && next_steps.has_follow_up
     {
         Manifest::update(directory, |manifest| {
             manifest.planning = Some(request.planning);
@@ -192,7 +196,7 @@ fn store(
 
     // The runs that `--answer-only` has left out may yet contradict the search.
     if has_ended && !request.planning.answer_only {
-        for design in plan
+        for design in next_steps
             .searched
             .iter()
             .filter(|design| attempts.of_design(**design).is_some())
@@ -203,9 +207,9 @@ fn store(
         }
     }
 
-    let is_unfinished = !has_ended && plan.has_follow_up;
+    let is_unfinished = !has_ended && next_steps.has_follow_up;
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
-    attempts.gaps.abridged = if has_ended { plan.abridged } else { None };
+    attempts.gaps.abridged = if has_ended { next_steps.abridged } else { None };
     attempts.gaps.may_lack_answer = false;
     attempts
         .former_timeouts_ms

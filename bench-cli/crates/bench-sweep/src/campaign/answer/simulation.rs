@@ -10,7 +10,7 @@ use bench_runner::runner::probe;
 use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Abridged, Agenda, PlanningOptions, SweepRequest, plan};
+use crate::analysis::plan::{Abridged, NextSteps, PlanningOptions, SweepRequest, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
@@ -94,7 +94,7 @@ impl Simulation {
         request: &SweepRequest,
         options: &Options,
         narrator: &mut dyn Narrator,
-    ) -> anyhow::Result<(Ended, Agenda)> {
+    ) -> anyhow::Result<(Ended, NextSteps)> {
         const UNCHECKED: &str = "Maelstrom could not check the simulated result";
 
         // A sweep that cannot start must not remove the one that it replaces.
@@ -107,7 +107,7 @@ impl Simulation {
         };
         let mut opened = batches::open(&request.spec, options, preflight, narrator)?;
         if opened.sweep.stopped {
-            return Ok((opened, Agenda::default()));
+            return Ok((opened, NextSteps::default()));
         }
 
         let options = &after_opening(options);
@@ -115,7 +115,7 @@ impl Simulation {
         store_progress(request, options)?;
 
         narrator.begins(Stage::Simulation)?;
-        let (simulated, agenda) = waves::run(&self.request, &self.options, narrator)?;
+        let (simulated, next_steps) = waves::run(&self.request, &self.options, narrator)?;
         if matches!(simulated.end, End::Interrupted) {
             opened.sweep.stopped = true;
             opened.end = End::Interrupted;
@@ -123,8 +123,8 @@ impl Simulation {
             take_over_partitions(&self.options.directory, &options.directory)?;
         }
         let attempts = store_progress(request, options)?;
-        if opened.sweep.stopped || agenda.abridged == Some(Abridged::Storm) {
-            return Ok((opened, agenda));
+        if opened.sweep.stopped || next_steps.abridged == Some(Abridged::Storm) {
+            return Ok((opened, next_steps));
         }
 
         // Only a check that can begin is announced.
@@ -149,12 +149,15 @@ impl Simulation {
 
 fn is_of_use(request: &SweepRequest, options: &Options) -> anyhow::Result<bool> {
     let attempts = attempts_so_far(options);
-    let agenda = plan(request, &attempts)?;
+    let next_steps = plan(request, &attempts)?;
 
     let is_resumed = attempts.simulated.is_some() && attempts.gaps.search.is_some();
-    let next = agenda.wave.as_ref().and_then(|wave| wave.batches.first());
+    let next = next_steps
+        .wave
+        .as_ref()
+        .and_then(|wave| wave.batches.first());
     let needs_maelstrom = next.is_some_and(|batch| batch.purpose != Purpose::Partitions);
-    Ok(!agenda.is_answered && (is_resumed || needs_maelstrom))
+    Ok(!next_steps.is_answered && (is_resumed || needs_maelstrom))
 }
 
 /// Returns the options for the runs after the folder was opened, which has replaced what was to be replaced.

@@ -3,7 +3,7 @@
 use super::batches::SweepWave;
 use super::{Narrator, attempts_so_far, read, store};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::{Agenda, SweepRequest, Wave, plan};
+use crate::analysis::plan::{NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::runs::{IgnoredFinding, Purpose};
 use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{End, Ended, Event, Existing, Futility, Options, SweepResult};
@@ -16,7 +16,7 @@ pub(super) fn run(
     request: &SweepRequest,
     options: &Options,
     narrator: &mut dyn Narrator,
-) -> anyhow::Result<(Ended, Agenda)> {
+) -> anyhow::Result<(Ended, NextSteps)> {
     let mut unbuildable_ms = Vec::new();
     let mut ended = run_first(request, options, &mut unbuildable_ms, narrator)?;
 
@@ -35,18 +35,18 @@ pub(super) fn run(
         attempts.unbuildable_ms.clone_from(&unbuildable_ms);
         update_ignored(&mut attempts, &ended);
         attempts.log_blames();
-        let next = plan(request, &attempts)?;
-        store(request, &next, &mut attempts, options)?;
+        let next_steps = plan(request, &attempts)?;
+        store(request, &next_steps, &mut attempts, options)?;
 
         let progress = attempts.attempts().len() + unbuildable_ms.len();
         let is_stuck = progress_before.replace(progress) == Some(progress);
         if !matches!(ended.end, End::Finished) || is_stuck {
-            return Ok((ended, next));
+            return Ok((ended, next_steps));
         }
 
-        narrator.planned(&next, Some(&attempts))?;
-        let Some(wave) = &next.wave else {
-            return Ok((ended, next));
+        narrator.planned(&next_steps, Some(&attempts))?;
+        let Some(wave) = &next_steps.wave else {
+            return Ok((ended, next_steps));
         };
 
         match SweepWave::new(wave, &request.spec, options).execute(Preflight::Skip, narrator) {
@@ -87,10 +87,10 @@ fn run_first(
     let mut attempts = attempts_so_far(options);
     loop {
         attempts.unbuildable_ms.clone_from(unbuildable_ms);
-        let agenda = plan(request, &attempts)?;
-        narrator.planned(&agenda, None)?;
+        let next_steps = plan(request, &attempts)?;
+        narrator.planned(&next_steps, None)?;
 
-        let wave = agenda.wave.unwrap_or_default();
+        let wave = next_steps.wave.unwrap_or_default();
         let mut first = SweepWave::new(&wave, &request.spec, options);
         first.add_repetitions(&attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.

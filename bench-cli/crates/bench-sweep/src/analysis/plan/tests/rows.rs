@@ -7,7 +7,7 @@ use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::analysis::plan::{Abridged, Agenda, Batch, PlanningOptions, SweepRequest, plan};
+use crate::analysis::plan::{Abridged, Batch, NextSteps, PlanningOptions, SweepRequest, plan};
 use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -121,7 +121,7 @@ impl Sweep {
 
     /// Makes at most `max_runs` of the next wave. Returns whether there was one.
     pub fn step(&mut self, max_runs: usize, measure: Measure<'_>) -> bool {
-        let Agenda {
+        let NextSteps {
             wave,
             revisions,
             is_answered,
