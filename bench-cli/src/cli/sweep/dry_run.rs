@@ -32,7 +32,7 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
     artifacts::ensure_no_foreign_files(&options.directory)?;
     let left = sweep::pending_runs(spec, options).map_err(|error| with_restart(error, commands))?;
     let request = sweep.request(args)?;
-    if options.shard.is_some() || !request.has_follow_up() {
+    if options.shard.is_some() || !request.has_runs_beyond_grid() {
         return print_plan(spec, left, None, options);
     }
     let plan = plan(&request, &answer::attempts_so_far(options))?;

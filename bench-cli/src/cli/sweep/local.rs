@@ -268,7 +268,7 @@ impl LocalSweep {
             .is_ok_and(|(ended, _)| self.gets_report(&ended.sweep));
         if has_begun
             && !has_report
-            && request.has_follow_up()
+            && request.has_runs_beyond_grid()
             && let Err(error) = output::publish_answer(&options.directory, &args.limits)
         {
             errln!("warning: {error:#}");

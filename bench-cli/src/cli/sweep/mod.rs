@@ -238,9 +238,9 @@ fn has_result(directory: &Path, args: &SweepArgs) -> bool {
 /// Says how far an interrupted sweep has got. The rows alone tell that only if the sweep has no other runs.
 fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
     let left = next_steps.runs_left();
-    if next_steps.has_follow_up && left > 0 {
+    if next_steps.has_runs_beyond_grid && left > 0 {
         format!("interrupted, with about {} left", count(left, "run"))
-    } else if next_steps.has_follow_up || sweep.records.len() >= sweep.planned {
+    } else if next_steps.has_runs_beyond_grid || sweep.records.len() >= sweep.planned {
         "interrupted; finished runs are saved".to_owned()
     } else {
         format!(

@@ -471,7 +471,7 @@ impl Narrator for Narration<'_> {
         }
 
         if let Some(attempts) = attempts
-            && next_steps.has_follow_up
+            && next_steps.has_runs_beyond_grid
             && !attempts.grid().is_empty()
         {
             let conclusions = conclude(attempts, View::new(&self.request.limits));
@@ -489,7 +489,7 @@ impl Narrator for Narration<'_> {
 
         self.introduce_batcher(next_steps, attempts);
         self.message_watch = self.watch_first_run(next_steps);
-        if next_steps.has_follow_up && (next_steps.wave.is_some() || attempts.is_none()) {
+        if next_steps.has_runs_beyond_grid && (next_steps.wave.is_some() || attempts.is_none()) {
             let full = Length::of(&self.request.spec.first_run()?.settings);
             self.screen
                 .expect(next_steps.wave.as_ref(), next_steps.runs_after, full);

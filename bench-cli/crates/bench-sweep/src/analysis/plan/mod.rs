@@ -120,7 +120,7 @@ pub struct NextSteps {
     /// The changes to the stored confirmations that the attempts call for, in order.
     pub revisions: Vec<Revision>,
     /// Whether the sweep may have other runs than its listed ones.
-    pub has_follow_up: bool,
+    pub has_runs_beyond_grid: bool,
     /// Whether the answer is known. The remaining runs add lines and forecasts, unless they contradict it.
     pub is_answered: bool,
     /// Whether the search waits for runs that the machine has spoiled, and that the next command repeats.
@@ -245,7 +245,7 @@ impl SweepRequest {
     }
 
     /// Returns whether the sweep may have other runs than its listed ones.
-    pub fn has_follow_up(&self) -> bool {
+    pub fn has_runs_beyond_grid(&self) -> bool {
         let SweepRequest {
             spec,
             can_search,

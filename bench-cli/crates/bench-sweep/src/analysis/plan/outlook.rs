@@ -72,7 +72,7 @@ impl Planner<'_> {
             missing,
             runs_after: steps.iter().map(|(_, runs)| runs).sum(),
             revisions: Vec::new(),
-            has_follow_up: self.request.has_follow_up(),
+            has_runs_beyond_grid: self.request.has_runs_beyond_grid(),
             is_answered: self.is_answered,
             is_blocked: self.is_blocked,
             abridged: self.abridged,
@@ -211,7 +211,7 @@ impl Planner<'_> {
             .map(|attempt| attempt.record)
             .find(|record| record.is_ok());
         self.design_for_tree().is_some()
-            && self.request.has_follow_up()
+            && self.request.has_runs_beyond_grid()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
     }
 }

@@ -74,7 +74,7 @@ impl Planner<'_> {
 
     /// Makes the runs that tell whether a failure is the fault of the node or of the tried value.
     pub(super) fn blame(&self) -> Result<(), Halt> {
-        if !self.request.has_follow_up() {
+        if !self.request.has_runs_beyond_grid() {
             return Ok(());
         }
         let spec = &self.request.spec;

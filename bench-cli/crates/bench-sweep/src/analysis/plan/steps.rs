@@ -83,7 +83,7 @@ impl<'a> Planner<'a> {
             self.search_after_grid(Design::OWN, spec)?;
         }
         if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm))
-            || !self.request.has_follow_up()
+            || !self.request.has_runs_beyond_grid()
         {
             return Ok(());
         }

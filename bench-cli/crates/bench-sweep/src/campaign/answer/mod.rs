@@ -186,7 +186,7 @@ fn store(
 
     if !request.limits.is_empty()
         && (!has_ended || directory.join(manifest::FILE).exists())
-        && next_steps.has_follow_up
+        && next_steps.has_runs_beyond_grid
     {
         Manifest::update(directory, |manifest| {
             manifest.planning = Some(request.planning);
@@ -207,7 +207,7 @@ fn store(
         }
     }
 
-    let is_unfinished = !has_ended && next_steps.has_follow_up;
+    let is_unfinished = !has_ended && next_steps.has_runs_beyond_grid;
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
     attempts.gaps.abridged = if has_ended { next_steps.abridged } else { None };
     attempts.gaps.may_lack_answer = false;
