@@ -42,7 +42,7 @@ pub(super) fn run(sweep: &LocalSweep, args: &SweepArgs) -> anyhow::Result<ExitCo
         );
     }
     let skips_listed =
-        plan.abridged.is_some() || args.answer_only && request.supports_answer_only();
+        plan.skip_reason.is_some() || args.answer_only && request.supports_answer_only();
     print_plan(
         spec,
         if skips_listed { Some(Vec::new()) } else { left },

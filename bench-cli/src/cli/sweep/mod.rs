@@ -22,7 +22,7 @@ use bench_sweep::analysis::conclusions::ChallengeOutcome;
 use bench_runner::options::engine::ClockKind;
 
 use bench_runner::errln;
-use bench_sweep::analysis::plan::{Abridged, NextSteps};
+use bench_sweep::analysis::plan::{NextSteps, SkipReason};
 use bench_sweep::analysis::runs::Design;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 
@@ -190,7 +190,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         sweep.execute(args, screen)
     })?;
 
-    if next_steps.abridged == Some(Abridged::Fails) {
+    if next_steps.skip_reason == Some(SkipReason::Fails) {
         screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
     }
     sweep.report(args, &ended, &screen)?;

@@ -3,7 +3,7 @@
 use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Doubt,
 };
-use bench_sweep::analysis::plan::{Abridged, TIMER};
+use bench_sweep::analysis::plan::{SkipReason, TIMER};
 use bench_sweep::analysis::{Conclusions, MetricDef, SweepRuns};
 use bench_sweep::spec::RunSpec;
 
@@ -167,7 +167,7 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let Some((decision, node)) = answer.decision.zip(answer.subject()) else {
         return Vec::new();
     };
-    if decision.as_it_is().is_none() && sweep.gaps.abridged != Some(Abridged::NoBatchTimeout) {
+    if decision.as_it_is().is_none() && sweep.gaps.skip_reason != Some(SkipReason::NoBatchTimeout) {
         return Vec::new();
     }
 

@@ -10,7 +10,7 @@ use bench_sweep::analysis::conclusions::{
     ChallengeOutcome, ChallengeResult, Decision, Remedy, Shortfall,
 };
 use bench_sweep::analysis::crossing::Crossing;
-use bench_sweep::analysis::plan::Abridged;
+use bench_sweep::analysis::plan::SkipReason;
 use bench_sweep::analysis::{MetricDef, SweepRuns};
 use bench_sweep::record::RunRecord;
 
@@ -105,15 +105,15 @@ pub(super) fn flood_of_own_value(sweep: &SweepRuns) -> Option<String> {
 
 /// Says whether another batch timeout could help.
 fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
-    match sweep.gaps.abridged {
+    match sweep.gaps.skip_reason {
         _ if decision.as_it_is().is_some() => return Vec::new(),
-        Some(Abridged::NoBatchTimeout) => {
+        Some(SkipReason::NoBatchTimeout) => {
             return vec![
                 "The node does not batch: it sends new values without waiting for its timer."
                     .to_owned(),
             ];
         }
-        Some(Abridged::ClearMiss | Abridged::Fails) => return Vec::new(),
+        Some(SkipReason::ClearMiss | SkipReason::Fails) => return Vec::new(),
         _ => {}
     }
 

@@ -6,7 +6,7 @@ use crate::analysis::advice::PROOF;
 use crate::analysis::compare::CompareOptions;
 use crate::analysis::compare::answers::{Basis, Change, Side, Unpaired, changes};
 use crate::analysis::compare::step::{MAX_SEARCH_SPREAD, Significance};
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::spec::Limits;
 
 struct Sweeps<'s, 'a> {
@@ -114,8 +114,8 @@ impl Sweeps<'_, '_> {
     /// Returns the commands that give both sweeps repetitions of the same timeouts.
     fn more_runs(&self) -> Vec<Command> {
         let commands = [self.after, self.before].into_iter().filter_map(|sweep| {
-            match sweep.runs.gaps.abridged {
-                Some(Abridged::OnRequest) => Some(sweep.with_flags("")),
+            match sweep.runs.gaps.skip_reason {
+                Some(SkipReason::OnRequest) => Some(sweep.with_flags("")),
                 _ if sweep.runs.gaps.search.is_some() => Some(sweep.with_flags("")),
                 _ => sweep.with_runs(PROOF as u32),
             }

@@ -10,7 +10,7 @@ use crate::analysis::conclusions::ChallengeOutcome;
 use crate::analysis::conclusions::Doubt;
 use crate::analysis::conclusions::{Candidate, Decision, Grade, Obstacle};
 use crate::analysis::passing::ConfigurationVerdict;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Proof;
 use crate::analysis::{Conclusions, Threshold};
 use crate::record::columns::Cell;
@@ -68,7 +68,7 @@ pub fn conditions(
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
-    if sweep.runs.gaps.abridged == Some(Abridged::OnRequest)
+    if sweep.runs.gaps.skip_reason == Some(SkipReason::OnRequest)
         && !sweep.runs.gaps.missing_files.is_empty()
     {
         checks.doubt(

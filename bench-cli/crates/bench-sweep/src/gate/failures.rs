@@ -135,7 +135,7 @@ impl<'a> GatedSweep<'a> {
                 .uncovered
                 .push("the runs that an unfinished command has yet to make".to_owned());
         }
-        if gaps.abridged.is_some() {
+        if gaps.skip_reason.is_some() {
             checks
                 .uncovered
                 .push("the runs for the plots, which the sweep skipped".to_owned());

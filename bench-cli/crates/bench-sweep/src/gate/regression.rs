@@ -34,11 +34,11 @@ pub fn regression(
     };
     let later: Vec<_> = sweeps.iter().map(|one| one.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
-        let is_abridged = [sweeps.before, sweeps.after]
+        let has_skipped_runs = [sweeps.before, sweeps.after]
             .iter()
-            .any(|sweep| sweep.runs.gaps.abridged.is_some());
+            .any(|sweep| sweep.runs.gaps.skip_reason.is_some());
         if adds_batching(sweeps)
-            || is_abridged && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
+            || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
         {
             return answers::regression(sweeps.before, sweeps.after, options, limits);
         }

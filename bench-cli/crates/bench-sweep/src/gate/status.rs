@@ -129,7 +129,7 @@ fn storm(results: &[ChallengeResult<'_, '_>]) -> Option<Ending> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::analysis::plan::Abridged;
+    use crate::analysis::plan::SkipReason;
     use crate::analysis::proof::tests::{LIMITS, proven, row};
     use crate::analysis::runs::Purpose;
     use crate::analysis::{View, conclude};
@@ -179,7 +179,7 @@ mod tests {
     #[test]
     fn with_answer_only_a_rejected_value_does_not_fail_the_sweep() {
         let mut sweep = proven();
-        sweep.gaps.abridged = Some(Abridged::OnRequest);
+        sweep.gaps.skip_reason = Some(SkipReason::OnRequest);
         sweep.add_row(row(TOO_LONG_MS, Status::LostValues));
         assert_eq!(statuses(&sweep), [0, 3, 0]);
 

@@ -9,7 +9,7 @@ use bench_runner::options::usage::PROGRAM;
 
 use super::{Checks, Command, MAX_NAMED};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{RunCount, Searcher};
 use crate::analysis::series::{Point, Series};
 use crate::campaign::tune;
@@ -98,7 +98,7 @@ impl<'a> GatedSweep<'a> {
             _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => {
                 Progress::Finished
             }
-            _ if runs.gaps.abridged.is_some() => Progress::Finished,
+            _ if runs.gaps.skip_reason.is_some() => Progress::Finished,
             _ => gated
                 .progress_of(spec, extension.as_ref())
                 .unwrap_or(Progress::Unknown { is_torn: false }),
@@ -212,8 +212,8 @@ impl<'a> GatedSweep<'a> {
     /// Returns whether the sweep has chosen to leave out some of its timeouts, without `--answer-only`.
     pub(super) fn has_skipped_timeouts(&self) -> bool {
         matches!(
-            self.runs.gaps.abridged,
-            Some(Abridged::ClearMiss | Abridged::NoBatchTimeout)
+            self.runs.gaps.skip_reason,
+            Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout)
         ) && !self
             .runs
             .planning

@@ -20,7 +20,7 @@ use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
 use crate::analysis::SweepRuns;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{Check, Design};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
@@ -471,7 +471,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     let runs = SweepRuns::read_so_far(folder)
         .unwrap_or_default()
         .with_changed_files(folder);
-    if runs.or_simulated().gaps.abridged == Some(Abridged::Storm) {
+    if runs.or_simulated().gaps.skip_reason == Some(SkipReason::Storm) {
         let at_least = runs
             .or_simulated()
             .storm()

@@ -14,7 +14,7 @@ use super::folder::{CSV_FILE, read_toml, relocate_log, replace_file};
 use super::{Index, SweepFolder, manifest};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Blame;
 use crate::analysis::runs::{Attempt, Design, IgnoredFinding, Purpose, Searcher, StoredAttempt};
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
@@ -26,7 +26,8 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 #[serde(default)]
 pub(crate) struct Ledger {
     pub unfinished: Option<Searcher>,
-    pub abridged: Option<Abridged>,
+    #[serde(rename = "abridged")]
+    pub skip_reason: Option<SkipReason>,
     pub ignored: Option<IgnoredFinding>,
     /// See [`SweepRuns::batches`] and [`SweepRuns::timer`].
     pub batches: Option<bool>,
@@ -150,7 +151,7 @@ impl Ledger {
 
         Ok(Ledger {
             unfinished: runs.gaps.search,
-            abridged: runs.gaps.abridged,
+            skip_reason: runs.gaps.skip_reason,
             ignored: runs.ignored.clone(),
             batches: runs.batches,
             timer: runs.timer.clone(),

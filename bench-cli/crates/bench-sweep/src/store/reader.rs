@@ -305,7 +305,7 @@ impl Reader<'_> {
                 self.runs.gaps.missing_files = ledger.files;
                 self.runs.keeps_controls = ledger.record.is_some();
                 self.runs.gaps.search = ledger.unfinished;
-                self.runs.gaps.abridged = ledger.abridged;
+                self.runs.gaps.skip_reason = ledger.skip_reason;
                 self.runs.set_batching(ledger.batches);
                 self.runs
                     .forecasts
@@ -343,7 +343,7 @@ impl Reader<'_> {
                 .grid()
                 .iter()
                 .any(|row| row.run.repetition > spec.grid.repetitions);
-        if is_shard || is_search || runs.design.tree4 || runs.gaps.abridged.is_some() {
+        if is_shard || is_search || runs.design.tree4 || runs.gaps.skip_reason.is_some() {
             return None;
         }
         extension::unfinished(

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::step::Step;
 
 use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::Cuts;
 use crate::analysis::series::has_idle_timer;
 use crate::analysis::{Conclusions, Metric, SweepRuns, View, conclude};
@@ -184,8 +184,8 @@ fn scope(sweep: &SweepRuns) -> Scope {
         .collect();
     // No timeout is the answer for a node that fails as it is written.
     let is_moot = matches!(
-        sweep.gaps.abridged,
-        Some(Abridged::Fails | Abridged::ClearMiss)
+        sweep.gaps.skip_reason,
+        Some(SkipReason::Fails | SkipReason::ClearMiss)
     );
     if timeouts.is_empty() || sweep.batches == Some(false) || is_moot {
         Scope::None
@@ -326,9 +326,9 @@ fn at_equal_timeouts<'a>(
 
 /// Returns whether equal timeouts mean the same in both sweeps, and both have made their listed runs.
 pub fn have_comparable_rows(before: &SweepRuns, after: &SweepRuns) -> bool {
-    let [old, new] = [before, after].map(|sweep| sweep.gaps.abridged);
+    let [old, new] = [before, after].map(|sweep| sweep.gaps.skip_reason);
     old == new
-        && old != Some(Abridged::OnRequest)
+        && old != Some(SkipReason::OnRequest)
         && (scope(before) == Scope::None) == (scope(after) == Scope::None)
 }
 

@@ -12,7 +12,7 @@ use super::{
 use crate::analysis::advice::{Assessed, Verdict, is_evidence};
 use crate::analysis::crossing::Crossing;
 use crate::analysis::passing::ConfigurationVerdict;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::Failure;
 use crate::analysis::warning::ignores_timeout;
 use crate::analysis::{Advice, Conditions, Metric, MetricDef, Series, SweepRuns};
@@ -538,8 +538,8 @@ fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<S
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     if matches!(
-        sweep.gaps.abridged,
-        Some(Abridged::NoBatchTimeout | Abridged::OnRequest)
+        sweep.gaps.skip_reason,
+        Some(SkipReason::NoBatchTimeout | SkipReason::OnRequest)
     ) {
         return false;
     }

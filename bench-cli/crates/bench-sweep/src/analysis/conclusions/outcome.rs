@@ -7,7 +7,7 @@ use super::{Candidate, Decision, Grade, Obstacle, Recommendation};
 use crate::analysis::SweepRuns;
 use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
-use crate::analysis::plan::Abridged;
+use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Proof;
 use crate::analysis::runs::{Cuts, Design};
 use crate::record::RunRecord;
@@ -168,7 +168,7 @@ impl<'a> ChallengeOutcome<'a> {
     fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<ChallengeOutcome<'a>> {
         let rows = sweep.grid();
         let has_only_storms = !rows.is_empty() && rows.iter().all(|row| row.storm().is_some());
-        if sweep.gaps.abridged != Some(Abridged::Storm) && !has_only_storms {
+        if sweep.gaps.skip_reason != Some(SkipReason::Storm) && !has_only_storms {
             return None;
         }
 

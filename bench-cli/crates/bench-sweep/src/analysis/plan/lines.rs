@@ -4,7 +4,7 @@ use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::Search;
 use super::steps::Planner;
-use super::{Abridged, Halt, Revision, SweepRequest, proposal, varies_only_timeout};
+use super::{Halt, Revision, SkipReason, SweepRequest, proposal, varies_only_timeout};
 use crate::analysis::conclusions::MIN_GAIN;
 use crate::analysis::runs::{Design, Purpose};
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
@@ -34,7 +34,7 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn search_each_line(&mut self) -> Result<(), Halt> {
-        self.abridge(Abridged::OnRequest);
+        self.skip_listed_runs(SkipReason::OnRequest);
         let mut runs = self.one_run_of_each_line()?;
         let mut missing = missing_rows(self.sweep, &self.request.spec)?;
         missing.retain(|run| runs.contains(run));

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use bench_runner::options::list::Choice;
 
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, SweepRequest};
+use super::{Batch, Halt, SkipReason, SweepRequest};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::RunRecord;
@@ -48,10 +48,10 @@ impl<'a> Planner<'a> {
         if !self.request.is_listed {
             return Ok(Vec::new());
         }
-        match (self.abridged, self.row_as_written()) {
+        match (self.skip_reason, self.row_as_written()) {
             (None, _) => missing_rows(self.sweep, &self.request.spec),
             // A later comparison needs repetitions, however clear the verdict is.
-            (Some(Abridged::ClearMiss | Abridged::NoBatchTimeout), _)
+            (Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout), _)
                 if !self.request.planning.answer_only && !self.is_storm_as_written() =>
             {
                 let mut runs = missing_rows(self.sweep, &self.request.spec)?;
@@ -94,7 +94,7 @@ impl<'a> Planner<'a> {
             return Ok(None);
         }
         let is_slow = self.is_storm_as_written()
-            || is_checking && self.abridged.is_none() && self.look_exceeds(2.0);
+            || is_checking && self.skip_reason.is_none() && self.look_exceeds(2.0);
         let mut runs = self.request.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
         let written = if is_slow {

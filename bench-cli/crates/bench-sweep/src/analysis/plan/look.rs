@@ -8,7 +8,7 @@ use super::line::Sample;
 use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, as_trial, max_messages, saves_time};
 use super::steps::Planner;
-use super::{Abridged, Batch, Halt, SweepRequest};
+use super::{Batch, Halt, SkipReason, SweepRequest};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
@@ -45,7 +45,7 @@ impl<'a> Planner<'a> {
     pub(super) fn is_incurable(&self) -> bool {
         let simulated = self.sweep.simulated.as_deref();
         let fails_in_simulation =
-            simulated.is_some_and(|runs| runs.gaps.abridged == Some(Abridged::Fails));
+            simulated.is_some_and(|runs| runs.gaps.skip_reason == Some(SkipReason::Fails));
 
         let look = self.look.map(|look| look.record);
         look.into_iter()
@@ -119,7 +119,7 @@ impl<'a> Planner<'a> {
             return Halt::run("Measuring your node in a full run", self.rows(vec![run]));
         };
         if row.has_failed() && self.request.ends_at_failure {
-            self.abridge(Abridged::Fails);
+            self.skip_listed_runs(SkipReason::Fails);
         }
         Ok(())
     }
@@ -130,11 +130,11 @@ impl<'a> Planner<'a> {
         match self.row_as_written().map(Sample::whole).or(self.look) {
             Some(first) if first.record.has_failed() => self.examine_failure()?,
             Some(first) if limits.all(|limits| !first.missed(limits, CLEAR_MISS).is_empty()) => {
-                self.abridge(Abridged::ClearMiss)
+                self.skip_listed_runs(SkipReason::ClearMiss)
             }
             _ => {}
         }
-        if self.abridged.is_some() {
+        if self.skip_reason.is_some() {
             Ok(())
         } else {
             self.listed()
@@ -144,7 +144,7 @@ impl<'a> Planner<'a> {
     /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
     pub(super) fn repeat_while_too_close(&self) -> Result<(), Halt> {
         let may_add_runs = self.request.planning.may_choose_runs && self.request.is_one_line();
-        if self.has_timeouts() || self.abridged.is_some() || !may_add_runs {
+        if self.has_timeouts() || self.skip_reason.is_some() || !may_add_runs {
             return Ok(());
         }
         let conclusions = self.conclude(Design::OWN);

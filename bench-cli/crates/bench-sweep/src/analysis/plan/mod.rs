@@ -126,7 +126,7 @@ pub struct NextSteps {
     /// Whether the search waits for runs that the machine has spoiled, and that the next command repeats.
     pub is_blocked: bool,
     /// Why listed runs are left out, if some are.
-    pub abridged: Option<Abridged>,
+    pub skip_reason: Option<SkipReason>,
     /// The designs whose search has ended.
     pub searched: Vec<Design>,
 }
@@ -141,7 +141,7 @@ impl NextSteps {
 /// Why a sweep does not make all its listed runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Abridged {
+pub enum SkipReason {
     /// The user has given `--answer-only`.
     OnRequest,
     /// The node fails as it is written, or in a way that its timeout does not explain.
@@ -218,8 +218,8 @@ pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Next
                     .collect::<Vec<_>>()
             ),
             None => log::debug!(
-                "no further wave; abridged: {:?}, blocked: {}",
-                planner.abridged,
+                "no further wave; reason for skipped runs: {:?}, blocked: {}",
+                planner.skip_reason,
                 planner.is_blocked
             ),
         }
@@ -315,7 +315,7 @@ impl SweepRequest {
                 && (attempts.patch_base.is_some() || spec.has_batcher()),
             batched,
             proves_as_written: false,
-            ends_at_failure: attempts.gaps.abridged == Some(Abridged::Fails),
+            ends_at_failure: attempts.gaps.skip_reason == Some(SkipReason::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
             trial: None,
             spec,

@@ -75,7 +75,7 @@ impl Planner<'_> {
             has_runs_beyond_grid: self.request.has_runs_beyond_grid(),
             is_answered: self.is_answered,
             is_blocked: self.is_blocked,
-            abridged: self.abridged,
+            skip_reason: self.skip_reason,
             searched: self.searched,
         }
     }
@@ -106,7 +106,7 @@ impl Planner<'_> {
             left = usize::from(self.row_as_written().is_none());
         }
         // The stored grid may have runs that no command has asked for.
-        let count = if is_skipped || self.abridged.is_some() {
+        let count = if is_skipped || self.skip_reason.is_some() {
             None
         } else {
             self.sweep.gaps.grid

@@ -5,7 +5,7 @@ use bench_runner::options::value::Value;
 use super::line::{Aim, Line, Sample};
 use super::listed::missing_rows;
 use super::search::{Found, Search};
-use super::{Abridged, Halt, SweepRequest, varies_only_timeout};
+use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
 use crate::analysis::conclusions::{self, Candidate, Decision};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
@@ -22,7 +22,7 @@ pub(super) struct Planner<'a> {
     pub found: Vec<Found>,
     pub is_answered: bool,
     pub is_blocked: bool,
-    pub abridged: Option<Abridged>,
+    pub skip_reason: Option<SkipReason>,
     pub searched: Vec<Design>,
     /// The node behind a batcher, once it is known that it gets that forecast.
     pub batched: Option<SweepSpec>,
@@ -37,7 +37,7 @@ impl<'a> Planner<'a> {
             found: Vec::new(),
             is_answered: false,
             is_blocked: false,
-            abridged: None,
+            skip_reason: None,
             searched: Vec::new(),
             batched: None,
         }
@@ -82,14 +82,16 @@ impl<'a> Planner<'a> {
             self.as_written()?;
             self.search_after_grid(Design::OWN, spec)?;
         }
-        if matches!(self.abridged, Some(Abridged::Fails | Abridged::Storm))
-            || !self.request.has_runs_beyond_grid()
+        if matches!(
+            self.skip_reason,
+            Some(SkipReason::Fails | SkipReason::Storm)
+        ) || !self.request.has_runs_beyond_grid()
         {
             return Ok(());
         }
         self.repeat_while_too_close()?;
         self.partitions(Design::OWN, spec)?;
-        if self.abridged == Some(Abridged::NoBatchTimeout) {
+        if self.skip_reason == Some(SkipReason::NoBatchTimeout) {
             self.partitions_as_written()?;
         }
         self.forecast_batcher()?;
@@ -106,13 +108,13 @@ impl<'a> Planner<'a> {
         if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
             self.look = self.look()?;
             if self.request.ends_at_failure || self.request.planning.answer_only {
-                self.abridge(Abridged::Fails);
+                self.skip_listed_runs(SkipReason::Fails);
             }
         }
         self.is_answered = true;
         self.listed()?;
         self.first_row()?;
-        if self.abridged.is_some() {
+        if self.skip_reason.is_some() {
             Ok(())
         } else {
             self.as_written()
@@ -173,10 +175,10 @@ impl<'a> Planner<'a> {
     }
 
     /// Leaves out the listed runs, unless the user has asked for them.
-    pub(super) fn abridge(&mut self, reason: Abridged) {
+    pub(super) fn skip_listed_runs(&mut self, reason: SkipReason) {
         let planning = self.request.planning;
-        if planning.may_choose_runs || planning.answer_only && reason != Abridged::Storm {
-            self.abridged.get_or_insert(reason);
+        if planning.may_choose_runs || planning.answer_only && reason != SkipReason::Storm {
+            self.skip_reason.get_or_insert(reason);
         }
     }
 
@@ -208,15 +210,15 @@ impl<'a> Planner<'a> {
         self.look = self.look()?;
         let start = self.start_of_search()?;
         match start {
-            Some(start) if start.is_storm() => self.abridge(Abridged::Storm),
+            Some(start) if start.is_storm() => self.skip_listed_runs(SkipReason::Storm),
             _ if self.is_incurable() => self.examine_failure()?,
             // A shorter timeout may bring in the values that were missing.
             Some(start) if start.record.has_lost_values() && self.has_timeouts() => {}
             Some(start) if start.record.has_failed() => self.examine_failure()?,
-            _ if self.has_hopeless_bug() => self.abridge(Abridged::ClearMiss),
+            _ if self.has_hopeless_bug() => self.skip_listed_runs(SkipReason::ClearMiss),
             _ => {}
         }
-        if self.abridged.is_some() {
+        if self.skip_reason.is_some() {
             return Ok(());
         }
         if self.looks_unbatched() && start.is_some_and(|start| start.record.is_ok()) {
@@ -233,10 +235,10 @@ impl<'a> Planner<'a> {
         if self.found.iter().any(|found| found.line.points.is_empty()) {
             self.examine_failure()?;
         } else if self.is_no_batch_timeout() {
-            self.abridge(Abridged::NoBatchTimeout);
+            self.skip_listed_runs(SkipReason::NoBatchTimeout);
         }
         if self.request.planning.answer_only {
-            self.abridge(Abridged::OnRequest);
+            self.skip_listed_runs(SkipReason::OnRequest);
         }
         Ok(())
     }
@@ -258,7 +260,7 @@ impl<'a> Planner<'a> {
     /// Returns whether the timer delays no value, and none of its values reaches the limits.
     fn is_no_batch_timeout(&self) -> bool {
         let has_all_limits = self.found.len() == self.request.limits.len();
-        (has_all_limits || self.sweep.gaps.abridged == Some(Abridged::NoBatchTimeout))
+        (has_all_limits || self.sweep.gaps.skip_reason == Some(SkipReason::NoBatchTimeout))
             && self
                 .found
                 .iter()

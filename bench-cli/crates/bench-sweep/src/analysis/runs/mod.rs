@@ -22,7 +22,7 @@ pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
 use super::Goal;
 use super::conclusions::routes;
-use super::plan::{Abridged, PlanningOptions, Revision};
+use super::plan::{PlanningOptions, Revision, SkipReason};
 use super::series::routes_show_idle_timer;
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::{Distribution, RunRecord, Validity};
@@ -148,7 +148,7 @@ pub struct Gaps {
     /// Present if the grid is unfinished.
     pub grid: Option<RunCount>,
     /// Why the sweep has ended without some of its listed runs, if it has.
-    pub abridged: Option<Abridged>,
+    pub skip_reason: Option<SkipReason>,
     /// Present if `confirm` is unfinished.
     pub confirm: Option<RunCount>,
     /// The command that has begun a search here, and has not ended it.
@@ -280,7 +280,7 @@ impl SweepRuns {
 
     /// Returns whether the listed values were skipped at the user's request.
     pub fn is_only_answer(&self) -> bool {
-        self.gaps.abridged == Some(Abridged::OnRequest)
+        self.gaps.skip_reason == Some(SkipReason::OnRequest)
     }
 
     /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
@@ -348,7 +348,7 @@ impl SweepRuns {
 
     /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
     pub(crate) fn set_batching(&mut self, batches: Option<bool>) {
-        self.batches = if self.gaps.abridged == Some(Abridged::NoBatchTimeout) {
+        self.batches = if self.gaps.skip_reason == Some(SkipReason::NoBatchTimeout) {
             Some(false)
         } else {
             batches

@@ -209,7 +209,11 @@ fn store(
 
     let is_unfinished = !has_ended && next_steps.has_runs_beyond_grid;
     attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
-    attempts.gaps.abridged = if has_ended { next_steps.abridged } else { None };
+    attempts.gaps.skip_reason = if has_ended {
+        next_steps.skip_reason
+    } else {
+        None
+    };
     attempts.gaps.may_lack_answer = false;
     attempts
         .former_timeouts_ms

@@ -10,7 +10,7 @@ use bench_runner::runner::probe;
 use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
-use crate::analysis::plan::{Abridged, NextSteps, PlanningOptions, SweepRequest, plan};
+use crate::analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use crate::analysis::runs::{Design, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
@@ -123,7 +123,7 @@ impl Simulation {
             take_over_partitions(&self.options.directory, &options.directory)?;
         }
         let attempts = store_progress(request, options)?;
-        if opened.sweep.stopped || next_steps.abridged == Some(Abridged::Storm) {
+        if opened.sweep.stopped || next_steps.skip_reason == Some(SkipReason::Storm) {
             return Ok((opened, next_steps));
         }
 

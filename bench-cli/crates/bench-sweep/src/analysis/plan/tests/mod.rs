@@ -11,7 +11,7 @@ use bench_runner::options::engine::EngineKind;
 use self::models::{Model, go_node, measure, with_lost_values};
 use self::rows::Sweep;
 use super::check::FRESH_RUNS;
-use super::{Abridged, Missing, plan};
+use super::{Missing, SkipReason, plan};
 use crate::analysis::runs::{Purpose, RunCount, Searcher};
 use crate::record::{Distribution, RunRecord};
 use crate::spec::RunSpec;
@@ -74,8 +74,8 @@ fn the_listed_values_can_be_skipped_and_made_later() {
     let sweep = Sweep::with_timer(120, 1).answer_only();
     let mut sweep = sweep.finished(&quiet(go_node));
     assert_eq!(
-        (sweep.run_count(), sweep.abridged),
-        (10, Some(Abridged::OnRequest))
+        (sweep.run_count(), sweep.skip_reason),
+        (10, Some(SkipReason::OnRequest))
     );
     sweep.request.planning.answer_only = false;
     assert_eq!(sweep.finished(&quiet(go_node)).attempts.grid().len(), 21);
@@ -281,8 +281,8 @@ fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated)
         .finished(&|run| with_lost_values(unbatched(run)));
     assert_eq!(
-        (sweep.run_count(), sweep.abridged),
-        (2, Some(Abridged::Fails))
+        (sweep.run_count(), sweep.skip_reason),
+        (2, Some(SkipReason::Fails))
     );
 }
 
@@ -307,7 +307,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
         if habit == Habit::SendsNothing {
             assert!(sweep.answer_ms().is_some(), "{:?}", sweep.waves);
         } else {
-            assert_eq!(sweep.abridged, Some(Abridged::Fails));
+            assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
             assert!(sweep.run_count() <= 2, "{:?}", sweep.waves);
         }
     }
@@ -317,10 +317,10 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
 fn a_failure_under_both_engines_is_fatal() {
     let mut sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom);
     let simulated = sweep.attempts.simulated.get_or_insert_default();
-    simulated.gaps.abridged = Some(Abridged::Fails);
+    simulated.gaps.skip_reason = Some(SkipReason::Fails);
 
     let sweep = sweep.finished(&|run| with_lost_values(quiet(go_node)(run)));
-    assert_eq!(sweep.abridged, Some(Abridged::Fails));
+    assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
     assert_eq!(sweep.waves, ["1 Grid", "1 Control"]);
 }
 
@@ -343,7 +343,7 @@ fn a_value_that_only_a_short_run_loses_is_a_failure() {
         .map(|failure| failure.attempt.purpose)
         .collect();
     assert_eq!(purposes, [Purpose::Probe]);
-    assert_eq!(sweep.abridged, Some(Abridged::Fails));
+    assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
 }
 
 #[test]
@@ -414,8 +414,8 @@ fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips
 fn a_timer_that_cannot_reach_the_limits_gets_a_batcher() {
     let sweep = Sweep::with_timer(100, 1).finished(&retries);
     assert_eq!(
-        sweep.abridged,
-        Some(Abridged::NoBatchTimeout),
+        sweep.skip_reason,
+        Some(SkipReason::NoBatchTimeout),
         "{:?}",
         sweep.waves
     );
@@ -434,8 +434,8 @@ fn a_long_retry_timer_is_only_measured_as_it_is_written() {
     };
     let sweep = Sweep::with_timer(1000, 1).finished(&retries);
     assert_eq!(
-        (sweep.abridged, sweep.attempts.grid().len()),
-        (Some(Abridged::NoBatchTimeout), 3)
+        (sweep.skip_reason, sweep.attempts.grid().len()),
+        (Some(SkipReason::NoBatchTimeout), 3)
     );
 }
 

@@ -7,7 +7,7 @@ use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
-use crate::analysis::plan::{Abridged, Batch, NextSteps, PlanningOptions, SweepRequest, plan};
+use crate::analysis::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
 use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -26,7 +26,7 @@ pub(crate) struct Sweep {
     pub waves: Vec<String>,
     /// The number of runs, and the value, when the answer was first known.
     pub first_answer: Option<(usize, Option<u64>)>,
-    pub abridged: Option<Abridged>,
+    pub skip_reason: Option<SkipReason>,
 }
 
 impl Sweep {
@@ -102,7 +102,7 @@ impl Sweep {
             attempts,
             waves: Vec::new(),
             first_answer: None,
-            abridged: None,
+            skip_reason: None,
         }
     }
 
@@ -125,13 +125,13 @@ impl Sweep {
             wave,
             revisions,
             is_answered,
-            abridged,
+            skip_reason,
             ..
         } = plan(&self.request, &self.attempts).unwrap();
         revisions
             .iter()
             .for_each(|revision| self.attempts.revise(revision));
-        self.abridged = abridged;
+        self.skip_reason = skip_reason;
         if is_answered && self.first_answer.is_none() {
             self.first_answer = Some((self.run_count(), self.answer_ms()));
         }
