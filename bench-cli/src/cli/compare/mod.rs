@@ -455,7 +455,7 @@ pub(super) fn report(
     failed.extend(failed_attempts(all, &limits, args.are_versions));
     // The overview names a sweep that lacks listed runs.
     failed.extend(gaps(all, &limits, |runs| {
-        runs.gaps.grid.is_none()
+        runs.missing_data.unfinished_grid.is_none()
             || !runs.changed_files.is_empty()
             || runs.ignored_parameter().is_some()
     }));

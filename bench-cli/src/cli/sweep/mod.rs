@@ -292,7 +292,7 @@ fn finish(
     let could_be_gated = has_named_limits && !args.fail_if.given() && args.shard.is_none();
     if could_be_gated
         && status == ExitCode::SUCCESS
-        && runs.gaps.search.is_none()
+        && runs.missing_data.unfinished_search.is_none()
         && runs.of_design(Design::BATCHER).is_none()
         && let Some(condition) = unmet(&conclusions)
     {

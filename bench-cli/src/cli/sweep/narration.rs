@@ -195,8 +195,8 @@ impl<'a> Narration<'a> {
     fn show_result_before_forecast(&self, attempts: &SweepRuns) {
         let mut attempts = attempts.clone();
         // A forecast begins only after the node's own search has ended.
-        attempts.gaps.search = None;
-        attempts.gaps.grid = None;
+        attempts.missing_data.unfinished_search = None;
+        attempts.missing_data.unfinished_grid = None;
         let conclusions = conclude(&attempts, View::new(&self.request.limits));
         let mut answers = conclusions.answers();
         answers.retain(|answer| {

@@ -100,7 +100,7 @@ impl Examination {
         answer_only: &Swept,
     ) {
         // This is what `--fail-if` does on the sweep's own command line.
-        let unabridged = default.runs.gaps.skip_reason.map(|_| {
+        let unabridged = default.runs.missing_data.skip_reason.map(|_| {
             subject.planned_sweep(PlanningOptions {
                 may_choose_runs: false,
                 ..DEFAULT

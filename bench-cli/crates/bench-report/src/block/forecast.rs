@@ -167,7 +167,9 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     let Some((decision, node)) = answer.decision.zip(answer.subject()) else {
         return Vec::new();
     };
-    if decision.as_it_is().is_none() && sweep.gaps.skip_reason != Some(SkipReason::NoBatchTimeout) {
+    if decision.as_it_is().is_none()
+        && sweep.missing_data.skip_reason != Some(SkipReason::NoBatchTimeout)
+    {
         return Vec::new();
     }
 
@@ -186,7 +188,7 @@ fn offer_batcher(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
     } else {
         decision.needs_batching() && !has_bug
     };
-    if !could_save || sweep.spec.is_none() || sweep.gaps.search.is_some() {
+    if !could_save || sweep.spec.is_none() || sweep.missing_data.unfinished_search.is_some() {
         return Vec::new();
     }
     vec![

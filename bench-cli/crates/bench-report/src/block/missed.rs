@@ -105,7 +105,7 @@ pub(super) fn flood_of_own_value(sweep: &SweepRuns) -> Option<String> {
 
 /// Says whether another batch timeout could help.
 fn on_timeouts(decision: &Decision<'_>, sweep: &SweepRuns) -> Vec<String> {
-    match sweep.gaps.skip_reason {
+    match sweep.missing_data.skip_reason {
         _ if decision.as_it_is().is_some() => return Vec::new(),
         Some(SkipReason::NoBatchTimeout) => {
             return vec![

@@ -90,11 +90,12 @@ impl Step {
 /// Returns the command that resumes the sweep in `folder`.
 fn resume_command(conclusions: &Conclusions<'_>, folder: &Path, flags: &[String]) -> String {
     let runs = conclusions.runs();
-    let command = if runs.tuned.is_some() || runs.gaps.search == Some(Searcher::Tune) {
-        format!("{PROGRAM} tune --spec {0} --out {0}", shell::path(folder))
-    } else {
-        command::resume(runs.spec.as_ref(), folder)
-    };
+    let command =
+        if runs.tuned.is_some() || runs.missing_data.unfinished_search == Some(Searcher::Tune) {
+            format!("{PROGRAM} tune --spec {0} --out {0}", shell::path(folder))
+        } else {
+            command::resume(runs.spec.as_ref(), folder)
+        };
 
     let mut flags = flags.to_vec();
     if runs.planning.is_some_and(|planning| planning.answer_only) {

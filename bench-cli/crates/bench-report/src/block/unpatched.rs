@@ -31,7 +31,7 @@ fn headline(
     let best = values(answer.outcome.passed()?.run());
     let sweep = conclusions.runs();
     let undecided = Grade::Undecided.name();
-    if !sweep.changed_files.is_empty() || sweep.gaps.unchecked_source.is_some() {
+    if !sweep.changed_files.is_empty() || sweep.missing_data.unchecked_source.is_some() {
         return Some((
             undecided,
             format!(" for today's code; the measured code passed with {best}"),

@@ -200,10 +200,10 @@ fn are_alike(first: &RunRecord, second: &RunRecord) -> bool {
 /// Returns a warning for each file of attempts that could not be read, and one for those that are gone.
 pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
     const MAX_NAMED: usize = 3;
-    let gaps = &conclusions.runs().gaps;
+    let gaps = &conclusions.runs().missing_data;
     let mut problems = gaps.unreadable.clone();
     let missing: Vec<String> = gaps
-        .missing_files
+        .deleted_files
         .iter()
         .map(|file| file.display().to_string())
         .collect();

@@ -116,7 +116,7 @@ pub fn most_useful(
         )
     });
     let has_other_way = conclusions.with_batcher().is_some()
-        || conclusions.runs().gaps.skip_reason.is_some() && !is_too_close;
+        || conclusions.runs().missing_data.skip_reason.is_some() && !is_too_close;
     let is_outdated = !conclusions.runs().changed_files.is_empty();
     if is_flaky || is_unfit || has_other_way || is_outdated || !conclusions.missing().is_empty() {
         return None;

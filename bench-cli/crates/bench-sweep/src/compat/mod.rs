@@ -48,7 +48,10 @@ pub(crate) fn has_ended_by_its_own_rules(
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.planning.is_some()
         || next_steps.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
-    has_ended && has_same_limits && sweep.gaps.grid.is_none() && next_steps.revisions.is_empty()
+    has_ended
+        && has_same_limits
+        && sweep.missing_data.unfinished_grid.is_none()
+        && next_steps.revisions.is_empty()
 }
 
 /// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
@@ -62,7 +65,7 @@ fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
 
 /// Returns whether `sweep` was finished by a release whose challenges required no run with a long cut.
 pub(crate) fn has_ended_before_long_cuts(sweep: &SweepRuns) -> bool {
-    sweep.gaps.search.is_none() && !sweep.has_tried(Cuts::Long)
+    sweep.missing_data.unfinished_search.is_none() && !sweep.has_tried(Cuts::Long)
 }
 
 impl Assessed {

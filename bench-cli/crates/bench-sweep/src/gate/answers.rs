@@ -114,9 +114,11 @@ impl Sweeps<'_, '_> {
     /// Returns the commands that give both sweeps repetitions of the same timeouts.
     fn more_runs(&self) -> Vec<Command> {
         let commands = [self.after, self.before].into_iter().filter_map(|sweep| {
-            match sweep.runs.gaps.skip_reason {
+            match sweep.runs.missing_data.skip_reason {
                 Some(SkipReason::OnRequest) => Some(sweep.with_flags("")),
-                _ if sweep.runs.gaps.search.is_some() => Some(sweep.with_flags("")),
+                _ if sweep.runs.missing_data.unfinished_search.is_some() => {
+                    Some(sweep.with_flags(""))
+                }
                 _ => sweep.with_runs(PROOF as u32),
             }
         });

@@ -68,8 +68,8 @@ pub fn conditions(
     let mut checks = Checks::default();
     sweep.check_progress(&mut checks);
     sweep.doubt_uneven_runs(&mut checks);
-    if sweep.runs.gaps.skip_reason == Some(SkipReason::OnRequest)
-        && !sweep.runs.gaps.missing_files.is_empty()
+    if sweep.runs.missing_data.skip_reason == Some(SkipReason::OnRequest)
+        && !sweep.runs.missing_data.deleted_files.is_empty()
     {
         checks.doubt(
             format!(

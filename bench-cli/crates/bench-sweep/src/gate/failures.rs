@@ -63,7 +63,7 @@ impl<'a> GatedSweep<'a> {
                 .push(format!("your unmodified code failed in {runs}: {reason}"));
         }
         self.doubt_flaky(&self.failures(Failure::is_flaky), checks);
-        if let Some(problem) = self.runs.gaps.unreadable.first() {
+        if let Some(problem) = self.runs.missing_data.unreadable.first() {
             checks.doubt(
                 format!("some runs of {} may have failed: {problem}", self.name),
                 self.repeated(),
@@ -129,8 +129,8 @@ impl<'a> GatedSweep<'a> {
     }
 
     fn note_gaps(&self, checks: &mut Checks) {
-        let gaps = &self.runs.gaps;
-        if gaps.search.is_some() || gaps.confirm.is_some() {
+        let gaps = &self.runs.missing_data;
+        if gaps.unfinished_search.is_some() || gaps.unfinished_confirm.is_some() {
             checks
                 .uncovered
                 .push("the runs that an unfinished command has yet to make".to_owned());
@@ -140,9 +140,9 @@ impl<'a> GatedSweep<'a> {
                 .uncovered
                 .push("the runs for the plots, which the sweep skipped".to_owned());
         }
-        if !gaps.missing_files.is_empty() {
+        if !gaps.deleted_files.is_empty() {
             let files: Vec<String> = gaps
-                .missing_files
+                .deleted_files
                 .iter()
                 .map(|file| file.display().to_string())
                 .collect();
@@ -167,7 +167,7 @@ impl<'a> GatedSweep<'a> {
     /// Returns whether the release that has made this sweep did not try such a node with the partitions of `run`.
     fn was_spared(&self, run: &RunSpec) -> bool {
         let cuts = Cuts::of(run);
-        let gone = &self.runs.gaps.missing_files;
+        let gone = &self.runs.missing_data.deleted_files;
         match cuts {
             _ if self.runs.has_tried(cuts) => false,
             Cuts::Long => !gone
@@ -221,7 +221,7 @@ impl<'a> GatedSweep<'a> {
             self.name,
             self.describe_run(failed.record)
         );
-        if baseline.runs.gaps.may_lack_answer {
+        if baseline.runs.missing_data.may_lack_answer {
             checks.doubt(
                 format!("{failure}, and {} has no such run", baseline.name),
                 [baseline.with_flags("")],

@@ -36,7 +36,7 @@ pub fn regression(
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
         let has_skipped_runs = [sweeps.before, sweeps.after]
             .iter()
-            .any(|sweep| sweep.runs.gaps.skip_reason.is_some());
+            .any(|sweep| sweep.runs.missing_data.skip_reason.is_some());
         if adds_batching(sweeps)
             || has_skipped_runs && !have_comparable_rows(sweeps.before.runs, sweeps.after.runs)
         {

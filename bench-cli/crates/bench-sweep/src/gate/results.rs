@@ -52,7 +52,7 @@ impl GatedSweep<'_> {
                 .failures
                 .push("the sweep has no limits; add --challenge or --max-latency".to_owned());
         }
-        if let Some(error) = &self.runs.gaps.unchecked_source {
+        if let Some(error) = &self.runs.missing_data.unchecked_source {
             checks.doubt(
                 format!(
                     "cannot tell whether {} has measured today's code: {error}",

@@ -94,7 +94,9 @@ pub fn exit_status(task: Task<'_>, conclusions: &Conclusions<'_>) -> u8 {
         }
         | Task::Check(gate) => gate.status(),
         Task::Measure { .. } if rows.iter().any(RunRecord::is_undecided) => UNDECIDED,
-        Task::Measure { .. } if runs.gaps.search.is_some() && results.iter().any(is_blocked) => {
+        Task::Measure { .. }
+            if runs.missing_data.unfinished_search.is_some() && results.iter().any(is_blocked) =>
+        {
             UNDECIDED
         }
         Task::Measure { .. } => SUCCESS,
@@ -179,7 +181,7 @@ mod tests {
     #[test]
     fn with_answer_only_a_rejected_value_does_not_fail_the_sweep() {
         let mut sweep = proven();
-        sweep.gaps.skip_reason = Some(SkipReason::OnRequest);
+        sweep.missing_data.skip_reason = Some(SkipReason::OnRequest);
         sweep.add_row(row(TOO_LONG_MS, Status::LostValues));
         assert_eq!(statuses(&sweep), [0, 3, 0]);
 

@@ -95,10 +95,12 @@ impl<'a> GatedSweep<'a> {
         gated.progress = match shard {
             Some(shard) if shard.count() > 1 => Progress::Shard(shard),
             // By design, `tune` runs only some of the grid.
-            _ if tune::is_search(sweep) || runs.gaps.search == Some(Searcher::Tune) => {
+            _ if tune::is_search(sweep)
+                || runs.missing_data.unfinished_search == Some(Searcher::Tune) =>
+            {
                 Progress::Finished
             }
-            _ if runs.gaps.skip_reason.is_some() => Progress::Finished,
+            _ if runs.missing_data.skip_reason.is_some() => Progress::Finished,
             _ => gated
                 .progress_of(spec, extension.as_ref())
                 .unwrap_or(Progress::Unknown { is_torn: false }),
@@ -212,7 +214,7 @@ impl<'a> GatedSweep<'a> {
     /// Returns whether the sweep has chosen to leave out some of its timeouts, without `--answer-only`.
     pub(super) fn has_skipped_timeouts(&self) -> bool {
         matches!(
-            self.runs.gaps.skip_reason,
+            self.runs.missing_data.skip_reason,
             Some(SkipReason::ClearMiss | SkipReason::NoBatchTimeout)
         ) && !self
             .runs
@@ -232,7 +234,7 @@ impl<'a> GatedSweep<'a> {
             .filter(|record| !record.is_result())
             .count();
         match &self.progress {
-            _ if self.runs.gaps.search == Some(Searcher::Tune) => {
+            _ if self.runs.missing_data.unfinished_search == Some(Searcher::Tune) => {
                 checks.doubt(
                     format!("the search of {name} is unfinished; resume it with tune"),
                     [],

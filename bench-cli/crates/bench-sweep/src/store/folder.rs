@@ -471,7 +471,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     let runs = SweepRuns::read_so_far(folder)
         .unwrap_or_default()
         .with_changed_files(folder);
-    if runs.or_simulated().gaps.skip_reason == Some(SkipReason::Storm) {
+    if runs.or_simulated().missing_data.skip_reason == Some(SkipReason::Storm) {
         let at_least = runs
             .or_simulated()
             .storm()

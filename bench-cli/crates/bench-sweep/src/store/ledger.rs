@@ -150,14 +150,14 @@ impl Ledger {
         }
 
         Ok(Ledger {
-            unfinished: runs.gaps.search,
-            skip_reason: runs.gaps.skip_reason,
+            unfinished: runs.missing_data.unfinished_search,
+            skip_reason: runs.missing_data.skip_reason,
             ignored: runs.ignored.clone(),
             batches: runs.batches,
             timer: runs.timer.clone(),
             former_timeouts_ms: runs.former_timeouts_ms.clone(),
             replaced: attempts::replaced_count(runs.grid())
-                .saturating_sub(runs.gaps.unknown_attempts),
+                .saturating_sub(runs.missing_data.unknown_attempts),
             files: list_files(folder),
             record: Ledger::read(folder)?.and_then(|stored| stored.record),
             failed,
@@ -184,8 +184,8 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
     };
     let ledger = Ledger::new(folder, runs)?;
     // An empty table says that nothing has failed, which an older folder cannot.
-    let is_needed =
-        ledger != Ledger::default() || is_tried_with_partitions(spec) && !runs.gaps.may_lack_answer;
+    let is_needed = ledger != Ledger::default()
+        || is_tried_with_partitions(spec) && !runs.missing_data.may_lack_answer;
     replace(folder, is_needed.then_some(&ledger))
 }
 

@@ -144,7 +144,7 @@ impl Reader<'_> {
                 reader.runs.folder = relative(&absolute, &start);
             }
             reader.add_manifest(spec);
-            reader.runs.gaps.grid = reader.unfinished_grid(spec);
+            reader.runs.missing_data.unfinished_grid = reader.unfinished_grid(spec);
         }
         reader.runs
     }
@@ -160,7 +160,7 @@ impl Reader<'_> {
         reader.add_ledger();
         reader
             .runs
-            .gaps
+            .missing_data
             .unreadable
             .push(format!("{flaw}; repeat the sweep"));
         reader.runs
@@ -258,9 +258,9 @@ impl Reader<'_> {
         let mut forecast = Reader::read(&part, spec.as_ref(), &rows, design);
         forecast.prefix_logs(Path::new(subfolder));
         self.runs
-            .gaps
+            .missing_data
             .unreadable
-            .append(&mut forecast.gaps.unreadable);
+            .append(&mut forecast.missing_data.unreadable);
         self.runs.forecasts.push(forecast);
     }
 
@@ -273,7 +273,8 @@ impl Reader<'_> {
             return;
         }
         let spec = self.or_note(part.spec());
-        self.runs.gaps.confirm = spec.and_then(|spec| checks::unfinished(&spec, &records));
+        self.runs.missing_data.unfinished_confirm =
+            spec.and_then(|spec| checks::unfinished(&spec, &records));
         self.add_replaced(subfolder, &records, Purpose::Confirm);
         records.retain(RunRecord::is_result);
         self.runs.add(Purpose::Confirm, records);
@@ -298,14 +299,14 @@ impl Reader<'_> {
                     && !ledger.files.is_empty()
                 {
                     self.runs
-                        .gaps
+                        .missing_data
                         .unreadable
                         .push(format!("{damage}; restore it, or repeat the sweep"));
                 }
-                self.runs.gaps.missing_files = ledger.files;
+                self.runs.missing_data.deleted_files = ledger.files;
                 self.runs.keeps_controls = ledger.record.is_some();
-                self.runs.gaps.search = ledger.unfinished;
-                self.runs.gaps.skip_reason = ledger.skip_reason;
+                self.runs.missing_data.unfinished_search = ledger.unfinished;
+                self.runs.missing_data.skip_reason = ledger.skip_reason;
                 self.runs.set_batching(ledger.batches);
                 self.runs
                     .forecasts
@@ -318,14 +319,14 @@ impl Reader<'_> {
             None if self.spec.is_none()
                 && (has_answer || self.folder.path().join(folder::ORIGIN_FILE).exists()) =>
             {
-                self.runs.gaps.missing_files.push(SPEC_FILE.into());
+                self.runs.missing_data.deleted_files.push(SPEC_FILE.into());
             }
             None => {
-                self.runs.gaps.may_lack_answer =
+                self.runs.missing_data.may_lack_answer =
                     !has_answer && self.spec.is_some_and(is_tried_with_partitions)
             }
         }
-        self.runs.gaps.unknown_attempts =
+        self.runs.missing_data.unknown_attempts =
             attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
@@ -338,12 +339,12 @@ impl Reader<'_> {
         // By design, `tune` runs only some of the grid.
         let is_search = runs.tuned.is_some()
             || spec.run_count() > crate::store::MAX_RUNS
-            || runs.gaps.search == Some(Searcher::Tune)
+            || runs.missing_data.unfinished_search == Some(Searcher::Tune)
             || runs
                 .grid()
                 .iter()
                 .any(|row| row.run.repetition > spec.grid.repetitions);
-        if is_shard || is_search || runs.design.tree4 || runs.gaps.skip_reason.is_some() {
+        if is_shard || is_search || runs.design.tree4 || runs.missing_data.skip_reason.is_some() {
             return None;
         }
         extension::unfinished(
@@ -454,8 +455,8 @@ impl Reader<'_> {
     fn or_note<T: Default>(&mut self, read: anyhow::Result<T>) -> T {
         read.unwrap_or_else(|error| {
             let problem = format!("{error:#}");
-            if !self.runs.gaps.unreadable.contains(&problem) {
-                self.runs.gaps.unreadable.push(problem);
+            if !self.runs.missing_data.unreadable.contains(&problem) {
+                self.runs.missing_data.unreadable.push(problem);
             }
             T::default()
         })

@@ -67,8 +67,8 @@ impl Session {
         }
         let working = SweepFolder::on_disk(root);
         let sweep = SweepRuns::read_in(&working)?;
-        let gaps = &sweep.gaps;
-        if !gaps.unreadable.is_empty() || !gaps.missing_files.is_empty() || gaps.may_lack_answer {
+        let gaps = &sweep.missing_data;
+        if !gaps.unreadable.is_empty() || !gaps.deleted_files.is_empty() || gaps.may_lack_answer {
             return Ok(());
         }
 

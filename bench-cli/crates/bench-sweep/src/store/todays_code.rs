@@ -42,7 +42,9 @@ impl SweepRuns {
         match self.find_source(folder, &spec, program, &build) {
             Today::Absent => {}
             Today::Edited => self.set_changed_files(&["its source".to_owned()]),
-            Today::Unreadable(error) => self.gaps.unchecked_source = Some(format!("{error:#}")),
+            Today::Unreadable(error) => {
+                self.missing_data.unchecked_source = Some(format!("{error:#}"))
+            }
             Today::Found(place, provenance) => {
                 // No run has an empty list of values.
                 let values = provenance

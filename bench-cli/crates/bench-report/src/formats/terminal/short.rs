@@ -219,7 +219,7 @@ fn warnings(conclusions: &Conclusions<'_>) -> Vec<String> {
     }
 
     let expects_lines = needs_table(conclusions)
-        && shown.runs().gaps.skip_reason.is_none()
+        && shown.runs().missing_data.skip_reason.is_none()
         && !shown.runs().grid().is_empty();
     if expects_lines && !fitted_lines::has_lines(shown) {
         others.extend(fits.first());

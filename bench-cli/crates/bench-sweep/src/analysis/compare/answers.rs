@@ -170,8 +170,10 @@ pub(crate) fn lack_of_answer(
     match scope(sweep) {
         _ if is_confirmed => None,
         Scope::Any if !was_asked => Some(NoAnswer::NotSearched),
-        Scope::Any if sweep.gaps.search.is_some() => Some(NoAnswer::Unfinished),
-        Scope::Listed(_) if sweep.gaps.grid.is_some() => Some(NoAnswer::Unfinished),
+        Scope::Any if sweep.missing_data.unfinished_search.is_some() => Some(NoAnswer::Unfinished),
+        Scope::Listed(_) if sweep.missing_data.unfinished_grid.is_some() => {
+            Some(NoAnswer::Unfinished)
+        }
         _ => None,
     }
 }
@@ -184,7 +186,7 @@ fn scope(sweep: &SweepRuns) -> Scope {
         .collect();
     // No timeout is the answer for a node that fails as it is written.
     let is_moot = matches!(
-        sweep.gaps.skip_reason,
+        sweep.missing_data.skip_reason,
         Some(SkipReason::Fails | SkipReason::ClearMiss)
     );
     if timeouts.is_empty() || sweep.batches == Some(false) || is_moot {
@@ -326,7 +328,7 @@ fn at_equal_timeouts<'a>(
 
 /// Returns whether equal timeouts mean the same in both sweeps, and both have made their listed runs.
 pub fn have_comparable_rows(before: &SweepRuns, after: &SweepRuns) -> bool {
-    let [old, new] = [before, after].map(|sweep| sweep.gaps.skip_reason);
+    let [old, new] = [before, after].map(|sweep| sweep.missing_data.skip_reason);
     old == new
         && old != Some(SkipReason::OnRequest)
         && (scope(before) == Scope::None) == (scope(after) == Scope::None)

@@ -176,7 +176,8 @@ impl<'a> Decision<'a> {
         let crossing = Crossing::first(series, curve.fits(), self.limits())?;
 
         // A line through the first few timeouts can be far off beyond them.
-        let has_whole_grid = sweep.gaps.grid.is_none() && !sweep.grid().is_empty();
+        let has_whole_grid =
+            sweep.missing_data.unfinished_grid.is_none() && !sweep.grid().is_empty();
         let denies_subject =
             subject.judgement.is_within_limits() && crossing.timeout_ms <= subject.assessed.x;
         if denies_subject || !(crossing.is_inside || has_whole_grid) {
@@ -538,7 +539,7 @@ fn listed<'a>(series: &[Series<'a>], candidates: &[Vec<Candidate<'a>>]) -> Vec<S
 /// Returns whether the sweep was stopped before each of its timeouts had a run. One of those may pass.
 pub(super) fn lacks_listed_timeouts(sweep: &SweepRuns) -> bool {
     if matches!(
-        sweep.gaps.skip_reason,
+        sweep.missing_data.skip_reason,
         Some(SkipReason::NoBatchTimeout | SkipReason::OnRequest)
     ) {
         return false;

@@ -168,7 +168,7 @@ impl<'a> ChallengeOutcome<'a> {
     fn from_storm(sweep: &'a SweepRuns, limits: &Limits) -> Option<ChallengeOutcome<'a>> {
         let rows = sweep.grid();
         let has_only_storms = !rows.is_empty() && rows.iter().all(|row| row.storm().is_some());
-        if sweep.gaps.skip_reason != Some(SkipReason::Storm) && !has_only_storms {
+        if sweep.missing_data.skip_reason != Some(SkipReason::Storm) && !has_only_storms {
             return None;
         }
 
@@ -218,10 +218,12 @@ impl<'a> Doubt<'a> {
     fn new(decision: &Decision<'a>, sweep: &'a SweepRuns) -> Option<Doubt<'a>> {
         let limits = decision.limits();
         // A forecast begins only after the search for the node's own timeout has ended.
-        let is_searching = sweep.gaps.search.is_some() && sweep.forecasts.is_empty();
+        let is_searching =
+            sweep.missing_data.unfinished_search.is_some() && sweep.forecasts.is_empty();
         let has_other_values = decision.as_it_is().is_none() && !decision.is_settled();
-        let lacks_rows =
-            sweep.gaps.grid.is_some() && sweep.design == Design::OWN && sweep.forecasts.is_empty();
+        let lacks_rows = sweep.missing_data.unfinished_grid.is_some()
+            && sweep.design == Design::OWN
+            && sweep.forecasts.is_empty();
 
         match decision.choice() {
             Choice::Best(_) => Some(Doubt::Unconfirmed),

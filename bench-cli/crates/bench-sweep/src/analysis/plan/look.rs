@@ -45,7 +45,7 @@ impl<'a> Planner<'a> {
     pub(super) fn is_incurable(&self) -> bool {
         let simulated = self.sweep.simulated.as_deref();
         let fails_in_simulation =
-            simulated.is_some_and(|runs| runs.gaps.skip_reason == Some(SkipReason::Fails));
+            simulated.is_some_and(|runs| runs.missing_data.skip_reason == Some(SkipReason::Fails));
 
         let look = self.look.map(|look| look.record);
         look.into_iter()

@@ -304,7 +304,7 @@ impl SweepRequest {
                 .and_then(|forecast| forecast.spec.clone()),
         };
         Some(SweepRequest {
-            is_listed: attempts.gaps.grid.is_some(),
+            is_listed: attempts.missing_data.unfinished_grid.is_some(),
             limits: limits.to_vec(),
             written: attempts.written.clone(),
             planning: attempts.planning.unwrap_or(PlanningOptions {
@@ -315,7 +315,7 @@ impl SweepRequest {
                 && (attempts.patch_base.is_some() || spec.has_batcher()),
             batched,
             proves_as_written: false,
-            ends_at_failure: attempts.gaps.skip_reason == Some(SkipReason::Fails),
+            ends_at_failure: attempts.missing_data.skip_reason == Some(SkipReason::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,
             trial: None,
             spec,

@@ -30,11 +30,11 @@ pub enum Missing {
 impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
-        let gaps = &sweep.gaps;
-        let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.missing_files.is_empty());
+        let gaps = &sweep.missing_data;
+        let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.deleted_files.is_empty());
         let answer_only = sweep.planning.is_some_and(|planning| planning.answer_only);
         let mut missing = match (
-            gaps.search,
+            gaps.unfinished_search,
             request.and_then(|request| plan(&request, sweep).ok()),
         ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
@@ -45,11 +45,13 @@ impl Missing {
             (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts.is_empty() => {
                 vec![Missing::Rest]
             }
-            _ if gaps.grid.is_some() => Vec::from_iter(gaps.grid.map(Missing::Listed)),
+            _ if gaps.unfinished_grid.is_some() => {
+                Vec::from_iter(gaps.unfinished_grid.map(Missing::Listed))
+            }
             (Some(Searcher::Sweep), _) => vec![Missing::Rest],
             (None, _) => Vec::new(),
         };
-        missing.extend(gaps.confirm.map(Missing::Confirm));
+        missing.extend(gaps.unfinished_confirm.map(Missing::Confirm));
         missing
     }
 }
@@ -109,7 +111,7 @@ impl Planner<'_> {
         let count = if is_skipped || self.skip_reason.is_some() {
             None
         } else {
-            self.sweep.gaps.grid
+            self.sweep.missing_data.unfinished_grid
         };
         (
             Missing::Listed(count.unwrap_or(RunCount {

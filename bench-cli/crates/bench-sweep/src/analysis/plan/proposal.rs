@@ -46,7 +46,7 @@ fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
     sweep
         .simulated
         .as_deref()
-        .filter(|simulated| simulated.gaps.search.is_none())
+        .filter(|simulated| simulated.missing_data.unfinished_search.is_none())
 }
 
 /// Returns the timeout that Maelstrom checks first: the simulated answer, or else the one that came closest.

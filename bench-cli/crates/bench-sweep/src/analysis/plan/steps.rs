@@ -260,7 +260,7 @@ impl<'a> Planner<'a> {
     /// Returns whether the timer delays no value, and none of its values reaches the limits.
     fn is_no_batch_timeout(&self) -> bool {
         let has_all_limits = self.found.len() == self.request.limits.len();
-        (has_all_limits || self.sweep.gaps.skip_reason == Some(SkipReason::NoBatchTimeout))
+        (has_all_limits || self.sweep.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout))
             && self
                 .found
                 .iter()

@@ -57,9 +57,9 @@ fn sweep(seed: u64, symptom: Symptom, risk: impl Fn(f64) -> f64) -> Sweep {
     let mut sweep = Sweep::with_timer(OWN_MS, 1000 * seed);
     // One sweep in four also measures the listed timeouts.
     sweep.request.planning.answer_only = !seed.is_multiple_of(4);
-    sweep.attempts.gaps.search = Some(Searcher::Sweep);
+    sweep.attempts.missing_data.unfinished_search = Some(Searcher::Sweep);
     let mut sweep = sweep.finished(&node);
-    sweep.attempts.gaps.search = None;
+    sweep.attempts.missing_data.unfinished_search = None;
     sweep
 }
 

@@ -114,7 +114,7 @@ impl SweepRuns {
     /// Returns whether the runs at a more extreme timeout are the next step for `incident`.
     fn awaits_extremes(&self, incident: &Failure<'_>) -> bool {
         // A finished sweep of an earlier release stays finished.
-        let is_finished = self.planning.is_some() && self.gaps.search.is_none();
+        let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
         (incident.blame == Blame::Unexplained || !is_finished)
             && self
                 .blame_without_controls(incident.attempt, incident.attempt)
@@ -143,7 +143,7 @@ impl SweepRuns {
     /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
     fn unproven_slow_repair(&self) -> Option<Attempt<'_>> {
         // A finished sweep stays finished.
-        if self.gaps.search.is_none() || !self.convictions().is_empty() {
+        if self.missing_data.unfinished_search.is_none() || !self.convictions().is_empty() {
             return None;
         }
         self.failures()
@@ -288,7 +288,7 @@ impl SweepRuns {
                 Some(control) if control.is_result() => continue,
                 Some(_) => Blame::Unexplained,
                 None if self.correct_line(run, &before).is_none() => continue,
-                None if self.gaps.search.is_some() => Blame::Unexplained,
+                None if self.missing_data.unfinished_search.is_some() => Blame::Unexplained,
                 // A finished sweep without such a control run has only the other line to go by.
                 None => Blame::Parameters,
             };

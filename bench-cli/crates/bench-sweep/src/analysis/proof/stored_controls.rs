@@ -60,7 +60,7 @@ impl SweepRuns {
     /// Blames a failure for which those releases made no further run, unless the sweep is going to.
     pub(super) fn blame_in_finished_sweep(&self, failed: &RunRecord) -> Option<Finding> {
         match Symptom::of(failed) {
-            _ if self.gaps.search.is_some() => None,
+            _ if self.missing_data.unfinished_search.is_some() => None,
             Symptom::Loss => Some((Blame::Node, "a longer recovery has not repaired the loss")),
             Symptom::Backlog if self.is_overload(failed) => {
                 Some((Blame::Configuration, "only longer timeouts were correct"))

@@ -70,7 +70,7 @@ fn proof_at<'a>(sweep: &'a SweepRuns, record: &RunRecord) -> Proof<'a> {
 
 fn blame(purpose: Purpose, failed: RunRecord, control: Option<RunRecord>) -> Blame {
     let mut sweep = proven();
-    sweep.gaps.search = Some(Searcher::Sweep);
+    sweep.missing_data.unfinished_search = Some(Searcher::Sweep);
     sweep.add(purpose, [failed]);
     sweep.add(Purpose::Control, control);
 

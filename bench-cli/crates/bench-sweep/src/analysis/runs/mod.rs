@@ -131,28 +131,28 @@ impl IgnoredFinding {
     }
 }
 
-/// What a folder lacks.
+/// The runs and files that a sweep's folder lacks, or that cannot be read.
 #[derive(Clone, Debug, Default)]
-pub struct Gaps {
+pub struct MissingData {
     /// Why some attempts could not be read. Any of them may have failed.
     pub unreadable: Vec<String>,
     /// Why the source beside the sweep could not be compared with the measured one.
     pub unchecked_source: Option<String>,
     /// Files that the sweep has written, and that are gone. Their failed attempts are known all the same.
-    pub missing_files: Vec<PathBuf>,
+    pub deleted_files: Vec<PathBuf>,
     /// The number of attempts that rows count, but that no file describes.
     pub unknown_attempts: usize,
     /// Whether runs may have followed the grid, of which a folder of an older release has kept nothing.
     pub may_lack_answer: bool,
 
     /// Present if the grid is unfinished.
-    pub grid: Option<RunCount>,
+    pub unfinished_grid: Option<RunCount>,
     /// Why the sweep has ended without some of its listed runs, if it has.
     pub skip_reason: Option<SkipReason>,
     /// Present if `confirm` is unfinished.
-    pub confirm: Option<RunCount>,
+    pub unfinished_confirm: Option<RunCount>,
     /// The command that has begun a search here, and has not ended it.
-    pub search: Option<Searcher>,
+    pub unfinished_search: Option<Searcher>,
 }
 
 /// All attempts of a sweep, and what is stored about them.
@@ -181,7 +181,7 @@ pub struct SweepRuns {
     pub searched: Vec<Goal>,
     /// Present if the sweep varies constants of a source, and so ends in a patch.
     pub patch_base: Option<PatchBase>,
-    pub gaps: Gaps,
+    pub missing_data: MissingData,
     /// The timeouts for a batcher. Present if `--source` has found no batch timeout, so that the grid is the node as it is
     /// written.
     pub batcher_timeouts: Option<ValueList>,
@@ -280,7 +280,7 @@ impl SweepRuns {
 
     /// Returns whether the listed values were skipped at the user's request.
     pub fn is_only_answer(&self) -> bool {
-        self.gaps.skip_reason == Some(SkipReason::OnRequest)
+        self.missing_data.skip_reason == Some(SkipReason::OnRequest)
     }
 
     /// Returns this sweep, or its part in simulated time as long as Maelstrom has measured no row.
@@ -348,7 +348,7 @@ impl SweepRuns {
 
     /// Sets [`SweepRuns::batches`]. Plots see only records, so each gets the fact too.
     pub(crate) fn set_batching(&mut self, batches: Option<bool>) {
-        self.batches = if self.gaps.skip_reason == Some(SkipReason::NoBatchTimeout) {
+        self.batches = if self.missing_data.skip_reason == Some(SkipReason::NoBatchTimeout) {
             Some(false)
         } else {
             batches

@@ -35,8 +35,8 @@ impl SweepRuns {
 
     /// Returns whether the runs with partitions were all made, but only `sweep.toml` has their failures, as in a clone.
     pub(crate) fn has_only_record_of_partitions(&self) -> bool {
-        let mut gone = self.gaps.missing_files.iter();
-        self.gaps.search.is_none()
+        let mut gone = self.missing_data.deleted_files.iter();
+        self.missing_data.unfinished_search.is_none()
             && gone.any(|file| {
                 Design::FOLDERS_WITH_PARTITIONS
                     .iter()

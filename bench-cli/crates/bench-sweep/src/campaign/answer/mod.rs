@@ -102,7 +102,7 @@ pub fn request(
 fn is_finished(options: &Options) -> bool {
     let attempts = attempts_so_far(options);
     !attempts.grid().is_empty()
-        && attempts.gaps.search.is_none()
+        && attempts.missing_data.unfinished_search.is_none()
         && attempts.has_run_with_partitions()
 }
 
@@ -208,13 +208,13 @@ fn store(
     }
 
     let is_unfinished = !has_ended && next_steps.has_runs_beyond_grid;
-    attempts.gaps.search = is_unfinished.then_some(Searcher::Sweep);
-    attempts.gaps.skip_reason = if has_ended {
+    attempts.missing_data.unfinished_search = is_unfinished.then_some(Searcher::Sweep);
+    attempts.missing_data.skip_reason = if has_ended {
         next_steps.skip_reason
     } else {
         None
     };
-    attempts.gaps.may_lack_answer = false;
+    attempts.missing_data.may_lack_answer = false;
     attempts
         .former_timeouts_ms
         .retain(|ms| !request.lists_timeout(*ms));

@@ -151,7 +151,8 @@ fn is_of_use(request: &SweepRequest, options: &Options) -> anyhow::Result<bool> 
     let attempts = attempts_so_far(options);
     let next_steps = plan(request, &attempts)?;
 
-    let is_resumed = attempts.simulated.is_some() && attempts.gaps.search.is_some();
+    let is_resumed =
+        attempts.simulated.is_some() && attempts.missing_data.unfinished_search.is_some();
     let next = next_steps
         .wave
         .as_ref()

@@ -325,7 +325,7 @@ pub fn run_chosen(
     {
         let mut runs =
             SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
-        runs.gaps.may_lack_answer = false;
+        runs.missing_data.may_lack_answer = false;
         ledger::write(&options.directory, &runs)?;
     }
     Ok(sweep)

@@ -267,7 +267,7 @@ fn search(
     let ending = search.race_and_check()?;
     let ending = search.conclude(ending)?;
     let stopped = ending == Ending::Interrupted;
-    search.attempts.gaps.search = stopped.then_some(Searcher::Tune);
+    search.attempts.missing_data.unfinished_search = stopped.then_some(Searcher::Tune);
     let records = search.attempts.grid().to_vec();
     // A search that is stopped during its first build has not opened its folder yet.
     if !stopped || !records.is_empty() {

@@ -186,7 +186,7 @@ fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
         "has not measured your unmodified code",
     );
     damaged
-        .gaps
+        .missing_data
         .unreadable
         .push("cannot read attempts.csv".to_owned());
     assert_all_say(&damaged, "Undecided", "cannot read attempts.csv");
@@ -202,7 +202,7 @@ fn a_fresh_run_that_fails_at_a_listed_value_fails_every_gate() {
 #[test]
 fn an_older_folder_says_what_it_cannot_tell() {
     let mut runs = correct(&steady("new"));
-    runs.gaps.unknown_attempts = 1;
+    runs.missing_data.unknown_attempts = 1;
     assert_all_say(
         &runs,
         "Pass",

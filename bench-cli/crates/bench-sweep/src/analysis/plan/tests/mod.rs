@@ -317,7 +317,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
 fn a_failure_under_both_engines_is_fatal() {
     let mut sweep = Sweep::new(Some(200), 1, EngineKind::Maelstrom);
     let simulated = sweep.attempts.simulated.get_or_insert_default();
-    simulated.gaps.skip_reason = Some(SkipReason::Fails);
+    simulated.missing_data.skip_reason = Some(SkipReason::Fails);
 
     let sweep = sweep.finished(&|run| with_lost_values(quiet(go_node)(run)));
     assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
@@ -399,8 +399,8 @@ fn a_sweep_that_was_stopped_in_its_forecast_does_not_lack_the_runs_that_it_skips
 
     let mut stored = sweep.attempts;
     stored.planning = Some(sweep.request.planning);
-    stored.gaps.search = Some(Searcher::Sweep);
-    stored.gaps.grid = Some(RunCount {
+    stored.missing_data.unfinished_search = Some(Searcher::Sweep);
+    stored.missing_data.unfinished_grid = Some(RunCount {
         done: 1,
         planned: 18,
     });
