@@ -14,7 +14,7 @@ use bench_sweep::store::{SweepFolder, folder};
 
 use bench_sweep::analysis::plan::{NextSteps, SweepRequest};
 use bench_sweep::campaign::answer;
-use bench_sweep::campaign::sweep::Futility;
+use bench_sweep::campaign::sweep::EarlyStop;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
 use bench_sweep::spec::defaults::includes_default_timeouts;
@@ -301,7 +301,7 @@ impl LocalSweep {
                 fallback: self.engine_reason.fallback(self.spec.engine),
                 ..args.reports(directory)
             };
-            if let End::Futile(Futility::Ignored(_)) = end {
+            if let End::StoppedEarly(EarlyStop::Ignored(_)) = end {
                 // The tables would show only noise, and push the cause off the screen.
                 Reports {
                     limits: &LimitArgs::none(),

@@ -209,7 +209,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             Ok(ExitCode::from(INTERRUPTED))
         }
         // Stopping early is not a failure, but it leaves a gate undecided.
-        End::Futile(why) => {
+        End::StoppedEarly(why) => {
             let anyway = invocation::resume_with("--skip-preflight", directory);
             let runs = count(ended.sweep.records.len(), "run");
             errln!("warning: {why}");

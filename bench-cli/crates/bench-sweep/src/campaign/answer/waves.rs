@@ -6,7 +6,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::plan::{NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::runs::{IgnoredFinding, Purpose};
 use crate::campaign::sweep::parts::Preflight;
-use crate::campaign::sweep::{End, Ended, Event, Existing, Futility, Options, SweepResult};
+use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
 
 /// With more timeouts that do not build, the build itself is probably broken.
@@ -69,7 +69,7 @@ pub(super) fn run(
 /// Keeps the finding that the node ignores a parameter for the next command, or drops one that a larger grid has outdated.
 fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
     match &ended.end {
-        End::Futile(Futility::Ignored(ignored)) => {
+        End::StoppedEarly(EarlyStop::Ignored(ignored)) => {
             attempts.ignored = Some(IgnoredFinding::new(ignored.parameter(), &ended.sweep.spec));
         }
         End::Finished if attempts.ignored_parameter().is_none() => attempts.ignored = None,

@@ -34,7 +34,7 @@ pub use self::prepared::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
-pub use self::stopping::{Futility, IgnoredParameter, Watch};
+pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
 use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
@@ -134,14 +134,14 @@ pub enum End {
     /// The user stopped it.
     Interrupted,
     /// More runs would tell nothing new, and the runs so far support no recommendation.
-    Futile(Futility),
+    StoppedEarly(EarlyStop),
 }
 
 /// Which runs of a sweep are executed.
 #[derive(Debug)]
 pub(crate) enum Runs {
     All,
-    /// These runs of a grid that is wanted as a whole, unless the sweep turns out to be [futile](Futility).
+    /// These runs of a grid that is wanted as a whole, unless the sweep [stops early](EarlyStop).
     Among(Vec<RunSpec>),
     /// Only these, with their own repetition numbers and seeds.
     Chosen(Vec<RunSpec>),

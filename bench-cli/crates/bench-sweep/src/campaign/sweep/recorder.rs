@@ -12,7 +12,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::page::RunPage;
 
 use super::scheduler::{Completed, Job};
-use super::stopping::{Futility, StoppingRule};
+use super::stopping::{EarlyStop, StoppingRule};
 use super::{Event, Observer, Options, kept_node, space};
 use crate::engine::EngineResult;
 use crate::engine::child::{LOG_FILE, STORE_FOLDER};
@@ -40,7 +40,7 @@ pub(super) struct Recorder<'a, O> {
     pub saved: HashSet<usize>,
     pub rule: Option<StoppingRule<'a>>,
     /// Why `rule` has stopped the sweep.
-    pub futility: Option<Futility>,
+    pub early_stop: Option<EarlyStop>,
     pub observer: O,
 }
 
@@ -167,10 +167,10 @@ impl<O: Observer> Recorder<'_, O> {
         let is_news = if is_repeated {
             record.is_ok()
         } else {
-            self.futility.is_none()
+            self.early_stop.is_none()
         };
         if let Some(rule) = self.rule.as_mut().filter(|_| is_news) {
-            self.futility = rule.check(
+            self.early_stop = rule.check(
                 &self.records,
                 completed.finished.outcome.cause(),
                 &mut self.observer,

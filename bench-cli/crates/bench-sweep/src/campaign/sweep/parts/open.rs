@@ -14,7 +14,7 @@ use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
 use crate::campaign::sweep::stopping::StoppingRule;
 use crate::campaign::sweep::{
-    End, Ended, Event, Existing, Futility, Observer, Plan, SweepResult, disk_warning,
+    EarlyStop, End, Ended, Event, Existing, Observer, Plan, SweepResult, disk_warning,
     measured_duration, trial,
 };
 use crate::engine::{Engine, Execute as _};
@@ -83,10 +83,10 @@ impl<'p> OpenParts<'p> {
             owners,
             unfinished_check,
         };
-        if main.may_be_futile() {
+        if main.may_stop_early() {
             let recorder = &mut recorders.main.recorder;
             let mut rule = StoppingRule::new(&spec, &main.options);
-            recorder.futility = rule.resume(&recorder.records, &mut recorder.observer)?;
+            recorder.early_stop = rule.resume(&recorder.records, &mut recorder.observer)?;
             recorder.rule = Some(rule);
         }
         if !has_warned_of_disk {
@@ -95,9 +95,9 @@ impl<'p> OpenParts<'p> {
 
         let scheduled = schedule(jobs, main, engine, &mut recorders).await;
         recorders.on(Event::Ended)?;
-        let (records, futility) = recorders.into_main_result();
+        let (records, early_stop) = recorders.into_main_result();
         // The finished rows go to disk even if the wave has ended in an error.
-        let ended = self.close(records, futility)?;
+        let ended = self.close(records, early_stop)?;
         scheduled.map(|()| ended)
     }
 
@@ -149,7 +149,7 @@ impl<'p> OpenParts<'p> {
     fn close(
         mut self,
         records: Vec<RunRecord>,
-        futility: Option<Futility>,
+        early_stop: Option<EarlyStop>,
     ) -> anyhow::Result<Ended> {
         for open in std::iter::once(&mut self.main).chain(&mut self.others) {
             open.folder.csv.sync()?;
@@ -159,7 +159,7 @@ impl<'p> OpenParts<'p> {
         let end = if stopped {
             End::Interrupted
         } else {
-            futility.map_or(End::Finished, End::Futile)
+            early_stop.map_or(End::Finished, End::StoppedEarly)
         };
         let work = self.main.folder.work;
         Ok(Ended {
@@ -208,7 +208,7 @@ impl<'p> OpenPart<'p> {
             unsized_runs: 0,
             records: std::mem::take(&mut self.folder.records),
             rule: None,
-            futility: None,
+            early_stop: None,
             saved: HashSet::new(),
             observer,
         };

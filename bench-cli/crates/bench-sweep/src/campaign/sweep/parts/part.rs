@@ -151,7 +151,7 @@ impl Part {
     }
 
     /// Returns whether the part may end early because more runs would tell nothing new.
-    pub(super) fn may_be_futile(&self) -> bool {
+    pub(super) fn may_stop_early(&self) -> bool {
         matches!(self.runs, Runs::Among(_)) && self.role.ends_at_miss().is_none()
     }
 

@@ -9,7 +9,7 @@ use crate::analysis::plan::has_lost;
 use crate::campaign::sweep::checks::ensure_no_fault_of_maelstrom;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{Completed, Events, Job};
-use crate::campaign::sweep::{Event, Futility, Observer};
+use crate::campaign::sweep::{EarlyStop, Event, Observer};
 use crate::preflight::start::StartCheck;
 use crate::record::attempts::RetryReason;
 use crate::record::{RunRecord, Status};
@@ -45,8 +45,8 @@ pub(super) struct Recorders<'a, O> {
 
 impl<'a, O> Recorders<'a, O> {
     /// Returns the rows of the main part, and why it has ended early, if it has.
-    pub fn into_main_result(self) -> (Vec<RunRecord>, Option<Futility>) {
-        (self.main.recorder.records, self.main.recorder.futility)
+    pub fn into_main_result(self) -> (Vec<RunRecord>, Option<EarlyStop>) {
+        (self.main.recorder.records, self.main.recorder.early_stop)
     }
 
     fn recorder_of(&mut self, job: usize) -> &mut Recorder<'a, O> {
@@ -119,8 +119,8 @@ impl<O: Observer> Events for Recorders<'_, O> {
         self.recorder_of(index).completed(index, job, completed)
     }
 
-    fn is_futile(&self) -> bool {
-        self.main.recorder.futility.is_some()
+    fn should_stop_early(&self) -> bool {
+        self.main.recorder.early_stop.is_some()
     }
 
     fn is_wanted(&self, index: usize) -> bool {

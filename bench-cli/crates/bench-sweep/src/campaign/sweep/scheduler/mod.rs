@@ -118,7 +118,7 @@ pub(super) trait Events {
     fn completed(&mut self, index: usize, job: &Job, completed: &Completed) -> anyhow::Result<()>;
 
     /// Returns whether the remaining runs, including the active ones, should be abandoned.
-    fn is_futile(&self) -> bool {
+    fn should_stop_early(&self) -> bool {
         false
     }
 
@@ -168,7 +168,7 @@ pub(super) async fn execute<E: Execute>(
         cpu_before: children_cpu(),
     };
     loop {
-        if events.is_futile() && !scheduler.doubts_a_failure() {
+        if events.should_stop_early() && !scheduler.doubts_a_failure() {
             scheduler.tasks.shutdown().await;
             scheduler
                 .running

@@ -23,27 +23,27 @@ use crate::store::ledger;
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;
 
-/// Why more runs would tell nothing new.
+/// The reason to stop a sweep early: more runs would tell nothing new.
 #[doc(hidden)]
 #[derive(Debug)]
-pub enum Futility {
+pub enum EarlyStop {
     /// The node ignores a swept parameter.
     Ignored(IgnoredParameter),
     /// Every configuration has failed, each by the same kind of cause.
     FailedAlike { runs: usize, reason: String },
 }
 
-impl fmt::Display for Futility {
+impl fmt::Display for EarlyStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Futility::Ignored(ignored) => {
+            EarlyStop::Ignored(ignored) => {
                 ignored.explain(f)?;
                 write!(
                     f,
                     "  Keep the --name when you correct it; these runs become an earlier version."
                 )
             }
-            Futility::FailedAlike { runs, reason } => {
+            EarlyStop::FailedAlike { runs, reason } => {
                 write!(
                     f,
                     "the first {} all failed alike: {reason}",
@@ -87,7 +87,7 @@ impl<'a> StoppingRule<'a> {
         &mut self,
         records: &[RunRecord],
         observer: &mut dyn Observer,
-    ) -> anyhow::Result<Option<Futility>> {
+    ) -> anyhow::Result<Option<EarlyStop>> {
         let Some(finding) = ledger::ignored_in(&self.options.directory) else {
             return Ok(None);
         };
@@ -96,7 +96,7 @@ impl<'a> StoppingRule<'a> {
             if let Some(ignored) =
                 suspect.recall(&finding, self.spec, self.options, records, observer)?
             {
-                return Ok(Some(Futility::Ignored(ignored)));
+                return Ok(Some(EarlyStop::Ignored(ignored)));
             }
         }
         Ok(None)
@@ -109,14 +109,14 @@ impl<'a> StoppingRule<'a> {
         records: &[RunRecord],
         cause: Option<&Cause>,
         observer: &mut dyn Observer,
-    ) -> anyhow::Result<Option<Futility>> {
+    ) -> anyhow::Result<Option<EarlyStop>> {
         match self.failed_alike(records, cause) {
-            None => Ok(self.ignored(records, observer)?.map(Futility::Ignored)),
+            None => Ok(self.ignored(records, observer)?.map(EarlyStop::Ignored)),
             alike => Ok(alike),
         }
     }
 
-    fn failed_alike(&mut self, records: &[RunRecord], cause: Option<&Cause>) -> Option<Futility> {
+    fn failed_alike(&mut self, records: &[RunRecord], cause: Option<&Cause>) -> Option<EarlyStop> {
         let mut failures = self.failures.take()?;
         let cause = cause.filter(|cause| cause.class() != Class::NotTheNode)?;
         failures.push(cause.clone());
@@ -135,7 +135,7 @@ impl<'a> StoppingRule<'a> {
         let covers_all = configurations * self.spec.grid.repetitions as usize >= planned;
         let reason = records.last()?.measured.reason.clone();
         (covers_all && (MIN_FAILED_RUNS..planned).contains(&runs))
-            .then_some(Futility::FailedAlike { runs, reason })
+            .then_some(EarlyStop::FailedAlike { runs, reason })
     }
 
     fn ignored(
