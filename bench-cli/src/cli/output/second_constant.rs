@@ -9,32 +9,32 @@ use bench_runner::options::command_line::{with_flags, without_options};
 use bench_runner::options::shell;
 use bench_source::Source;
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::conclusions::Lever;
+use bench_sweep::analysis::conclusions::TuningHint;
 use bench_sweep::spec::{Parameter, command};
 
 use super::invocation;
 
 const MAX_CANDIDATES: usize = 5;
 
-/// Returns nothing unless the runs have shown a [`Lever`].
+/// Returns nothing unless the runs have shown a [`TuningHint`].
 pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part> {
     let answers = conclusions.answers();
-    let Some((lever, answer)) = answers
+    let Some((tuning_hint, answer)) = answers
         .iter()
         .rev()
-        .find_map(|answer| Some((answer.lever()?, answer)))
+        .find_map(|answer| Some((answer.tuning_hint()?, answer)))
     else {
         return Vec::new();
     };
 
     let mut candidates = source.named_counts();
     candidates.retain(|(name, _)| matches!(Parameter::named(name), Ok(Parameter::User(_))));
-    candidates.sort_by_key(|(name, _)| rank(name, lever));
+    candidates.sort_by_key(|(name, _)| rank(name, tuning_hint));
     candidates.truncate(MAX_CANDIDATES);
 
-    let (what, example) = match lever {
-        Lever::ManyHops(_) => ("fan-out", ("fanout", 2)),
-        Lever::EarlyBatches => ("batch size", ("batch_size", 10)),
+    let (what, example) = match tuning_hint {
+        TuningHint::ManyHops(_) => ("fan-out", ("fanout", 2)),
+        TuningHint::EarlyBatches => ("batch size", ("batch_size", 10)),
     };
     let (name, own) = candidates.first().copied().unwrap_or(example);
     let text = if candidates.is_empty() {
@@ -53,9 +53,9 @@ pub(super) fn advice(conclusions: &Conclusions<'_>, source: &Source) -> Vec<Part
     };
 
     let nodes = answer.scenario.settings.node_count as u64;
-    let values = BTreeSet::from(match lever {
-        Lever::ManyHops(_) => [own, nodes.isqrt(), nodes - 1],
-        Lever::EarlyBatches => [own, own.saturating_mul(4), own.saturating_mul(40)],
+    let values = BTreeSet::from(match tuning_hint {
+        TuningHint::ManyHops(_) => [own, nodes.isqrt(), nodes - 1],
+        TuningHint::EarlyBatches => [own, own.saturating_mul(4), own.saturating_mul(40)],
     });
     vec![
         Part::Text(text),
@@ -82,12 +82,12 @@ pub(super) fn runs_for_plots(conclusions: &Conclusions<'_>, folder: &Path) -> Op
 }
 
 /// Orders the candidates by their names. That is a guess, so it excludes none of them.
-fn rank(name: &str, lever: Lever) -> usize {
-    let words: &[&str] = match lever {
-        Lever::ManyHops(_) => &[
+fn rank(name: &str, tuning_hint: TuningHint) -> usize {
+    let words: &[&str] = match tuning_hint {
+        TuningHint::ManyHops(_) => &[
             "fan", "branch", "child", "degree", "arity", "neighb", "peer", "tree", "group",
         ],
-        Lever::EarlyBatches => &[
+        TuningHint::EarlyBatches => &[
             "batch",
             "flush",
             "threshold",

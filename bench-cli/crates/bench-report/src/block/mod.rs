@@ -33,7 +33,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::output::sheet::Sheet;
 use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::{
-    Basis, ChallengeOutcome, ChallengeResult, Doubt, Lever, Miss,
+    Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss, TuningHint,
 };
 use bench_sweep::analysis::runs::Cuts;
 use bench_sweep::record::RunRecord;
@@ -164,8 +164,8 @@ impl Block {
         parts.extend(rejections::refutations(answer).map(Part::Text));
         parts.extend(
             answer
-                .lever()
-                .map(|lever| Part::Cause(describe_lever(lever))),
+                .tuning_hint()
+                .map(|tuning_hint| Part::Cause(describe_tuning_hint(tuning_hint))),
         );
         parts.extend(note_on_maelstrom(answer).map(Part::Text));
         parts.extend(
@@ -238,12 +238,12 @@ fn engine(answer: &ChallengeResult<'_, '_>) -> &'static str {
     }
 }
 
-fn describe_lever(lever: Lever) -> String {
-    match lever {
-        Lever::ManyHops(hops) => format!(
+fn describe_tuning_hint(tuning_hint: TuningHint) -> String {
+    match tuning_hint {
+        TuningHint::ManyHops(hops) => format!(
             "A typical value makes {hops} hops. With fewer hops, a longer timeout would fit within the limits."
         ),
-        Lever::EarlyBatches => {
+        TuningHint::EarlyBatches => {
             "Batches leave before their timer, so a longer timeout saves less than it could."
                 .to_owned()
         }

@@ -13,7 +13,7 @@ const MIN_WAIT_PER_PERIOD: f64 = 0.25;
 
 /// A measured reason why a second constant may save messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lever {
+pub enum TuningHint {
     /// A typical value makes this many hops, along links that the node has chosen itself.
     ManyHops(u32),
     /// Batches leave before their timer.
@@ -22,7 +22,7 @@ pub enum Lever {
 
 impl ChallengeResult<'_, '_> {
     /// Returns what all runs of the best configuration show, if only the timer of a source was varied.
-    pub fn lever(&self) -> Option<Lever> {
+    pub fn tuning_hint(&self) -> Option<TuningHint> {
         let sweep = self.conclusions.runs();
         let is_correct = matches!(
             self.outcome,
@@ -43,7 +43,7 @@ impl ChallengeResult<'_, '_> {
             .iter()
             .all(|record| has_early_batches(record) == Some(true))
         {
-            return Some(Lever::EarlyBatches);
+            return Some(TuningHint::EarlyBatches);
         }
 
         let hops = runs
@@ -51,7 +51,7 @@ impl ChallengeResult<'_, '_> {
             .map(|record| routes(record).map(|routes| routes.median.hops))
             .min()??;
         let has_own_links = !runs.iter().all(|record| follows_topology(record));
-        (hops > HOPS_OF_A_STAR && has_own_links).then_some(Lever::ManyHops(hops))
+        (hops > HOPS_OF_A_STAR && has_own_links).then_some(TuningHint::ManyHops(hops))
     }
 }
 
