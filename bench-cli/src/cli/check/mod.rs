@@ -166,7 +166,7 @@ pub(super) fn check(
     };
     let has_routes =
         run.crash.is_none() && report.validity() == Validity::Valid && routes::exist_in(history);
-    let followed = journal
+    let routes_result = journal
         .filter(|_| has_routes)
         .map(|journal| routes::follow(history, journal));
     let write_page = |validity, counterexamples: &[Counterexample], problems: &str| {
@@ -184,7 +184,7 @@ pub(super) fn check(
             sent,
             problems,
         };
-        let slowest = followed
+        let slowest = routes_result
             .iter()
             .flatten()
             .map(|routes| routes.slowest.value)
@@ -258,7 +258,7 @@ pub(super) fn check(
     let others: Vec<String> = others.filter_map(paragraph).collect();
     others.iter().for_each(|problem| errln!("\n{problem}"));
     let problems = [breaches, others].concat().join("\n\n");
-    if let Some(followed) = &followed {
+    if let Some(followed) = &routes_result {
         errln!(
             "\n{}",
             followed

@@ -13,11 +13,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::numbers::{Field, Scanned};
 use super::reads::{MAX_OVERTAKING, MAX_STORING, Reads};
-use super::{Followed, Routes, Tracer};
+use super::{Routes, RoutesResult, Tracer};
 use crate::store::journal::Journal;
 
 /// Follows the values of a run of `broadcast`.
-pub fn follow(history: &History, journal: &Journal) -> Followed {
+pub fn follow(history: &History, journal: &Journal) -> RoutesResult {
     if !journal.is_complete() {
         return Err("not all messages were recorded".to_owned());
     }

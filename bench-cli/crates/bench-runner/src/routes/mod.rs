@@ -19,12 +19,12 @@ use serde::{Deserialize, Serialize};
 pub use self::bodies::follow;
 pub use self::tracer::Tracer;
 
-/// The file in a run's directory that holds its [`Followed`].
+/// The file in a run's directory that holds its [`RoutesResult`].
 #[doc(hidden)]
 pub const ROUTES_FILE: &str = "routes.json";
 
 /// The routes of a run, or why they are unknown, as a clause that can follow "since".
-pub type Followed = Result<Routes, String>;
+pub type RoutesResult = Result<Routes, String>;
 
 /// The summary of a run's routes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,7 +152,7 @@ pub fn unknown(why: &str) -> String {
 }
 
 /// Reads the routes of the run in `directory`. Only valid runs of `broadcast` on several nodes have them.
-pub fn read(directory: &Path) -> Option<Followed> {
+pub fn read(directory: &Path) -> Option<RoutesResult> {
     serde_json::from_str(&crate::text::read(&directory.join(ROUTES_FILE)).ok()?).ok()
 }
 

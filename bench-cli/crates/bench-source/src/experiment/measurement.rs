@@ -14,7 +14,7 @@ use bench_runner::config::TestConfig;
 use bench_runner::error::RunError;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
-use bench_runner::routes::{self, Followed};
+use bench_runner::routes::{self, RoutesResult};
 use bench_runner::runner::budget::Tally;
 use bench_runner::runner::estimate::{self, Estimate};
 use bench_runner::runner::{ExecutedRun, RunControl, TestResult, budget, early_count, execute};
@@ -91,7 +91,7 @@ pub struct CorrectTrial {
     pub tally: Tally,
     /// What its `results.edn` would have.
     pub results: edn::Value,
-    pub routes: Followed,
+    pub routes: RoutesResult,
     pub causes: Causes,
     pub traffic: Traffic,
 }

@@ -1,7 +1,7 @@
 //! Explains the latency of a series by the routes of its values.
 
 use bench_harness::settings::{Faults, Settings};
-use bench_runner::routes::{self, Followed, MessageUses, Routes};
+use bench_runner::routes::{self, MessageUses, Routes, RoutesResult};
 
 use super::{Fit, MetricDef, Series};
 use crate::record::RunRecord;
@@ -33,7 +33,7 @@ impl Breakdown {
         let traced = series
             .by_x()
             .into_iter()
-            .filter(|point| series.at(point.x).any(|run| followed(run).is_some()));
+            .filter(|point| series.at(point.x).any(|run| routes_of(run).is_some()));
         traced
             .map(|point| Breakdown::new(series, point.x, point.label))
             .collect::<Option<_>>()
@@ -50,7 +50,7 @@ impl Breakdown {
     }
 
     fn new(series: &Series<'_>, x: f64, label: String) -> Option<Breakdown> {
-        let runs: Vec<&Routes> = series.at(x).filter_map(followed).flatten().collect();
+        let runs: Vec<&Routes> = series.at(x).filter_map(routes_of).flatten().collect();
         let median = |part: fn(&Routes) -> u64| {
             Some(Spread::of(runs.iter().map(|run| part(run) as f64))?.median)
         };
@@ -77,14 +77,14 @@ impl Breakdown {
     }
 }
 
-fn followed(record: &RunRecord) -> Option<&Followed> {
+fn routes_of(record: &RunRecord) -> Option<&RoutesResult> {
     record.measured.distribution.as_ref()?.routes()
 }
 
 /// Says why the values of some run of `series` were not followed.
 fn why_unknown(series: &Series<'_>) -> Option<String> {
     let why = |record: &&RunRecord| {
-        followed(record)?
+        routes_of(record)?
             .as_ref()
             .err()
             .map(|why| routes::unknown(why))

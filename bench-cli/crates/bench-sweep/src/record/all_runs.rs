@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use bench_runner::causes::Causes;
-use bench_runner::routes::Followed;
+use bench_runner::routes::RoutesResult;
 use bench_runner::runner::budget::Tally;
 use bench_runner::text;
 
@@ -47,7 +47,7 @@ pub(crate) struct Entry {
 fn own_columns() -> Vec<String> {
     [
         OWN_COLUMNS.map(str::to_owned).into(),
-        Followed::columns(),
+        RoutesResult::columns(),
         Causes::columns(),
         Tally::columns(),
     ]
@@ -112,7 +112,7 @@ fn own_fields(entry: &Entry) -> Vec<String> {
     ];
     [
         first,
-        side_fields::<Followed>(record),
+        side_fields::<RoutesResult>(record),
         side_fields::<Causes>(record),
         side_fields::<Tally>(record),
     ]

@@ -7,7 +7,7 @@ use std::{fs, io};
 
 use anyhow::{Context as _, anyhow};
 use bench_runner::causes::Causes;
-use bench_runner::routes::Followed;
+use bench_runner::routes::RoutesResult;
 use bench_runner::runner::budget::Tally;
 
 use super::parameter_columns::ParameterColumns;
@@ -26,7 +26,7 @@ const PERCENTILES: usize = 101;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Distribution {
     percentiles: Vec<u64>,
-    routes: Option<Box<Followed>>,
+    routes: Option<Box<RoutesResult>>,
     causes: Causes,
     tally: Option<Tally>,
     /// Whether the design of the run batches, if its sweep has stored that.
@@ -60,21 +60,21 @@ impl Distribution {
 
     #[doc(hidden)]
     #[must_use]
-    pub fn with_routes(self, routes: Option<Followed>) -> Distribution {
+    pub fn with_routes(self, routes: Option<RoutesResult>) -> Distribution {
         Distribution {
             routes: routes.map(Box::new),
             ..self
         }
     }
 
-    pub(super) fn set_routes(slot: &mut Option<Distribution>, routes: Option<Followed>) {
+    pub(super) fn set_routes(slot: &mut Option<Distribution>, routes: Option<RoutesResult>) {
         if let Some(routes) = routes {
             slot.get_or_insert_with(|| Distribution::new(Vec::new()))
                 .routes = Some(Box::new(routes));
         }
     }
 
-    pub(crate) fn routes(&self) -> Option<&Followed> {
+    pub(crate) fn routes(&self) -> Option<&RoutesResult> {
         self.routes.as_deref()
     }
 
@@ -178,7 +178,7 @@ impl SideRow for Distribution {
 pub struct LatencyFile {
     latencies: SideTable<Distribution>,
     /// `None` if the folder's `routes.csv` is somebody else's file.
-    routes: Option<SideTable<Followed>>,
+    routes: Option<SideTable<RoutesResult>>,
     causes: Option<SideTable<Causes>>,
     tallies: Option<SideTable<Tally>>,
     warnings: Vec<String>,
@@ -200,7 +200,7 @@ impl LatencyFile {
                 [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE]
                     .map(|name| folder.join(name));
             if replace {
-                let routes = side_table::foreign::<Followed>(&routes)
+                let routes = side_table::foreign::<RoutesResult>(&routes)
                     .is_none()
                     .then_some(routes);
                 let causes = side_table::foreign::<Causes>(&causes)
@@ -325,7 +325,7 @@ pub(crate) fn read_for(
 pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
     let both = [
         side_table::read::<Distribution>(folder, records).warning,
-        side_table::read::<Followed>(folder, records).warning,
+        side_table::read::<RoutesResult>(folder, records).warning,
     ];
     let of_plots = both
         .into_iter()

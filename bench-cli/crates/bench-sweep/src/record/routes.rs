@@ -1,6 +1,6 @@
 //! `routes.csv`: where the time and the messages of each run of `broadcast` went.
 
-use bench_runner::routes::{Cost, Followed, MessageUses, Routes, Slowest};
+use bench_runner::routes::{Cost, MessageUses, Routes, RoutesResult, Slowest};
 
 use super::RunRecord;
 use super::cell::{self, Cell};
@@ -26,11 +26,11 @@ const COLUMNS: [&str; 14] = [
     "last_wait_ms",
 ];
 
-impl SideRow for Followed {
+impl SideRow for RoutesResult {
     const FILE: &'static str = ROUTES_FILE;
     const MARK: &'static str = "waited_ms";
 
-    fn of(record: &RunRecord) -> Option<&Followed> {
+    fn of(record: &RunRecord) -> Option<&RoutesResult> {
         record.measured.distribution.as_ref()?.routes()
     }
 
@@ -64,7 +64,7 @@ impl SideRow for Followed {
         fields
     }
 
-    fn parse(fields: &[&str]) -> Result<Followed, String> {
+    fn parse(fields: &[&str]) -> Result<RoutesResult, String> {
         // R writes `NA` for a missing value.
         let text = |index: usize| {
             if fields[index] == "NA" {
@@ -148,7 +148,7 @@ mod tests {
                 "{fields:?}"
             );
             assert_eq!(
-                Followed::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()),
+                RoutesResult::parse(&fields.iter().map(String::as_str).collect::<Vec<_>>()),
                 Ok(row)
             );
         }

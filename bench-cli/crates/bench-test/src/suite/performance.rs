@@ -4,7 +4,7 @@ use bench_harness::checker::Validity;
 use bench_harness::settings::Settings;
 use bench_runner::causes::Miss;
 use bench_runner::challenge::{ChallengeOutcome, ChallengeVerdict, EfficiencyLimits, RunLimits};
-use bench_runner::routes::{self, Followed, Routes};
+use bench_runner::routes::{self, Routes, RoutesResult};
 use bench_runner::runner::Measurements;
 
 /// Returns the figures of a run with a network latency, followed by its routes if it misses a limit of its
@@ -13,7 +13,7 @@ pub(super) fn describe(
     settings: &Settings,
     verdict: Option<&ChallengeVerdict>,
     measured: &Measurements,
-    routes: &Followed,
+    routes: &RoutesResult,
 ) -> String {
     let (Some(messages), Some(ms)) = (measured.msgs_per_op(), measured.stable_latencies) else {
         return String::new();

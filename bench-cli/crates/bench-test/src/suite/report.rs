@@ -12,7 +12,7 @@ use bench_runner::error::RunError;
 use bench_runner::judge::{Cause, Finding, Judgement, judge};
 use bench_runner::options::usage::PROGRAM;
 use bench_runner::page::{self, Highlights};
-use bench_runner::routes::{self, Followed, ROUTES_FILE};
+use bench_runner::routes::{self, ROUTES_FILE, RoutesResult};
 use bench_runner::runner::{ExecutedRun, PLAN_FILE, Repetition, TestResult};
 use bench_runner::store::verdict::{self, StoredVerdict};
 use rustix::process::Signal;
@@ -69,7 +69,7 @@ pub struct RunReport {
     injections: String,
     /// The messages and latencies of a valid broadcast, and its routes if it misses a limit. May be empty.
     performance: String,
-    routes: Option<Followed>,
+    routes: Option<RoutesResult>,
     causes: Causes,
     miss: Miss,
     /// The file with the run's plan, if it followed one.

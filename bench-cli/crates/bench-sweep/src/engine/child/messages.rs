@@ -9,14 +9,14 @@ use bench_harness::settings::{Fault, Settings, node_names};
 use bench_harness::verdict;
 use bench_runner::causes::Causes;
 use bench_runner::judge::Findings;
-use bench_runner::routes::{self, Followed};
+use bench_runner::routes::{self, RoutesResult};
 use bench_runner::runner::Lateness;
 use bench_runner::store::journal::Journal;
 use bench_runner::store::net_journal;
 
 #[derive(Default)]
 pub(super) struct MessageFigures {
-    pub(super) routes: Option<Followed>,
+    pub(super) routes: Option<RoutesResult>,
     pub(super) causes: Causes,
     pub(super) timer_p99: Option<Duration>,
     pub(super) traffic: Option<Traffic>,
