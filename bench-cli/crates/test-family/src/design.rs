@@ -1,6 +1,6 @@
 //! The choices that make up a node.
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Design {
@@ -52,8 +52,8 @@ pub enum Replies {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Bug {
-    /// [`Habit::OmitsValue`] is the loss that only partitions show.
-    Has(Habit),
+    /// [`Defect::OmitsValue`] is the loss that only partitions show.
+    Has(Defect),
     /// One node drops the third value.
     LosesEarly,
     /// One node drops the values of the last third of a whole run.
@@ -75,17 +75,17 @@ pub enum Repair {
 }
 
 const BUGS: [Bug; 17] = [
-    Bug::Has(Habit::ClientWaits),
-    Bug::Has(Habit::SendsNothing),
-    Bug::Has(Habit::SendsOneWay),
-    Bug::Has(Habit::WaitsForReplies),
-    Bug::Has(Habit::OmitsValue),
-    Bug::Has(Habit::ForwardsKnown),
-    Bug::Has(Habit::NeverAnswers),
-    Bug::Has(Habit::RepeatsEarly),
-    Bug::Has(Habit::RepeatsBehindBatcher),
-    Bug::Has(Habit::SendsOneByOne),
-    Bug::Has(Habit::SendsToItself),
+    Bug::Has(Defect::ClientWaits),
+    Bug::Has(Defect::SendsNothing),
+    Bug::Has(Defect::SendsOneWay),
+    Bug::Has(Defect::WaitsForReplies),
+    Bug::Has(Defect::OmitsValue),
+    Bug::Has(Defect::ForwardsKnown),
+    Bug::Has(Defect::NeverAnswers),
+    Bug::Has(Defect::RepeatsEarly),
+    Bug::Has(Defect::RepeatsBehindBatcher),
+    Bug::Has(Defect::SendsOneByOne),
+    Bug::Has(Defect::SendsToItself),
     Bug::LosesEarly,
     Bug::LosesLate,
     Bug::Repairs(Repair::GivesUp),
@@ -136,8 +136,8 @@ impl Design {
     }
 
     fn can_have_its_bug(self) -> bool {
-        let habit = match self.bug {
-            Some(Bug::Has(habit)) => habit,
+        let defect = match self.bug {
+            Some(Bug::Has(defect)) => defect,
             Some(Bug::Repairs(Repair::WithNextValue)) => return self.resends(),
             Some(Bug::Repairs(_)) => {
                 return self.content == Content::New && self.replies == Replies::AtOnce;
@@ -146,27 +146,27 @@ impl Design {
         };
         let sends_new = self.content == Content::New;
         let is_prompt = self.sends == Sends::AtOnce;
-        match habit {
-            Habit::Hangs | Habit::Crashes => false,
-            Habit::ClientWaits => {
+        match defect {
+            Defect::Hangs | Defect::Crashes => false,
+            Defect::ClientWaits => {
                 self.replies != Replies::None && self.content != Content::InReplies
             }
-            Habit::SendsOneWay => self.content != Content::InReplies,
-            Habit::OmitsValue => !self.resends(),
-            Habit::ForwardsKnown => sends_new && is_prompt,
-            Habit::NeverAnswers => sends_new && self.replies == Replies::None,
-            Habit::WaitsForReplies | Habit::RepeatsBehindBatcher => {
+            Defect::SendsOneWay => self.content != Content::InReplies,
+            Defect::OmitsValue => !self.resends(),
+            Defect::ForwardsKnown => sends_new && is_prompt,
+            Defect::NeverAnswers => sends_new && self.replies == Replies::None,
+            Defect::WaitsForReplies | Defect::RepeatsBehindBatcher => {
                 sends_new && is_prompt && self.replies == Replies::AtOnce
             }
-            Habit::RepeatsEarly => sends_new && self.replies != Replies::None,
-            Habit::SendsOneByOne => sends_new && !is_prompt,
-            Habit::SendsNothing | Habit::SendsToItself => true,
-            Habit::FallsBehind => false,
+            Defect::RepeatsEarly => sends_new && self.replies != Replies::None,
+            Defect::SendsOneByOne => sends_new && !is_prompt,
+            Defect::SendsNothing | Defect::SendsToItself => true,
+            Defect::FallsBehind => false,
         }
     }
 
-    pub fn has(self, habit: Habit) -> bool {
-        self.bug == Some(Bug::Has(habit))
+    pub fn has(self, defect: Defect) -> bool {
+        self.bug == Some(Bug::Has(defect))
     }
 
     pub(crate) fn repairs(self, repair: Repair) -> bool {
@@ -189,11 +189,10 @@ impl Design {
     /// Returns after how long an unanswered request is repeated. A round trip takes 200 ms.
     pub fn retry_ms(self) -> Option<u64> {
         match self.bug? {
-            Bug::Has(Habit::RepeatsEarly) => Some(130),
-            Bug::Has(Habit::RepeatsBehindBatcher) => Some(230),
-            Bug::Has(Habit::NeverAnswers) | Bug::Repairs(Repair::GivesUp | Repair::AcksPastGap) => {
-                Some(1070)
-            }
+            Bug::Has(Defect::RepeatsEarly) => Some(130),
+            Bug::Has(Defect::RepeatsBehindBatcher) => Some(230),
+            Bug::Has(Defect::NeverAnswers)
+            | Bug::Repairs(Repair::GivesUp | Repair::AcksPastGap) => Some(1070),
             Bug::Repairs(Repair::DoublesWait) => Some(410),
             _ => None,
         }

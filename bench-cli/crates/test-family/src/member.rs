@@ -6,7 +6,7 @@ use std::time::Duration;
 use bench_harness::address::{Address, NodeId};
 use bench_harness::settings::Settings;
 use bench_harness::workload::topology::neighbours;
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use node::Time;
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +68,7 @@ impl Member {
         whole: &Settings,
     ) -> Member {
         let mut peers: Vec<usize> = match design.peers {
-            _ if design.has(Habit::SendsNothing) => Vec::new(),
+            _ if design.has(Defect::SendsNothing) => Vec::new(),
             Peers::Suggested => {
                 neighbours(whole.topology, whole.node_count).swap_remove(id.index())
             }
@@ -77,8 +77,8 @@ impl Member {
                 .filter(|peer| *peer != id.index())
                 .collect(),
         };
-        peers.retain(|peer| *peer > id.index() || !design.has(Habit::SendsOneWay));
-        peers.extend(design.has(Habit::SendsToItself).then_some(id.index()));
+        peers.retain(|peer| *peer > id.index() || !design.has(Defect::SendsOneWay));
+        peers.extend(design.has(Defect::SendsToItself).then_some(id.index()));
         Member {
             design,
             id,
@@ -162,7 +162,7 @@ impl Member {
                 if self.design.repairs(Repair::AcksPastGap) {
                     link.open.retain(|open, _| *open > msg_id);
                 }
-                if self.design.has(Habit::WaitsForReplies) {
+                if self.design.has(Defect::WaitsForReplies) {
                     self.send_to(now, peer);
                 }
             }
@@ -190,7 +190,7 @@ impl Member {
 
     /// Stores `values`, and queues the new ones for the peers that may lack them.
     fn learn(&mut self, now: Time, values: &[u64], sender: Option<NodeId>) {
-        let forwards_known = self.design.has(Habit::ForwardsKnown);
+        let forwards_known = self.design.has(Defect::ForwardsKnown);
         let relays = sender.is_none()
             || forwards_known
             || matches!(self.design.peers, Peers::Suggested | Peers::Star);
@@ -246,7 +246,7 @@ impl Member {
     fn send_to(&mut self, now: Time, peer: NodeId) {
         let design = self.design;
         let is_polling = design.peers == Peers::Star && design.content == Content::InReplies;
-        let waits = design.has(Habit::WaitsForReplies);
+        let waits = design.has(Defect::WaitsForReplies);
         let link = self.links.get_mut(&peer).expect("a peer");
         if is_polling && self.id == NodeId(0)
             || waits && !link.open.is_empty()
@@ -268,7 +268,7 @@ impl Member {
         if values.is_empty() && is_polling {
             self.request(now, peer, &[]);
         }
-        for page in values.chunks(if design.has(Habit::SendsOneByOne) {
+        for page in values.chunks(if design.has(Defect::SendsOneByOne) {
             1
         } else {
             cap
@@ -324,7 +324,7 @@ impl Member {
     fn answer_clients(&mut self) {
         for (client, request) in std::mem::take(&mut self.unanswered_clients) {
             let value = request.message.expect("a broadcast has a value");
-            if self.design.has(Habit::ClientWaits)
+            if self.design.has(Defect::ClientWaits)
                 && self
                     .links
                     .values()

@@ -53,7 +53,7 @@ impl Stored {
             .record
             .as_ref()
             .and_then(|record| goal.unwrap_or_default().cause_of_miss(record));
-        if let Some(cause) = cause.filter(|cause| !cause.habit.is_in_timeline()) {
+        if let Some(cause) = cause.filter(|cause| !cause.defect.is_in_timeline()) {
             errln!("{}", cause.text);
         }
     }

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use bench_harness::settings::Topology;
-use bench_runner::causes::{Causes, Explanation, Habit};
+use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 use bench_runner::routes::{Cost, MessageUses, Routes, Slowest};
 use bench_sweep::engine::{EngineResult, RunRequest, stand_in};
@@ -68,13 +68,13 @@ pub enum Bug {
 
 impl Bug {
     fn result(self) -> EngineResult {
-        let (status, habit) = match self {
-            Bug::Crash => (Status::Crashed, Some(Habit::Crashes)),
-            Bug::Hang => (Status::Invalid, Some(Habit::Hangs)),
+        let (status, defect) = match self {
+            Bug::Crash => (Status::Crashed, Some(Defect::Crashes)),
+            Bug::Hang => (Status::Invalid, Some(Defect::Hangs)),
             Bug::WrongRead => (Status::Invalid, None),
         };
-        let cause = habit.map(|habit| Explanation {
-            habit,
+        let cause = defect.map(|defect| Explanation {
+            defect,
             percent: 0,
             text: LOSS.to_owned(),
         });

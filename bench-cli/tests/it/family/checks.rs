@@ -1,7 +1,7 @@
 //! What a sweep with shortcuts must have in common with a plain one, and with the truth about its node.
 
 use bench_harness::settings::Faults;
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::analysis::runs::Design as Variant;
@@ -73,7 +73,7 @@ impl Examination {
             Some(
                 Bug::LosesEarly
                     | Bug::LosesLate
-                    | Bug::Has(Habit::SendsNothing | Habit::SendsOneWay)
+                    | Bug::Has(Defect::SendsNothing | Defect::SendsOneWay)
             )
         );
         self.expect(fails || !always_loses, "the plain sweep misses its loss");
@@ -241,11 +241,11 @@ impl Examination {
             .flat_map(|swept| swept.runs.attempts())
         {
             for cause in &attempt.record.causes().0 {
-                let is_planted = self.design.has(cause.habit);
-                let is_true = match cause.habit {
+                let is_planted = self.design.has(cause.defect);
+                let is_true = match cause.defect {
                     // This only follows a value that is lost.
-                    Habit::OmitsValue => !attempt.record.is_ok(),
-                    Habit::RepeatsBehindBatcher => {
+                    Defect::OmitsValue => !attempt.record.is_ok(),
+                    Defect::RepeatsBehindBatcher => {
                         attempt.design == Variant::BATCHER && self.design.retry_ms().is_some()
                     }
                     _ => false,
@@ -253,7 +253,7 @@ impl Examination {
                 self.has_found_cause |= is_planted;
                 self.expect(
                     is_planted || is_true,
-                    &format!("it is accused of {:?}", cause.habit),
+                    &format!("it is accused of {:?}", cause.defect),
                 );
             }
         }

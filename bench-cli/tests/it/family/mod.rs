@@ -8,7 +8,7 @@ mod sample;
 mod subject;
 mod versions;
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::parallel::{cores, in_parallel};
 use bench_sweep::spec::Limits;
 use test_family::{Bug, Content, Design, Replies, Sends};
@@ -50,7 +50,7 @@ const MISS_PERCENT: usize = 5;
 /// Gives the tight limits to the nodes that may need a batcher, or have too many messages for their timer.
 fn small(design: Design) -> &'static Size {
     let is_costly = design.sends == Sends::AtOnce || design.replies == Replies::WithNextBatch;
-    if is_costly && !design.has(Habit::OmitsValue) {
+    if is_costly && !design.has(Defect::OmitsValue) {
         &SMALL_AND_TIGHT
     } else {
         &SMALL

@@ -16,7 +16,7 @@ fn pairs(design: Design) -> Vec<Pair> {
         Some(Bug::LosesEarly) => 1,
         Some(Bug::LosesLate) => 2,
         Some(Bug::Repairs(repair)) => 3 + repair as u8,
-        Some(Bug::Has(habit)) => 7 + habit as u8,
+        Some(Bug::Has(defect)) => 7 + defect as u8,
     };
     let choices = [
         design.peers as u8,

@@ -1,15 +1,15 @@
 //! Each row of the table of causes has a broken node that gets it, and an odd but correct one that does not.
 #![cfg(simulated)]
 
-use bench_runner::causes::{Causes, Habit};
+use bench_runner::causes::{Causes, Defect};
 
 use crate::common::tool::{Tool, has};
 use crate::common::{Place, fixture_node, stdout};
 
 const RUN: &str = "test -w broadcast --seed 1 --node-count 3 --rate 40 --time-limit 2 --recovery 2 --latency 100 --no-plots -q";
 
-/// Returns the habits that a run of `habits.py` proves, and what `test` has printed.
-fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
+/// Returns the defects that a run of `habits.py` proves, and what `test` has printed.
+fn run(habit: &str, flags: &str) -> (Vec<Defect>, String) {
     let place = Place::new();
     let line = format!("{RUN} --node-args {habit} {flags}");
     let mut command = place.bench(&line.split_whitespace().collect::<Vec<_>>());
@@ -21,7 +21,7 @@ fn run(habit: &str, flags: &str) -> (Vec<Habit>, String) {
     let habits = Causes::read(&place.path("store/latest"))
         .0
         .iter()
-        .map(|cause| cause.habit)
+        .map(|cause| cause.defect)
         .collect();
     (
         habits,
@@ -38,81 +38,86 @@ fn slow_a_broken_node_gets_its_cause_in_the_verdict() {
         return;
     }
     for (node, flags, habit, phrase) in [
-        ("silent", "", Habit::SendsNothing, "sent each other nothing"),
-        ("downwards", "--strict", Habit::SendsOneWay, "only one way"),
+        (
+            "silent",
+            "",
+            Defect::SendsNothing,
+            "sent each other nothing",
+        ),
+        ("downwards", "--strict", Defect::SendsOneWay, "only one way"),
         (
             "ring",
             "--nemesis partition --nemesis-interval 1",
-            Habit::OmitsValue,
+            Defect::OmitsValue,
             "send it again until",
         ),
         (
             "chatty",
             "--max-msgs-per-op 3",
-            Habit::ForwardsKnown,
+            Defect::ForwardsKnown,
             "a value that the node already had",
         ),
         (
             "forgetful",
             "--max-msgs-per-op 3 --time-limit 1 --recovery 1",
-            Habit::ForwardsKnown,
+            Defect::ForwardsKnown,
             "a value that the node already had",
         ),
         (
             "deaf",
             "--max-msgs-per-op 3",
-            Habit::NeverAnswers,
+            Defect::NeverAnswers,
             "`copy` has a msg_id but is never answered",
         ),
         (
             "choosy",
             "--max-msgs-per-op 3",
-            Habit::NeverAnswers,
+            Defect::NeverAnswers,
             "Some `copy` requests are never answered",
         ),
         (
             "hasty",
             "--max-msgs-per-op 3",
-            Habit::RepeatsEarly,
+            Defect::RepeatsEarly,
             "a round trip takes 200 ms",
         ),
         (
             "singles",
             "--max-msgs-per-op 1",
-            Habit::SendsOneByOne,
+            Defect::SendsOneByOne,
             "one value in each message",
         ),
         (
             "queue",
             "--max-latency 300ms",
-            Habit::WaitsForReplies,
+            Defect::WaitsForReplies,
             "wait for the reply to the one before",
         ),
         (
             "queue",
             "--rate 200",
-            Habit::WaitsForReplies,
+            Defect::WaitsForReplies,
             "still waiting at the end",
         ),
         (
             "mirror",
             "--max-msgs-per-op 2.5",
-            Habit::SendsToItself,
+            Defect::SendsToItself,
             "from nodes to themselves",
         ),
     ] {
         let (habits, said) = run(node, flags);
         assert!(
             habits.first() == Some(&habit)
-                && (habit == Habit::RepeatsEarly || !habits.contains(&Habit::RepeatsEarly))
+                && (habit == Defect::RepeatsEarly || !habits.contains(&Defect::RepeatsEarly))
                 && said.contains(phrase),
             "{node}: {habits:?}\n{said}"
         );
     }
-    assert_eq!(run("polite", "").0, [Habit::ClientWaits]);
+    assert_eq!(run("polite", "").0, [Defect::ClientWaits]);
     assert_eq!(
         run("hasty", "--batcher --batch-timeout 200").0,
-        [Habit::RepeatsBehindBatcher]
+        [Defect::RepeatsBehindBatcher]
     );
 }
 

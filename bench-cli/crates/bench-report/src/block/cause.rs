@@ -1,6 +1,6 @@
 //! The one cause that a verdict names. The runs have counted it from their messages.
 
-use bench_runner::causes::{Explanation, Habit};
+use bench_runner::causes::{Defect, Explanation};
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::{Candidate, Conclusions, Decision, Recommendation};
 
@@ -57,16 +57,16 @@ pub(super) fn of_written(
     Some(at(written, of_candidate(written, goal)?, conclusions))
 }
 
-/// Says why a node that needs batching has no forecast, if its habits have prevented one.
+/// Says why a node that needs batching has no forecast, if its defects have prevented one.
 pub(super) fn of_no_forecast(conclusions: &Conclusions<'_>) -> Option<String> {
     let runs = conclusions.runs();
     let attempts = runs.attempts();
-    let shown = |habit| {
+    let shown = |defect| {
         attempts
             .iter()
-            .find_map(|attempt| attempt.record.causes().of(habit))
+            .find_map(|attempt| attempt.record.causes().of(defect))
     };
-    let cause = shown(Habit::ClientWaits).or_else(|| shown(Habit::RepeatsBehindBatcher))?;
+    let cause = shown(Defect::ClientWaits).or_else(|| shown(Defect::RepeatsBehindBatcher))?;
     Some(format!("There is no forecast for batching. {}", cause.text))
 }
 
@@ -95,7 +95,7 @@ fn of_short_runs<'a>(
         short.filter(|record| record.run.configuration() == candidate.run().configuration());
     short
         .filter_map(|record| goal.cause_of_miss(record))
-        .find(|cause| cause.habit.is_bug() && candidate.failure.is_none())
+        .find(|cause| cause.defect.is_bug() && candidate.failure.is_none())
 }
 
 fn at(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
@@ -127,8 +127,8 @@ fn with_place(
                 && other.run.is_on_line_of(run)
                 && other.run.batch_timeout > run.batch_timeout
         });
-    let is_its_timer = cause.habit == Habit::RepeatsEarly
-        && longer.any(|other| other.causes().of(Habit::RepeatsEarly).is_none());
+    let is_its_timer = cause.defect == Defect::RepeatsEarly
+        && longer.any(|other| other.causes().of(Defect::RepeatsEarly).is_none());
     match &conclusions.runs().timer {
         Some(place) if is_its_timer => format!("{} That wait is set at {place}.", cause.text),
         _ => cause.text.clone(),

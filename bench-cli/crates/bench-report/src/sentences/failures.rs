@@ -186,7 +186,7 @@ fn brief_section<'a>(failures: &[&Failure<'a>], rows: &[RunRecord]) -> Option<Se
 
 /// Returns whether two runs have failed in the same way, whatever the nodes, values and times in their reasons.
 fn are_alike(first: &RunRecord, second: &RunRecord) -> bool {
-    match [first, second].map(|record| record.causes().fatal().map(|cause| cause.habit)) {
+    match [first, second].map(|record| record.causes().fatal().map(|cause| cause.defect)) {
         [None, None] if first.has_lost_values() && second.has_lost_values() => true,
         [None, None] => {
             let [first_words, second_words] =

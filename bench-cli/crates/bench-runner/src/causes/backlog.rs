@@ -8,7 +8,7 @@ use bench_harness::checker::counterexample::list;
 use bench_harness::history::{History, Process};
 use serde_json::Value as Json;
 
-use super::{Explanation, Habit};
+use super::{Defect, Explanation};
 use crate::routes;
 use crate::store::journal::{Journal, Message};
 
@@ -23,7 +23,7 @@ pub(super) fn explain(history: &History, journal: &Journal) -> Option<Explanatio
 
     let names = list(nodes.iter().map(|node| &history.nodes()[node.index()]));
     Some(Explanation {
-        habit: Habit::FallsBehind,
+        defect: Defect::FallsBehind,
         percent: 0,
         text: format!(
             "When the run ended, {names} still had earlier messages to work through, so the last read timed out."

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use crate::store::journal::{Journal, Message};
 
-/// A habit shows long before this, and a storm would take seconds to examine.
+/// A defect shows long before this, and a storm would take seconds to examine.
 const MAX_MESSAGES: usize = 100_000;
 const MAX_BYTES: usize = 32 << 20;
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{Causes, Explanation, Habit};
+use super::{Causes, Defect, Explanation};
 use crate::explain::silence;
 use crate::judge::{Cause, Circumstance, Finding, Findings};
 use crate::store::abort::on_one_line;
@@ -20,8 +20,8 @@ impl Causes {
         // The messages that a dead node did not send say nothing about its design.
         self.0.retain(|cause| {
             !matches!(
-                cause.habit,
-                Habit::SendsNothing | Habit::SendsOneWay | Habit::OmitsValue
+                cause.defect,
+                Defect::SendsNothing | Defect::SendsOneWay | Defect::OmitsValue
             )
         });
         self.0.insert(0, fatal);
@@ -30,7 +30,7 @@ impl Causes {
 
     /// Returns the deadlock or the crash of the run.
     pub fn fatal(&self) -> Option<&Explanation> {
-        self.of(Habit::Crashes).or_else(|| self.of(Habit::Hangs))
+        self.of(Defect::Crashes).or_else(|| self.of(Defect::Hangs))
     }
 }
 
@@ -53,7 +53,7 @@ fn crash(findings: &Findings, directory: &Path, log: &str) -> Option<Explanation
         },
     };
     Some(Explanation {
-        habit: Habit::Crashes,
+        defect: Defect::Crashes,
         percent: 0,
         text,
     })
@@ -82,7 +82,7 @@ fn hang(findings: &Findings, directory: &Path) -> Option<Explanation> {
             .to_owned(),
     );
     Some(Explanation {
-        habit: Habit::Hangs,
+        defect: Defect::Hangs,
         percent: 0,
         text: sentences.join(" "),
     })
@@ -114,36 +114,36 @@ mod tests {
     fn only_a_fatal_finding_replaces_the_cause_of_a_loss() {
         let of_maelstrom = "Test crashed!\na.B: Node n1 crashed with exit status 3.";
         for (found, log, expected) in [
-            (vec![Cause::Stuck], "", Habit::Hangs),
-            (vec![Cause::Crash], "", Habit::Crashes),
-            (vec![], of_maelstrom, Habit::Crashes),
+            (vec![Cause::Stuck], "", Defect::Hangs),
+            (vec![Cause::Crash], "", Defect::Crashes),
+            (vec![], of_maelstrom, Defect::Crashes),
             (
                 vec![Cause::ReportedError, Cause::NeverAnswered],
                 "",
-                Habit::Crashes,
+                Defect::Crashes,
             ),
             (
                 vec![Cause::ReportedError, Cause::MissingValues],
                 "",
-                Habit::OmitsValue,
+                Defect::OmitsValue,
             ),
             (
                 vec![],
                 "Test crashed!\na.B: Divide by zero",
-                Habit::OmitsValue,
+                Defect::OmitsValue,
             ),
         ] {
             let mut findings = Findings::default();
             findings.extend(found.into_iter().map(|cause| Finding::new(cause, "n1")));
             let loss = Explanation {
-                habit: Habit::OmitsValue,
+                defect: Defect::OmitsValue,
                 percent: 0,
                 text: String::new(),
             };
 
             let causes = Causes(vec![loss]).with_fatal(&findings, Path::new("/none"), log);
-            let habits: Vec<Habit> = causes.0.iter().map(|cause| cause.habit).collect();
-            assert_eq!(habits, [expected]);
+            let defects: Vec<Defect> = causes.0.iter().map(|cause| cause.defect).collect();
+            assert_eq!(defects, [expected]);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Why a run of `broadcast` loses values or misses a limit, counted from its messages.
 //!
-//! `test`, `check` and `sweep` all take their cause from here. `table` has a row for each habit of a node, and `exchange`
+//! `test`, `check` and `sweep` all take their cause from here. `table` has a row for each defect of a node, and `exchange`
 //! pairs the requests with their replies and their earlier copies. `fatal` adds a deadlock or a crash from the findings of the run,
 //! and `backlog` a node that is only too busy to answer.
 
@@ -28,10 +28,10 @@ use crate::store::journal::Journal;
 #[doc(hidden)]
 pub const CAUSES_FILE: &str = "causes.json";
 
-/// Something that the nodes do.
+/// A behaviour of the nodes that can lose values, or cost messages or latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Habit {
+pub enum Defect {
     ClientWaits,
     SendsNothing,
     SendsOneWay,
@@ -51,13 +51,14 @@ pub enum Habit {
     Crashes,
 }
 
-/// A habit that the messages of a run prove.
+/// A defect that the messages of a run prove.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Explanation {
-    pub habit: Habit,
-    /// The share of the messages that would go with the habit. It is 0 for a habit that costs none.
+    #[serde(rename = "habit")]
+    pub defect: Defect,
+    /// The share of the messages that mending the defect would save. It is 0 for a defect that costs none.
     pub percent: u8,
-    /// Whole sentences, with the figure and the change that removes the habit.
+    /// Whole sentences, with the figure and the change that removes the defect.
     pub text: String,
 }
 
@@ -74,30 +75,30 @@ pub struct Miss {
     pub is_too_slow: bool,
 }
 
-impl Habit {
-    /// Returns whether the habit is a mistake under any limit, and not a design that costs something.
+impl Defect {
+    /// Returns whether the defect is a bug under any limit, and not a choice of design that has a cost.
     pub fn is_bug(self) -> bool {
         matches!(
             self,
-            Habit::ForwardsKnown | Habit::NeverAnswers | Habit::RepeatsEarly
+            Defect::ForwardsKnown | Defect::NeverAnswers | Defect::RepeatsEarly
         )
     }
 
     /// Returns whether the timeline of a lost value says the same.
     pub fn is_in_timeline(self) -> bool {
-        matches!(self, Habit::SendsNothing | Habit::OmitsValue)
+        matches!(self, Defect::SendsNothing | Defect::OmitsValue)
     }
 
     fn explains_failure(self) -> bool {
         self.is_in_timeline()
             || matches!(
                 self,
-                Habit::Hangs
-                    | Habit::FallsBehind
-                    | Habit::Crashes
-                    | Habit::ClientWaits
-                    | Habit::SendsOneWay
-                    | Habit::WaitsForReplies
+                Defect::Hangs
+                    | Defect::FallsBehind
+                    | Defect::Crashes
+                    | Defect::ClientWaits
+                    | Defect::SendsOneWay
+                    | Defect::WaitsForReplies
             )
     }
 }
@@ -125,11 +126,11 @@ impl Causes {
             loss,
             gap,
         };
-        let habits = TABLE.iter().filter_map(|row| row.explain(&run));
+        let defects = TABLE.iter().filter_map(|row| row.explain(&run));
         Causes(
             backlog::explain(history, journal)
                 .into_iter()
-                .chain(habits)
+                .chain(defects)
                 .collect(),
         )
     }
@@ -140,21 +141,25 @@ impl Causes {
         serde_json::from_str(&text).unwrap_or_default()
     }
 
-    pub fn of(&self, habit: Habit) -> Option<&Explanation> {
-        self.0.iter().find(|explanation| explanation.habit == habit)
+    pub fn of(&self, defect: Defect) -> Option<&Explanation> {
+        self.0
+            .iter()
+            .find(|explanation| explanation.defect == defect)
     }
 
-    /// Returns the first habit that is a mistake under any limit.
+    /// Returns the first defect that is a mistake under any limit.
     pub fn bug(&self) -> Option<&Explanation> {
-        self.0.iter().find(|explanation| explanation.habit.is_bug())
+        self.0
+            .iter()
+            .find(|explanation| explanation.defect.is_bug())
     }
 
-    /// Returns the habit that deserves a warning even in a run that passes.
+    /// Returns the defect that deserves a warning even in a run that passes.
     #[doc(hidden)]
     pub fn waste(&self) -> Option<&Explanation> {
         self.0
             .iter()
-            .find(|cause| cause.habit.is_bug() || cause.habit == Habit::RepeatsBehindBatcher)
+            .find(|cause| cause.defect.is_bug() || cause.defect == Defect::RepeatsBehindBatcher)
     }
 
     /// Returns the one cause that explains most of `miss`, if any is proven.
@@ -163,13 +168,15 @@ impl Causes {
             return self
                 .0
                 .iter()
-                .find(|explanation| explanation.habit.explains_failure());
+                .find(|explanation| explanation.defect.explains_failure());
         }
-        let of_latency = self.of(Habit::WaitsForReplies).filter(|_| miss.is_too_slow);
+        let of_latency = self
+            .of(Defect::WaitsForReplies)
+            .filter(|_| miss.is_too_slow);
         of_latency.or_else(|| self.of_messages(miss.load_of_messages))
     }
 
-    /// Finds the costliest habit, if it is a bug or accounts for half of the messages above the limit.
+    /// Finds the costliest defect, if it is a bug or accounts for half of the messages above the limit.
     fn of_messages(&self, load: f64) -> Option<&Explanation> {
         let excess_percent = 100.0 * (1.0 - load.recip());
         let costly = self
@@ -177,7 +184,7 @@ impl Causes {
             .iter()
             .filter(|explanation| load >= 1.0 && explanation.percent > 0);
         let enough =
-            costly.filter(|it| it.habit.is_bug() || f64::from(it.percent) >= excess_percent / 2.0);
+            costly.filter(|it| it.defect.is_bug() || f64::from(it.percent) >= excess_percent / 2.0);
         enough.rev().max_by_key(|explanation| explanation.percent)
     }
 }

@@ -1,4 +1,4 @@
-//! The habits that messages can prove. A row is a count, a threshold and a sentence.
+//! The defects that messages can prove. A row is a count, a threshold and a sentence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,13 +9,13 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::exchange::{Exchanges, MS, REACTION, Request};
 use super::gap::Gap;
-use super::{Explanation, Habit};
+use super::{Defect, Explanation};
 
 use crate::explain::spread;
 use crate::routes::Routes;
 use crate::store::journal::Journal;
 
-/// Fewer requests show no habit.
+/// Fewer requests show no defect.
 const MIN_REQUESTS: usize = 10;
 
 /// A single event is proof.
@@ -30,77 +30,77 @@ const MANY: f64 = 20.0;
 const SOME: f64 = 1.0;
 
 pub(super) struct Row {
-    habit: Habit,
+    defect: Defect,
     count: fn(&Run<'_>) -> Option<Count>,
     min_percent: f64,
-    /// Whether the count is of messages that would go with the habit.
+    /// Whether the count is of messages that mending the defect would save.
     costs_messages: bool,
 }
 
 /// A failure takes the first row that explains it.
 pub(super) const TABLE: [Row; 11] = [
     Row {
-        habit: Habit::ClientWaits,
+        defect: Defect::ClientWaits,
         count: client_waits,
         min_percent: MOST,
         costs_messages: false,
     },
     Row {
-        habit: Habit::SendsNothing,
+        defect: Defect::SendsNothing,
         count: sends_nothing,
         min_percent: ALL,
         costs_messages: false,
     },
     Row {
-        habit: Habit::SendsOneWay,
+        defect: Defect::SendsOneWay,
         count: sends_one_way,
         min_percent: ALL,
         costs_messages: false,
     },
     Row {
-        habit: Habit::WaitsForReplies,
+        defect: Defect::WaitsForReplies,
         count: waits_for_replies,
         min_percent: MOST,
         costs_messages: false,
     },
     Row {
-        habit: Habit::OmitsValue,
+        defect: Defect::OmitsValue,
         count: omits_value,
         min_percent: ALL,
         costs_messages: false,
     },
     Row {
-        habit: Habit::ForwardsKnown,
+        defect: Defect::ForwardsKnown,
         count: forwards_known,
         min_percent: MANY,
         costs_messages: true,
     },
     Row {
-        habit: Habit::NeverAnswers,
+        defect: Defect::NeverAnswers,
         count: never_answers,
         min_percent: MANY,
         costs_messages: true,
     },
     Row {
-        habit: Habit::RepeatsEarly,
+        defect: Defect::RepeatsEarly,
         count: repeats_early,
         min_percent: MANY,
         costs_messages: true,
     },
     Row {
-        habit: Habit::RepeatsBehindBatcher,
+        defect: Defect::RepeatsBehindBatcher,
         count: repeats_behind_batcher,
         min_percent: MANY,
         costs_messages: false,
     },
     Row {
-        habit: Habit::SendsOneByOne,
+        defect: Defect::SendsOneByOne,
         count: sends_one_by_one,
         min_percent: MANY,
         costs_messages: true,
     },
     Row {
-        habit: Habit::SendsToItself,
+        defect: Defect::SendsToItself,
         count: sends_to_itself,
         min_percent: SOME,
         costs_messages: true,
@@ -133,7 +133,7 @@ impl Row {
             0
         };
         Some(Explanation {
-            habit: self.habit,
+            defect: self.defect,
             percent,
             text,
         })

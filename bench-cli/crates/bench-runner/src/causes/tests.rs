@@ -2,12 +2,12 @@
 
 use super::*;
 
-fn causes(habits: &[(Habit, u8)]) -> Causes {
+fn causes(defects: &[(Defect, u8)]) -> Causes {
     Causes(
-        habits
+        defects
             .iter()
-            .map(|&(habit, percent)| Explanation {
-                habit,
+            .map(|&(defect, percent)| Explanation {
+                defect,
                 percent,
                 text: String::new(),
             })
@@ -15,31 +15,31 @@ fn causes(habits: &[(Habit, u8)]) -> Causes {
     )
 }
 
-fn lead(causes: &Causes, miss: Miss) -> Option<Habit> {
-    causes.lead(miss).map(|explanation| explanation.habit)
+fn lead(causes: &Causes, miss: Miss) -> Option<Defect> {
+    causes.lead(miss).map(|explanation| explanation.defect)
 }
 
 #[test]
-fn a_habit_leads_only_if_it_explains_half_of_the_excess_or_is_a_bug() {
+fn a_defect_leads_only_if_it_explains_half_of_the_excess_or_is_a_bug() {
     let at = |load_of_messages| Miss {
         load_of_messages,
         ..Miss::default()
     };
-    let to_itself = causes(&[(Habit::SendsToItself, 20)]);
+    let to_itself = causes(&[(Defect::SendsToItself, 20)]);
     assert_eq!(
         [0.9, 1.3, 3.0].map(|load| lead(&to_itself, at(load))),
-        [None, Some(Habit::SendsToItself), None]
+        [None, Some(Defect::SendsToItself), None]
     );
-    let both = causes(&[(Habit::RepeatsEarly, 30), (Habit::SendsOneByOne, 42)]);
+    let both = causes(&[(Defect::RepeatsEarly, 30), (Defect::SendsOneByOne, 42)]);
     assert_eq!(
         [2.0, 10.0].map(|load| lead(&both, at(load))),
-        [Some(Habit::SendsOneByOne), Some(Habit::RepeatsEarly)]
+        [Some(Defect::SendsOneByOne), Some(Defect::RepeatsEarly)]
     );
 }
 
 #[test]
 fn messages_explain_neither_a_failure_nor_a_latency() {
-    let all = causes(&[(Habit::WaitsForReplies, 0), (Habit::RepeatsEarly, 50)]);
+    let all = causes(&[(Defect::WaitsForReplies, 0), (Defect::RepeatsEarly, 50)]);
     for miss in [
         Miss {
             has_failed: true,
@@ -50,7 +50,7 @@ fn messages_explain_neither_a_failure_nor_a_latency() {
             ..Miss::default()
         },
     ] {
-        assert_eq!(lead(&all, miss), Some(Habit::WaitsForReplies));
-        assert_eq!(lead(&causes(&[(Habit::RepeatsEarly, 50)]), miss), None);
+        assert_eq!(lead(&all, miss), Some(Defect::WaitsForReplies));
+        assert_eq!(lead(&causes(&[(Defect::RepeatsEarly, 50)]), miss), None);
     }
 }

@@ -8,7 +8,7 @@ use bench_harness::checker::counterexample::list;
 use bench_harness::history::{History, Op};
 
 use super::{Cause, Finding, Findings};
-use crate::causes::{Causes, Habit, backlog};
+use crate::causes::{Causes, Defect, backlog};
 use crate::explain::silence::{self, Silence};
 use crate::output_tail::OutputTail;
 use crate::stack_trace::ErrorReport;
@@ -153,7 +153,7 @@ impl Findings {
         if !silences.is_empty()
             && journal.is_some_and(|journal| {
                 Causes::find(history, journal, None, &[])
-                    .of(Habit::ForwardsKnown)
+                    .of(Defect::ForwardsKnown)
                     .is_some()
             })
         {

@@ -6,7 +6,7 @@ use super::{Goal, MetricDef};
 use crate::record::RunRecord;
 
 impl Goal {
-    /// Returns the habit that explains most of why `record` does not meet this goal, if its messages prove one.
+    /// Returns the defect that explains most of why `record` does not meet this goal, if its messages prove one.
     #[doc(hidden)]
     pub fn cause_of_miss<'a>(&self, record: &'a RunRecord) -> Option<&'a Explanation> {
         let messages = record.msgs_per_op().zip(self.bound(MetricDef::MSGS_PER_OP));

@@ -1,6 +1,6 @@
-//! `causes.csv`: the habits that the messages of a run prove. A run without any has no row.
+//! `causes.csv`: the defects that the messages of a run prove. A run without any has no row.
 
-use bench_runner::causes::{Causes, Explanation, Habit};
+use bench_runner::causes::{Causes, Defect, Explanation};
 
 use super::RunRecord;
 use super::cell::{self, Cell};
@@ -30,21 +30,21 @@ impl SideRow for Causes {
         let joined = |part: fn(&Explanation) -> String| {
             self.0.iter().map(part).collect::<Vec<_>>().join(SEPARATOR)
         };
-        let habits = joined(|cause| {
-            serde_json::json!(cause.habit)
+        let defects = joined(|cause| {
+            serde_json::json!(cause.defect)
                 .as_str()
                 .unwrap_or_default()
                 .to_owned()
         });
         vec![
-            habits,
+            defects,
             joined(|cause| cause.percent.to_string()),
             // The error of a crashed node may contain the separator.
             Cell::from(joined(|cause| cause.text.replace(SEPARATOR, " / ")).as_str()).field(),
         ]
     }
 
-    /// Leaves out the habits of later releases.
+    /// Leaves out the defects of later releases.
     fn parse(fields: &[&str]) -> Result<Causes, String> {
         let entries = |index: usize| {
             cell::unescaped(fields[index])
@@ -52,15 +52,15 @@ impl SideRow for Causes {
                 .map(str::trim)
         };
         let mut causes = Vec::new();
-        for ((habit, percent), text) in entries(0).zip(entries(1)).zip(entries(2)) {
-            let Ok(habit) = serde_json::from_value::<Habit>(habit.to_lowercase().into()) else {
+        for ((defect, percent), text) in entries(0).zip(entries(1)).zip(entries(2)) {
+            let Ok(defect) = serde_json::from_value::<Defect>(defect.to_lowercase().into()) else {
                 continue;
             };
             let percent: f64 = percent
                 .parse()
                 .map_err(|_| format!("column percent_of_messages: {percent:?} is not a number"))?;
             causes.push(Explanation {
-                habit,
+                defect,
                 percent: percent as u8,
                 text: text.to_owned(),
             });
@@ -75,14 +75,14 @@ mod tests {
 
     #[test]
     fn a_row_reads_back() {
-        let cause = |habit, percent| Explanation {
-            habit,
+        let cause = |defect, percent| Explanation {
+            defect,
             percent,
             text: "=1, and \"more\".".to_owned(),
         };
         let causes = Causes(vec![
-            cause(Habit::ClientWaits, 0),
-            cause(Habit::RepeatsEarly, 48),
+            cause(Defect::ClientWaits, 0),
+            cause(Defect::RepeatsEarly, 48),
         ]);
         let fields = causes.fields();
         assert_eq!(fields[..2], ["client-waits | repeats-early", "0 | 48"]);

@@ -43,7 +43,7 @@ use bench_harness::history::History;
 use bench_harness::named;
 use bench_harness::plural::{count, were};
 use bench_harness::settings::{Settings, WorkloadKind};
-use bench_runner::causes::{Causes, Habit};
+use bench_runner::causes::{Causes, Defect};
 use bench_runner::judge::{
     Cause, Class, Evidence, Finding, Findings, Policy, has_healthy_network, judge,
 };
@@ -250,7 +250,7 @@ impl RunRecord {
             .filter(|distribution| !distribution.percentiles().is_empty())
     }
 
-    /// Returns the habits that the run's messages prove.
+    /// Returns the defects that the run's messages prove.
     #[doc(hidden)]
     pub fn causes(&self) -> &Causes {
         static NONE: Causes = Causes(Vec::new());
@@ -274,7 +274,7 @@ impl RunRecord {
     /// Returns whether a node was still working through its input when the run ended.
     #[doc(hidden)]
     pub fn has_fallen_behind(&self) -> bool {
-        self.causes().fatal().is_none() && self.causes().of(Habit::FallsBehind).is_some()
+        self.causes().fatal().is_none() && self.causes().of(Defect::FallsBehind).is_some()
     }
 
     /// Returns the share of the operations that did not succeed, if that is known.

@@ -225,7 +225,7 @@ impl RunReport {
         self.explanation = paragraphs.join("\n\n");
     }
 
-    /// Warns of a wasteful habit that is not the verdict's cause. Without such a habit, a storm gets its figure alone.
+    /// Warns of a wasteful defect that is not the verdict's cause. Without such a defect, a storm gets its figure alone.
     fn traffic_warning(&self, run: &ExecutedRun) -> Option<String> {
         match self.causes.waste() {
             Some(waste) => {
@@ -250,17 +250,17 @@ impl RunReport {
                 ..self.miss
             })
             .filter(|_| self.verdict.blames_node())?;
-        (!lead.habit.is_in_timeline()).then_some(&lead.text)
+        (!lead.defect.is_in_timeline()).then_some(&lead.text)
     }
 
-    /// Returns the habits that the messages prove, beside that cause and the explanation.
+    /// Returns the defects that the messages prove, beside that cause and the explanation.
     #[doc(hidden)]
     pub fn other_causes(&self) -> impl Iterator<Item = &str> {
         let others = self
             .causes
             .0
             .iter()
-            .filter(|other| !other.habit.is_in_timeline());
+            .filter(|other| !other.defect.is_in_timeline());
         let others = others.filter(|other| self.causes.waste() != Some(other));
         others
             .map(|other| other.text.as_str())

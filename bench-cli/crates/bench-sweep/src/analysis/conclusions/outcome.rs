@@ -1,6 +1,6 @@
 //! The result of one decision. Screens, reports, patches and gates match on it, and decide nothing themselves.
 
-use bench_runner::causes::{Explanation, Habit};
+use bench_runner::causes::{Defect, Explanation};
 
 use super::decision::{Choice, lacks_listed_timeouts};
 use super::{Candidate, Decision, Grade, Obstacle, Recommendation};
@@ -63,7 +63,7 @@ pub enum Doubt<'a> {
     Storm(&'a RunRecord),
     /// All runs had a batcher, so the node itself was not measured.
     OnlyForecast,
-    /// This habit of the node makes its runs behind a batcher meaningless.
+    /// This defect of the node makes its runs behind a batcher meaningless.
     NoForecast(&'a Explanation),
 }
 
@@ -249,10 +249,10 @@ impl<'a> Doubt<'a> {
     }
 }
 
-/// Finds the habit for which runs with a batcher make only a fraction of their operations.
+/// Finds the defect for which runs with a batcher make only a fraction of their operations.
 fn stalled_clients<'a>(candidate: &Candidate<'a>) -> Option<&'a Explanation> {
     candidate
         .runs
         .iter()
-        .find_map(|record| record.causes().of(Habit::ClientWaits))
+        .find_map(|record| record.causes().of(Defect::ClientWaits))
 }

@@ -1,7 +1,7 @@
 //! The runs of other designs: the node behind a batcher, and on the topology `tree4`.
 
 use bench_harness::settings::Topology;
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::runner::message_storm;
 
 use super::check::{FRESH_RUNS, MAX_CHECKS, Ruling, rule};
@@ -105,7 +105,7 @@ impl<'a> Planner<'a> {
             .look
             .map(|look| look.record)
             .or(self.sweep.grid().first());
-        first.is_some_and(|record| record.causes().of(Habit::ClientWaits).is_some())
+        first.is_some_and(|record| record.causes().of(Defect::ClientWaits).is_some())
             && self.sweep.of_design(Design::BATCHER).is_none()
     }
 
@@ -193,7 +193,7 @@ impl<'a> Planner<'a> {
             missed.rfind(|limits| !runs.iter().any(|run| limits.are_met_by(run.record)))?;
         let suitable = runs.iter().filter(|run| {
             let causes = run.record.causes();
-            causes.of(Habit::SendsOneByOne).is_some()
+            causes.of(Defect::SendsOneByOne).is_some()
                 && causes.bug().is_none()
                 && only_lacks_batching(run, limits)
         });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 use bench_runner::runner::estimate::latency_factor;
 
@@ -128,9 +128,9 @@ impl<'a> Sample<'a> {
         let causes = self.record.causes();
         let bytes_per_second =
             MetricDef::BYTES_PER_OP.of(self.record).unwrap_or(0.0) * self.record.settings().rate;
-        let is_swamped = causes.of(Habit::RepeatsBehindBatcher).is_some()
+        let is_swamped = causes.of(Defect::RepeatsBehindBatcher).is_some()
             && bytes_per_second > MAX_BYTES_PER_SECOND;
-        causes.of(Habit::ClientWaits).is_some() || is_swamped
+        causes.of(Defect::ClientWaits).is_some() || is_swamped
     }
 
     /// Estimates what a run of full length would have measured.

@@ -1,6 +1,6 @@
 //! The first run of the node as it is written, and the runs that it makes needless.
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 
 use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
@@ -36,7 +36,7 @@ impl<'a> Planner<'a> {
     /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
     pub(super) fn has_hopeless_bug(&self) -> bool {
         let bug = self.look.and_then(|look| look.record.causes().bug());
-        bug.is_some_and(|bug| bug.habit != Habit::RepeatsEarly || !self.has_timeouts())
+        bug.is_some_and(|bug| bug.defect != Defect::RepeatsEarly || !self.has_timeouts())
             && self.look_exceeds(FAR_OFF)
     }
 
@@ -179,5 +179,5 @@ fn hangs_or_crashes(record: &RunRecord) -> bool {
     record
         .causes()
         .fatal()
-        .is_some_and(|cause| cause.habit == Habit::Crashes || !record.is_late())
+        .is_some_and(|cause| cause.defect == Defect::Crashes || !record.is_late())
 }

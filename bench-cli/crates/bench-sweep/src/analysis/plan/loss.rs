@@ -1,6 +1,6 @@
 //! Whether a shorter timeout may bring in the values that a node loses.
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 
 use super::line::Sample;
 use crate::record::{MaybeMissing as _, RunRecord};
@@ -29,7 +29,7 @@ fn is_same_loss(shorter: &RunRecord, longer: &RunRecord) -> bool {
         Some((now, before)) => NOISE * now >= before && 1.0 - now <= NOISE * (1.0 - before),
         None => [shorter, longer]
             .iter()
-            .all(|run| run.causes().of(Habit::OmitsValue).is_some()),
+            .all(|run| run.causes().of(Defect::OmitsValue).is_some()),
     }
 }
 

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
 
 use super::check::awaits_repetition;
@@ -495,7 +495,7 @@ impl<'a> Search<'a> {
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
         if known
             .iter()
-            .any(|sample| sample.record.causes().of(Habit::ClientWaits).is_some())
+            .any(|sample| sample.record.causes().of(Defect::ClientWaits).is_some())
             && let Some(longest) = self
                 .spec
                 .runs()?

@@ -1,6 +1,6 @@
 //! Decides what has caused a failure. It is the node, unless the runs show that a tried value or the machine explains it.
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::judge::has_healthy_network;
 
 use super::controls::Lacking;
@@ -55,8 +55,8 @@ pub enum Symptom {
 
 impl Symptom {
     pub fn of(record: &RunRecord) -> Symptom {
-        match record.causes().fatal().map(|cause| cause.habit) {
-            Some(Habit::Hangs) => return Symptom::Hang,
+        match record.causes().fatal().map(|cause| cause.defect) {
+            Some(Defect::Hangs) => return Symptom::Hang,
             Some(_) => return Symptom::Crash,
             None => {}
         }

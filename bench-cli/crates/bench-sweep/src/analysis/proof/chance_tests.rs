@@ -1,6 +1,6 @@
 //! How often whole sweeps mistake a bug that strikes by chance for the effect of a timeout, and the reverse.
 
-use bench_runner::causes::{Causes, Explanation, Habit};
+use bench_runner::causes::{Causes, Defect, Explanation};
 
 use super::Symptom;
 use crate::analysis::plan::tests::models::{go_node, measure, normal, with_lost_values};
@@ -28,7 +28,7 @@ fn with_symptom(record: RunRecord, symptom: Symptom) -> RunRecord {
         _ => record.with(|record| {
             record.measured.status = Status::Unknown;
             let cause = Explanation {
-                habit: Habit::FallsBehind,
+                defect: Defect::FallsBehind,
                 percent: 0,
                 text: String::new(),
             };

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bench_runner::causes::Habit;
+use bench_runner::causes::Defect;
 use bench_runner::runner::PLAN_FILE;
 
 use super::{Attempt, Cuts, Design, Purpose, SweepRuns};
@@ -99,7 +99,7 @@ impl SweepRuns {
         let clients_wait = self
             .grid()
             .iter()
-            .any(|row| row.causes().of(Habit::ClientWaits).is_some());
+            .any(|row| row.causes().of(Defect::ClientWaits).is_some());
         let has_chance = Cuts::of(run) == Cuts::Short;
         (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
     }

@@ -5,7 +5,7 @@ pub(crate) mod models;
 pub(crate) mod rows;
 mod service;
 
-use bench_runner::causes::{Causes, Explanation, Habit};
+use bench_runner::causes::{Causes, Defect, Explanation};
 use bench_runner::options::engine::EngineKind;
 
 use self::models::{Model, go_node, measure, with_lost_values};
@@ -115,13 +115,13 @@ fn a_forecast_repeats_no_run_that_has_lost() {
 }
 
 #[test]
-fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written() {
-    for (habit, messages) in [(Habit::ForwardsKnown, 400.0), (Habit::ClientWaits, 56.0)] {
+fn a_defect_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written() {
+    for (defect, messages) in [(Defect::ForwardsKnown, 400.0), (Defect::ClientWaits, 56.0)] {
         let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&|run| {
             unbatched(run).with(|record| {
                 record.metrics_mut().msgs_per_op = Some(messages);
                 let causes = Causes(vec![Explanation {
-                    habit,
+                    defect,
                     percent: 80,
                     text: String::new(),
                 }]);
@@ -132,7 +132,7 @@ fn a_habit_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_written
         assert!(
             waves
                 .all(|wave| ["1 Probe", CUTS_AND_ROW, "1 Grid", "2 Grid"].contains(&wave.as_str())),
-            "{habit:?}"
+            "{defect:?}"
         );
         assert_eq!(sweep.attempts.grid().len(), 3);
     }
@@ -288,7 +288,7 @@ fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
 
 #[test]
 fn a_loss_is_searched_unless_its_cause_is_fatal() {
-    for habit in [Habit::Hangs, Habit::Crashes, Habit::SendsNothing] {
+    for defect in [Defect::Hangs, Defect::Crashes, Defect::SendsNothing] {
         let sweep = Sweep::with_timer(60_000, 1).finished(&|run| {
             let mut record = quiet(go_node)(run);
             if record.batch_timeout_ms() != Some(60_000) {
@@ -296,7 +296,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
             }
 
             let causes = Causes(vec![Explanation {
-                habit,
+                defect,
                 percent: 0,
                 text: String::new(),
             }]);
@@ -304,7 +304,7 @@ fn a_loss_is_searched_unless_its_cause_is_fatal() {
             with_lost_values(record)
         });
 
-        if habit == Habit::SendsNothing {
+        if defect == Defect::SendsNothing {
             assert!(sweep.answer_ms().is_some(), "{:?}", sweep.waves);
         } else {
             assert_eq!(sweep.skip_reason, Some(SkipReason::Fails));
@@ -447,7 +447,7 @@ fn a_timer_that_sends_values_one_by_one_gets_a_batcher_also_with_given_timeouts(
         }
         measure(run, |ms| (45.0, 300.0 + 2.0 * ms), 0.003).with(|record| {
             let cause = Explanation {
-                habit: Habit::SendsOneByOne,
+                defect: Defect::SendsOneByOne,
                 percent: 80,
                 text: String::new(),
             };
