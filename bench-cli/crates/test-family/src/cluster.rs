@@ -11,7 +11,7 @@ use bench_harness::network::counts::MessageCounts;
 use bench_harness::run::{Run, RunPhase};
 use bench_harness::schedule::Plan;
 use bench_harness::settings::{Settings, node_names};
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 use bench_runner::store::journal::Journal;
 use bench_runner::wire::message::Body;
 use node::Time;
@@ -31,7 +31,7 @@ pub struct Recording {
     pub journal: Journal,
     pub counts: MessageCounts,
     /// Present if the run had a budget.
-    pub tally: Option<Tally>,
+    pub message_count: Option<MessageCount>,
 }
 
 struct Process {
@@ -97,8 +97,8 @@ pub fn run(
         journal: Journal::default(),
         now: Time::ZERO,
     };
-    let mut tally = Tally::default();
-    while !network.run.is_over() && network.is_within(budget, &mut tally) {
+    let mut message_count = MessageCount::default();
+    while !network.run.is_over() && network.is_within(budget, &mut message_count) {
         network.step(&mut processes, timers.batcher);
     }
     let Network {
@@ -111,14 +111,14 @@ pub fn run(
         counts: run.message_counts(),
         history: run.into_history(),
         journal,
-        tally: budget.and(Some(tally)),
+        message_count: budget.and(Some(message_count)),
     }
 }
 
 impl Network {
-    fn is_within(&self, budget: Option<u64>, tally: &mut Tally) -> bool {
+    fn is_within(&self, budget: Option<u64>, message_count: &mut MessageCount) -> bool {
         let messages = self.run.message_counts().servers.sent;
-        tally
+        message_count
             .update(
                 messages,
                 self.now.saturating_since(Time::ZERO),

@@ -348,7 +348,9 @@ impl Screen {
         };
         let timing = format!(" ({seconds:.0} s{left})");
         let line = match record.storm() {
-            Some(tally) => format!("{start}: stopped after {} messages", tally.messages),
+            Some(message_count) => {
+                format!("{start}: stopped after {} messages", message_count.messages)
+            }
             None if !record.is_ok() && self.detail != Detail::Phases => {
                 format!("{start}: {}", brief_failure(record))
             }

@@ -23,7 +23,7 @@ use bench_test::flags::settings_args::{self, SettingsArgs};
 use bench_test::flags::shared::BuildArgs;
 use clap::Args;
 
-use self::text::{print_answer, print_heading, print_outlook, print_tally};
+use self::text::{print_answer, print_heading, print_outlook, print_run_counts};
 use super::flags::description::{self, DescriptionArgs, strategies_help, timeouts_help};
 use super::flags::display::{Extent, FormatArgs, PlotsArgs};
 use super::flags::limits::{self, LimitArgs};
@@ -247,7 +247,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
             if scenario.flags.is_empty() {
                 outln!();
             }
-            print_tally(found, given.as_ref());
+            print_run_counts(found, given.as_ref());
             print_answer(
                 found,
                 &scenario.spec,

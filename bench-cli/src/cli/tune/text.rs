@@ -1,4 +1,4 @@
-//! What `tune` prints: its plan, its tally and its answer.
+//! What `tune` prints: its plan, its numbers of runs and its answer.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -105,7 +105,7 @@ fn first_rows(text: &str, rows: usize) -> &str {
 }
 
 /// Prints how many configurations were tried, and why the search ended.
-pub(super) fn print_tally(found: &TuneResult, given: Option<&StoredSweep>) {
+pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) {
     let earlier = given.map_or(&[][..], |given| &given.records);
     let is_reused = |record: &&RunRecord| {
         earlier.iter().any(|one| {

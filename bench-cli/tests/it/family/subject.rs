@@ -90,7 +90,7 @@ impl Engine {
             history,
             journal,
             counts,
-            tally,
+            message_count,
         } = test_family::run(
             self.design,
             timers,
@@ -99,7 +99,7 @@ impl Engine {
             run.seed.unwrap(),
             files,
         );
-        stand_in::measure(&run.settings, history, &journal, counts, tally)
+        stand_in::measure(&run.settings, history, &journal, counts, message_count)
     }
 
     fn serve(&self, request: &RunRequest) -> EngineResult {

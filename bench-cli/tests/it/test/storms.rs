@@ -104,14 +104,15 @@ fn slow_only_a_sweeps_run_stops_at_its_budget_and_then_has_no_result() {
     assert!(run(test()).0 && history() == whole);
 
     let (has_passed, said) = run(marked(test(), &place));
-    let tally = budget::Tally::read(place.0.path()).unwrap();
+    let message_count = budget::MessageCount::read(place.0.path()).unwrap();
     assert!(
         !has_passed && !place.path("store/latest/results.edn").exists(),
         "{said}"
     );
     assert!(
-        tally.ending == budget::Ending::OverBudget && (200..220).contains(&tally.messages),
-        "{tally:?}"
+        message_count.ending == budget::Ending::OverBudget
+            && (200..220).contains(&message_count.messages),
+        "{message_count:?}"
     );
 
     fs::write(place.path(budget::FILE), "1000000\n").unwrap();

@@ -220,14 +220,14 @@ pub(super) fn describe_storm(
     } else {
         format!(", because {node} floods the network with messages")
     };
-    let Some(tally) = storm.storm() else {
+    let Some(message_count) = storm.storm() else {
         return (reason, Vec::new());
     };
 
     let mut finding = format!(
         "The run was stopped after {} messages in {:.1} s, so its correctness was not checked.",
-        tally.messages,
-        tally.elapsed_ms as f64 / 1e3
+        message_count.messages,
+        message_count.elapsed_ms as f64 / 1e3
     );
     if let Some((at_least, limit)) = storm.min_msgs_per_op().zip(answer.limits.msgs_per_op)
         && at_least >= limit
@@ -246,7 +246,7 @@ pub(super) fn describe_storm(
         };
     }
 
-    let advice = match (storm.causes().bug(), tally.ending) {
+    let advice = match (storm.causes().bug(), message_count.ending) {
         (Some(bug), _) => bug.text.clone(),
         (None, Ending::Storm) => {
             let preamble = RunError::Limit {
@@ -266,7 +266,7 @@ pub(super) fn describe_storm(
 
 /// Returns whether a storm was stopped with too few messages for a flood, as when they multiply in size instead.
 fn has_few_messages(storm: &RunRecord, answer: &ChallengeResult<'_, '_>) -> bool {
-    let ending = storm.storm().map(|tally| tally.ending);
+    let ending = storm.storm().map(|message_count| message_count.ending);
     let msgs_per_op = rate(answer.conclusions.runs(), storm);
     ending == Some(Ending::Storm) && msgs_per_op.is_some_and(|rate| rate < FLOOD_MSGS_PER_OP)
 }
@@ -280,8 +280,10 @@ fn rate(runs: &SweepRuns, record: &RunRecord) -> Option<f64> {
     let planned = attempt
         .length
         .map_or(record.settings().time_limit, |length| length.operations);
-    let tally = record.storm()?;
-    let operations =
-        record.settings().rate * planned.as_secs_f64().min(tally.elapsed_ms as f64 / 1e3);
-    (operations >= 1.0).then(|| tally.messages as f64 / operations)
+    let message_count = record.storm()?;
+    let operations = record.settings().rate
+        * planned
+            .as_secs_f64()
+            .min(message_count.elapsed_ms as f64 / 1e3);
+    (operations >= 1.0).then(|| message_count.messages as f64 / operations)
 }

@@ -11,9 +11,9 @@ pub fn describe(estimate: Estimate, goals: &[Goal]) -> Vec<String> {
     match estimate {
         Estimate::Early(count) => early_misses(count, goals),
         Estimate::Flood(_) if goals.is_empty() => Vec::new(),
-        Estimate::Flood(tally) => vec![format!(
+        Estimate::Flood(message_count) => vec![format!(
             "Provisional: your current code floods the network. A short run was stopped after {} messages.",
-            tally.messages
+            message_count.messages
         )],
         Estimate::Figures {
             msgs_per_op,

@@ -19,15 +19,15 @@ pub const ALL_CORES_FILE: &str = "all-cores";
 /// A run that a signal has ended writes one line on its messages and operations to this file, beside [`FILE`].
 pub const INTERRUPTED_FILE: &str = "interrupted.txt";
 
-/// Has the [`Tally`] of a run with a budget, or of a storm in a sweep. It lies beside [`FILE`].
-const TALLY_FILE: &str = "tally.json";
+/// Has the [`MessageCount`] of a run with a budget, or of a storm in a sweep. It lies beside [`FILE`].
+const MESSAGE_COUNT_FILE: &str = "tally.json";
 
 /// So many messages take a few seconds to simulate. Ending a run sooner would save nothing.
 pub const MIN_MESSAGES: u64 = 50_000;
 
 /// The messages between nodes in a run that is short, or has ended early.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tally {
+pub struct MessageCount {
     pub ending: Ending,
     pub messages: u64,
     pub messages_before_recovery: u64,
@@ -46,7 +46,7 @@ pub enum Ending {
     Storm,
 }
 
-impl Tally {
+impl MessageCount {
     /// Brings the counts up to date, and fails once they reach `budget`.
     pub fn update(
         &mut self,
@@ -75,13 +75,16 @@ impl Tally {
         self.ending != Ending::Complete
     }
 
-    /// Reads the tally of the run that was started in `directory`, if it has left one.
-    pub fn read(directory: &Path) -> Option<Tally> {
-        serde_json::from_slice(&std::fs::read(directory.join(TALLY_FILE)).ok()?).ok()
+    /// Reads the message count of the run that was started in `directory`, if it has left one.
+    pub fn read(directory: &Path) -> Option<MessageCount> {
+        serde_json::from_slice(&std::fs::read(directory.join(MESSAGE_COUNT_FILE)).ok()?).ok()
     }
 
     pub(super) fn write(self, directory: &Path) -> std::io::Result<()> {
-        std::fs::write(directory.join(TALLY_FILE), serde_json::to_vec(&self)?)
+        std::fs::write(
+            directory.join(MESSAGE_COUNT_FILE),
+            serde_json::to_vec(&self)?,
+        )
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use super::budget::Tally;
+use super::budget::MessageCount;
 
 const FILE: &str = "early-count.json";
 
@@ -58,15 +58,20 @@ pub(super) struct Reporter {
 }
 
 impl Reporter {
-    pub(super) fn update(&mut self, tally: Tally, rate: f64, directory: &Path) -> io::Result<()> {
-        if tally.messages < MIN_MESSAGES.max(self.reported + MESSAGES_PER_REPORT) {
+    pub(super) fn update(
+        &mut self,
+        message_count: MessageCount,
+        rate: f64,
+        directory: &Path,
+    ) -> io::Result<()> {
+        if message_count.messages < MIN_MESSAGES.max(self.reported + MESSAGES_PER_REPORT) {
             return Ok(());
         }
-        self.reported = tally.messages;
+        self.reported = message_count.messages;
 
         let count = EarlyCount {
-            messages: tally.messages,
-            elapsed_ms: tally.elapsed_ms,
+            messages: message_count.messages,
+            elapsed_ms: message_count.elapsed_ms,
             rate,
         };
         std::fs::write(directory.join(FILE), serde_json::to_vec(&count)?)
@@ -103,12 +108,12 @@ mod tests {
             (8_000, 400, Some(true)),
             (18_000, 3_000, Some(false)),
         ] {
-            let tally = Tally {
+            let message_count = MessageCount {
                 messages,
                 elapsed_ms,
-                ..Tally::default()
+                ..MessageCount::default()
             };
-            reporter.update(tally, 100.0, run.path()).unwrap();
+            reporter.update(message_count, 100.0, run.path()).unwrap();
             let count = EarlyCount::read(run.path());
             assert_eq!(count.map(EarlyCount::is_flood), is_flood, "{messages}");
         }

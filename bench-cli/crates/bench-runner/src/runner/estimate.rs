@@ -5,7 +5,7 @@ use std::time::Duration;
 use bench_harness::address::Address;
 use bench_harness::settings::Settings;
 
-use super::budget::Tally;
+use super::budget::MessageCount;
 use super::early_count::EarlyCount;
 use crate::store::journal::Journal;
 
@@ -15,7 +15,7 @@ pub enum Estimate {
     /// The run is still going on.
     Early(EarlyCount),
     /// The run was stopped, because the nodes sent too many messages.
-    Flood(Tally),
+    Flood(MessageCount),
     Figures {
         msgs_per_op: f64,
         median_ms: Option<f64>,
@@ -57,7 +57,7 @@ pub fn idle_rate(journal: &Journal, recovery: Duration) -> f64 {
 ///
 /// The messages before the recovery grow with the operations, and the [`idle_rate`] fills the longer recovery.
 pub fn msgs_per_op(
-    tally: Tally,
+    message_count: MessageCount,
     operations: u64,
     idle_rate: f64,
     short: &Settings,
@@ -65,8 +65,8 @@ pub fn msgs_per_op(
 ) -> f64 {
     let growth = full.time_limit.div_duration_f64(short.time_limit) - 1.0;
     let further_recovery = full.recovery.saturating_sub(short.recovery);
-    let messages = tally.messages as f64
-        + growth * tally.messages_before_recovery as f64
+    let messages = message_count.messages as f64
+        + growth * message_count.messages_before_recovery as f64
         + idle_rate * further_recovery.as_secs_f64();
 
     let before_final_reads = operations.saturating_sub(short.client_count() as u64);
@@ -108,13 +108,13 @@ mod tests {
         // Both nodes send 1,000 messages per second during the operations.
         for (messages, idle_rate, in_full_run) in [(4000, 1000.0, 30_000.0), (2000, 0.0, 20_000.0)]
         {
-            let tally = Tally {
+            let message_count = MessageCount {
                 messages,
                 messages_before_recovery: 2000,
-                ..Tally::default()
+                ..MessageCount::default()
             };
             assert_eq!(
-                msgs_per_op(tally, 225, idle_rate, &short, &full),
+                msgs_per_op(message_count, 225, idle_rate, &short, &full),
                 in_full_run / 2025.0
             );
         }

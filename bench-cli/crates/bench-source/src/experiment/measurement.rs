@@ -15,7 +15,7 @@ use bench_runner::error::RunError;
 use bench_runner::judge::Cause;
 use bench_runner::options::engine::ClockKind;
 use bench_runner::routes::{self, RoutesResult};
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 use bench_runner::runner::estimate::{self, Estimate};
 use bench_runner::runner::{ExecutedRun, RunControl, TestResult, budget, early_count, execute};
 
@@ -77,7 +77,7 @@ pub struct StoppedTrial {
     pub settings: Settings,
     pub seed: u64,
     pub duration: Duration,
-    pub tally: Tally,
+    pub message_count: MessageCount,
     pub reason: String,
     pub causes: Causes,
 }
@@ -88,7 +88,7 @@ pub struct CorrectTrial {
     pub settings: Settings,
     pub seed: u64,
     pub duration: Duration,
-    pub tally: Tally,
+    pub message_count: MessageCount,
     /// What its `results.edn` would have.
     pub results: edn::Value,
     pub routes: RoutesResult,
@@ -97,7 +97,11 @@ pub struct CorrectTrial {
 }
 
 impl CorrectTrial {
-    fn from_run(run: &ExecutedRun, tally: Tally, duration: Duration) -> Option<CorrectTrial> {
+    fn from_run(
+        run: &ExecutedRun,
+        message_count: MessageCount,
+        duration: Duration,
+    ) -> Option<CorrectTrial> {
         let TestResult {
             history,
             journal,
@@ -117,7 +121,7 @@ impl CorrectTrial {
             settings: run.spec.settings.clone(),
             seed: SEED,
             duration,
-            tally,
+            message_count,
             results: results.clone(),
             causes: Causes::find(history, journal, routes.as_ref().ok(), &[]),
             routes,
@@ -140,7 +144,11 @@ pub(super) struct Figures {
 
 impl Figures {
     /// `full` has the settings of the run that is estimated.
-    fn from_run(run: ExecutedRun, tally: Tally, full: &Settings) -> anyhow::Result<Figures> {
+    fn from_run(
+        run: ExecutedRun,
+        message_count: MessageCount,
+        full: &Settings,
+    ) -> anyhow::Result<Figures> {
         let result = run.result?;
         let short = &run.spec.settings;
         let msgs_per_op = run
@@ -155,7 +163,7 @@ impl Figures {
         let median_ms = latencies.map(|latencies| latencies.median as f64);
         let estimate = Estimate::Figures {
             msgs_per_op: estimate::msgs_per_op(
-                tally,
+                message_count,
                 run.measurements.operations,
                 idle_rate,
                 short,
@@ -182,16 +190,16 @@ impl Figures {
         })
     }
 
-    fn extrapolated(tally: Tally, settings: &Settings) -> Figures {
+    fn extrapolated(message_count: MessageCount, settings: &Settings) -> Figures {
         let stretch = (settings.time_limit + settings.recovery).as_millis() as f64
-            / tally.elapsed_ms.max(1) as f64;
+            / message_count.elapsed_ms.max(1) as f64;
         let operations = settings.rate * settings.time_limit.as_secs_f64();
         Figures {
-            msgs_per_op: tally.messages as f64 * stretch / operations,
+            msgs_per_op: message_count.messages as f64 * stretch / operations,
             latencies: None,
             mean_send_ms: None,
             wait_ms: None,
-            estimate: Estimate::Flood(tally),
+            estimate: Estimate::Flood(message_count),
         }
     }
 
@@ -254,25 +262,27 @@ impl Source {
         on_early_count: Option<OnEstimate<'_>>,
     ) -> anyhow::Result<Figures> {
         let start = Instant::now();
-        let (run, tally) = self.execute_trial(node, settings, clock, SEED, on_early_count)?;
+        let (run, message_count) =
+            self.execute_trial(node, settings, clock, SEED, on_early_count)?;
         let is_kept = on_early_count.is_some() && clock == ClockKind::Simulated;
-        if tally.has_ended_early() {
+        if message_count.has_ended_early() {
             if is_kept && let (Err(error), Some((history, journal))) = (&run.result, &run.partial) {
                 self.stopped_trial.get_or_init(|| StoppedTrial {
                     settings: settings.clone(),
                     seed: SEED,
                     duration: start.elapsed(),
-                    tally,
+                    message_count,
                     reason: error.to_string(),
                     causes: Causes::find(history, journal, None, &[]),
                 });
             }
-            return Ok(Figures::extrapolated(tally, settings));
+            return Ok(Figures::extrapolated(message_count, settings));
         }
-        if is_kept && let Some(trial) = CorrectTrial::from_run(&run, tally, start.elapsed()) {
+        if is_kept && let Some(trial) = CorrectTrial::from_run(&run, message_count, start.elapsed())
+        {
             self.correct_trial.get_or_init(|| trial);
         }
-        Figures::from_run(run, tally, conditions.settings)
+        Figures::from_run(run, message_count, conditions.settings)
     }
 
     /// Returns whether the node answers `init`, and then crashes, in a trial with another seed than the usual one.
@@ -303,7 +313,7 @@ impl Source {
         clock: ClockKind,
         seed: u64,
         on_early_count: Option<OnEstimate<'_>>,
-    ) -> anyhow::Result<(ExecutedRun, Tally)> {
+    ) -> anyhow::Result<(ExecutedRun, MessageCount)> {
         let mut folder = tempfile::Builder::new()
             .prefix("trial-")
             .tempdir_in(tree::parent(&self.folder))?;
@@ -342,7 +352,7 @@ impl Source {
         // The error points to the node's log, so that file must stay.
         folder.disable_cleanup(matches!(run.result, Err(RunError::Node { .. })));
 
-        Ok((run, Tally::read(folder.path()).unwrap_or_default()))
+        Ok((run, MessageCount::read(folder.path()).unwrap_or_default()))
     }
 }
 

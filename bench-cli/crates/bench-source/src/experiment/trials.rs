@@ -92,7 +92,7 @@ impl Baseline<'_> {
     /// Returns after how many milliseconds the run was stopped, if the nodes flooded the network.
     pub fn flood_ms(&self) -> Option<u64> {
         match self.figures.estimate {
-            Estimate::Flood(tally) => Some(tally.elapsed_ms),
+            Estimate::Flood(message_count) => Some(message_count.elapsed_ms),
             Estimate::Early(_) | Estimate::Figures { .. } => None,
         }
     }

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use bench_runner::runner::budget::{Ending, Tally};
+use bench_runner::runner::budget::{Ending, MessageCount};
 use bench_runner::spacing::evenly_spaced;
 
 use crate::analysis::advice::{Assessed, Predicted};
@@ -315,13 +315,13 @@ impl RunRecord {
         let messages = self
             .metrics()
             .and_then(|metrics| Some(metrics.msgs_per_op? * metrics.operations as f64));
-        let tally = messages.map(|messages| Tally {
+        let message_count = messages.map(|messages| MessageCount {
             ending: Ending::OverBudget,
             messages: messages.round() as u64,
             messages_before_recovery: 0,
             elapsed_ms: (1e3 * seconds) as u64,
         });
-        Distribution::set_tally(&mut self.measured.distribution, tally);
+        Distribution::set_message_count(&mut self.measured.distribution, message_count);
         self.measured.status = crate::record::Status::RunnerFailed;
         "an earlier release cut it short; resuming repeats it"
             .clone_into(&mut self.measured.reason);

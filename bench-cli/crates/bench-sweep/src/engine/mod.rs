@@ -89,11 +89,11 @@ impl EngineResult {
         self
     }
 
-    pub(crate) fn with_tally(
+    pub(crate) fn with_message_count(
         mut self,
-        tally: Option<bench_runner::runner::budget::Tally>,
+        message_count: Option<bench_runner::runner::budget::MessageCount>,
     ) -> EngineResult {
-        Distribution::set_tally(&mut self.distribution, tally);
+        Distribution::set_message_count(&mut self.distribution, message_count);
         self
     }
 }

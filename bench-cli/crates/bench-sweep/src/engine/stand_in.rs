@@ -9,7 +9,7 @@ use bench_harness::verdict;
 use bench_runner::causes::Causes;
 use bench_runner::judge::Findings;
 use bench_runner::routes;
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 use bench_runner::store::journal::Journal;
 
 use super::in_process::SimulatedRun;
@@ -47,13 +47,13 @@ pub fn measure(
     history: History,
     journal: &Journal,
     counts: MessageCounts,
-    tally: Option<Tally>,
+    message_count: Option<MessageCount>,
 ) -> EngineResult {
-    if tally.is_some_and(Tally::has_ended_early) {
+    if message_count.is_some_and(MessageCount::has_ended_early) {
         let stopped = EngineResult::from(Outcome::failed(Status::RunnerFailed, "stopped"));
         return stopped
             .with_causes(Causes::find(&history, journal, None, &[]))
-            .with_tally(tally);
+            .with_message_count(message_count);
     }
     let run = SimulatedRun {
         report: verdict::check(&history, settings),
@@ -72,7 +72,7 @@ pub fn measure(
     let causes = Causes::find(history, journal, routes.iter().flatten().next(), anomalies);
     let mut result = EngineResult::from(outcome)
         .with_causes(causes)
-        .with_tally(tally);
+        .with_message_count(message_count);
     // Percentiles are only for plots.
     Distribution::load_mut(&mut result.distribution);
     EngineResult {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_runner::causes::Causes;
 use bench_runner::routes::RoutesResult;
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 use bench_runner::text;
 
 use super::attempts::{self, RetryReason};
@@ -49,7 +49,7 @@ fn own_columns() -> Vec<String> {
         OWN_COLUMNS.map(str::to_owned).into(),
         RoutesResult::columns(),
         Causes::columns(),
-        Tally::columns(),
+        MessageCount::columns(),
     ]
     .concat()
 }
@@ -114,7 +114,7 @@ fn own_fields(entry: &Entry) -> Vec<String> {
         first,
         side_fields::<RoutesResult>(record),
         side_fields::<Causes>(record),
-        side_fields::<Tally>(record),
+        side_fields::<MessageCount>(record),
     ]
     .concat()
 }
@@ -231,7 +231,7 @@ fn parse_own_fields(fields: &[&str]) -> Result<Entry, String> {
     }
     Distribution::set_routes(figures, take_side_row(&mut rest)?);
     Distribution::set_causes(figures, take_side_row(&mut rest)?.unwrap_or_default());
-    Distribution::set_tally(figures, take_side_row(&mut rest)?);
+    Distribution::set_message_count(figures, take_side_row(&mut rest)?);
 
     let retried = if retried.is_empty() {
         None

@@ -8,7 +8,7 @@ use std::{fs, io};
 use anyhow::{Context as _, anyhow};
 use bench_runner::causes::Causes;
 use bench_runner::routes::RoutesResult;
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 
 use super::parameter_columns::ParameterColumns;
 use super::side_table::{self, SideRow, SideTable};
@@ -28,7 +28,7 @@ pub struct Distribution {
     percentiles: Vec<u64>,
     routes: Option<Box<RoutesResult>>,
     causes: Causes,
-    tally: Option<Tally>,
+    message_count: Option<MessageCount>,
     /// Whether the design of the run batches, if its sweep has stored that.
     batches: Option<bool>,
     load: Load,
@@ -47,7 +47,7 @@ impl Distribution {
             percentiles,
             routes: None,
             causes: Causes::default(),
-            tally: None,
+            message_count: None,
             batches: None,
             load: Load::default(),
         }
@@ -86,15 +86,18 @@ impl Distribution {
         &self.causes
     }
 
-    pub(super) fn tally(&self) -> Option<&Tally> {
-        self.tally.as_ref()
+    pub(super) fn message_count(&self) -> Option<&MessageCount> {
+        self.message_count.as_ref()
     }
 
     /// Like [`Distribution::set_causes`].
-    pub(crate) fn set_tally(slot: &mut Option<Distribution>, tally: Option<Tally>) {
-        if tally.is_some() {
+    pub(crate) fn set_message_count(
+        slot: &mut Option<Distribution>,
+        message_count: Option<MessageCount>,
+    ) {
+        if message_count.is_some() {
             slot.get_or_insert_with(|| Distribution::new(Vec::new()))
-                .tally = tally;
+                .message_count = message_count;
         }
     }
 
@@ -110,7 +113,7 @@ impl Distribution {
     /// Stores in `slot` what explains a failed run. Such a run has neither latencies nor routes.
     pub(crate) fn attach_to_failed(self, slot: &mut Option<Distribution>) {
         Distribution::set_causes(slot, self.causes);
-        Distribution::set_tally(slot, self.tally);
+        Distribution::set_message_count(slot, self.message_count);
     }
 
     /// Stores `causes` in `slot`, which gets a distribution without percentiles if it needs one.
@@ -180,7 +183,7 @@ pub struct LatencyFile {
     /// `None` if the folder's `routes.csv` is somebody else's file.
     routes: Option<SideTable<RoutesResult>>,
     causes: Option<SideTable<Causes>>,
-    tallies: Option<SideTable<Tally>>,
+    message_counts: Option<SideTable<MessageCount>>,
     warnings: Vec<String>,
 }
 
@@ -196,7 +199,7 @@ impl LatencyFile {
         replace: bool,
     ) -> io::Result<LatencyFile> {
         let open = || {
-            let [latencies, routes, causes, tallies] =
+            let [latencies, routes, causes, message_counts] =
                 [LATENCIES_FILE, ROUTES_FILE, CAUSES_FILE, TALLIES_FILE]
                     .map(|name| folder.join(name));
             if replace {
@@ -206,10 +209,10 @@ impl LatencyFile {
                 let causes = side_table::foreign::<Causes>(&causes)
                     .is_none()
                     .then_some(causes);
-                let tallies = side_table::foreign::<Tally>(&tallies)
+                let message_counts = side_table::foreign::<MessageCount>(&message_counts)
                     .is_none()
-                    .then_some(tallies);
-                for path in [routes, causes, tallies, Some(latencies)]
+                    .then_some(message_counts);
+                for path in [routes, causes, message_counts, Some(latencies)]
                     .into_iter()
                     .flatten()
                     .filter(|path| path.exists())
@@ -225,13 +228,13 @@ impl LatencyFile {
             };
             latencies.create()?;
             let routes = SideTable::open(folder, parameters.clone(), &mut warnings)?;
-            let tallies = SideTable::open(folder, parameters.clone(), &mut warnings)?;
+            let message_counts = SideTable::open(folder, parameters.clone(), &mut warnings)?;
             let causes = SideTable::open(folder, parameters, &mut warnings)?;
             Ok(LatencyFile {
                 latencies,
                 routes,
                 causes,
-                tallies,
+                message_counts,
                 warnings,
             })
         };
@@ -246,7 +249,7 @@ impl LatencyFile {
     /// Appends the distributions of the records that have one, in a single write to each file.
     pub fn append(&mut self, records: &[RunRecord]) -> io::Result<()> {
         self.latencies.append(records).map_err(io_error)?;
-        self.tallies
+        self.message_counts
             .as_mut()
             .map_or(Ok(()), |table| table.append(records))
             .map_err(io_error)?;
@@ -263,7 +266,7 @@ impl LatencyFile {
     /// Replaces the rows that `records` have atomically, and keeps all others.
     pub(crate) fn rewrite(&mut self, records: &[RunRecord]) -> anyhow::Result<()> {
         self.latencies.rewrite(records)?;
-        self.tallies
+        self.message_counts
             .as_mut()
             .map_or(Ok(()), |table| table.rewrite(records))?;
         self.causes
@@ -312,11 +315,11 @@ pub(crate) fn read_for(
             .or_insert_with(|| Distribution::new(Vec::new()))
             .causes = causes;
     }
-    for (run, tally) in side_table::read::<Tally>(folder, records).rows {
+    for (run, message_count) in side_table::read::<MessageCount>(folder, records).rows {
         distributions
             .entry(run)
             .or_insert_with(|| Distribution::new(Vec::new()))
-            .tally = Some(tally);
+            .message_count = Some(message_count);
     }
     (distributions, latencies.unread + routes.unread)
 }
@@ -334,7 +337,7 @@ pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
     let of_causes = side_table::read::<Causes>(folder, records).warning;
     of_plots
         .chain(of_causes.map(|warning| format!("{warning}; verdicts name no cause for those runs")))
-        .chain(side_table::read::<Tally>(folder, records).warning)
+        .chain(side_table::read::<MessageCount>(folder, records).warning)
         .collect()
 }
 

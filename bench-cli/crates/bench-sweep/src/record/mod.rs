@@ -16,6 +16,7 @@ mod layout;
 mod lines;
 mod load;
 mod localized;
+mod message_counts;
 mod missing;
 pub mod parameter_columns;
 pub mod results;
@@ -26,7 +27,6 @@ pub mod saved_output;
 mod side_table;
 mod table;
 mod table_file;
-mod tallies;
 #[doc(hidden)]
 pub mod typed;
 
@@ -53,13 +53,13 @@ use bench_runner::store::abort::on_one_line;
 pub use causes::CAUSES_FILE;
 pub use distribution::Distribution;
 use jiff::Timestamp;
+#[doc(hidden)]
+pub use message_counts::TALLIES_FILE;
+pub(crate) use message_counts::{deviation_of_operations, max_operations, min_operations};
 use node::StrategyKind;
 pub use results::Metrics;
 #[doc(hidden)]
 pub use routes::ROUTES_FILE;
-#[doc(hidden)]
-pub use tallies::TALLIES_FILE;
-pub(crate) use tallies::{deviation_of_operations, max_operations, min_operations};
 
 pub(crate) use self::load::Load;
 pub(crate) use self::missing::MaybeMissing;

@@ -35,7 +35,7 @@ use simtime::Schedule;
 pub(super) use self::liveness::Liveness;
 pub(super) use self::power::PowerLog;
 use super::attempt::Testbed;
-use super::budget::{self, Ending, Tally};
+use super::budget::{self, Ending, MessageCount};
 use super::clock::Clock;
 use super::control::{Recording, RunControl};
 use super::early_count;
@@ -119,9 +119,9 @@ pub(super) fn drive(
         budget::report_interruption(&spec.directory, messages, driver.run.history());
     }
     if driver.max_messages.is_some()
-        || driver.tally.has_ended_early() && crate::process::orphans::is_marked()
+        || driver.message_count.has_ended_early() && crate::process::orphans::is_marked()
     {
-        driver.tally.write(&spec.directory)?;
+        driver.message_count.write(&spec.directory)?;
     }
     recording.injections = driver.injections();
     driver.drain_stderr(driver.names.nodes());
@@ -261,7 +261,7 @@ struct Driver<'a> {
     early_count: early_count::Reporter,
     /// The number of messages between nodes at which a sweep wants the run to end.
     max_messages: Option<u64>,
-    tally: Tally,
+    message_count: MessageCount,
     /// The number of messages that nodes have sent in the names of clients.
     copied_requests: u64,
     log: &'a mut Log,
@@ -320,7 +320,7 @@ impl<'a> Driver<'a> {
             growth: GrowthGuard::default(),
             early_count: early_count::Reporter::default(),
             max_messages: None,
-            tally: Tally::default(),
+            message_count: MessageCount::default(),
             copied_requests: 0,
             log,
             initialised: vec![None; count],
@@ -371,7 +371,7 @@ impl<'a> Driver<'a> {
             if let Some(set_up) = set_up {
                 let messages = self.run.message_counts().servers.sent;
                 let is_recovering = *self.run.phase() != RunPhase::Main;
-                self.tally.update(
+                self.message_count.update(
                     messages,
                     now.saturating_since(start + set_up),
                     is_recovering,
@@ -431,8 +431,11 @@ impl<'a> Driver<'a> {
         if self.max_messages.is_none() {
             return Ok(());
         }
-        self.early_count
-            .update(self.tally, self.spec.settings.rate, &self.spec.directory)
+        self.early_count.update(
+            self.message_count,
+            self.spec.settings.rate,
+            &self.spec.directory,
+        )
     }
 
     fn ensure_no_storm(&mut self) -> Result<(), RunError> {
@@ -483,7 +486,7 @@ impl<'a> Driver<'a> {
             self.log.heartbeat(self.now());
         }
         self.ensure_no_storm()
-            .inspect_err(|_| self.tally.ending = Ending::Storm)?;
+            .inspect_err(|_| self.message_count.ending = Ending::Storm)?;
         self.flood.count_held(self.nodes.take_output_growth());
         self.check_memory()?;
         for &node in &ready {

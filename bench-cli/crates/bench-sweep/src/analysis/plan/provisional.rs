@@ -60,8 +60,8 @@ pub fn first_estimate(request: &SweepRequest, sweep: &SweepRuns) -> Option<Estim
     if attempt.length.is_none() || !is_unmodified || record.is_late() {
         return None;
     }
-    if let Some(tally) = record.storm() {
-        return Some(Estimate::Flood(tally));
+    if let Some(message_count) = record.storm() {
+        return Some(Estimate::Flood(message_count));
     }
 
     let sample = Sample::of(attempt);

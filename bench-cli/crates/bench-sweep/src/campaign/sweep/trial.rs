@@ -55,7 +55,7 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
     let mut result = EngineResult::from(outcome)
         .with_traffic(Some(trial.traffic))
         .with_causes(trial.causes.clone())
-        .with_tally(Some(trial.tally));
+        .with_message_count(Some(trial.message_count));
     result.distribution = result
         .distribution
         .map(|figures| figures.with_routes(Some(trial.routes.clone())));
@@ -69,9 +69,9 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
 /// Returns `None` unless `job` is sure to be stopped too, and would prove nothing more.
 fn from_stopped(trial: &StoppedTrial, job: &Job, sweep: &Part) -> Option<Adopted> {
     let run = &job.run;
-    let messages = trial.tally.messages as f64;
+    let messages = trial.message_count.messages as f64;
     let projected = messages * run.settings.time_limit.as_millis() as f64
-        / trial.tally.elapsed_ms.max(1) as f64;
+        / trial.message_count.elapsed_ms.max(1) as f64;
     let would_be_stopped = projected >= MARGIN * job.max_messages? as f64;
 
     let operations = max_operations(&sweep.spec.first_run().ok()?.settings);
@@ -82,14 +82,15 @@ fn from_stopped(trial: &StoppedTrial, job: &Job, sweep: &Part) -> Option<Adopted
                 .msgs_per_op
                 .is_some_and(|limit| messages >= limit * operations)
         });
-    let is_decisive = trial.tally.ending == Ending::Storm || would_be_stopped && proves_miss;
+    let is_decisive =
+        trial.message_count.ending == Ending::Storm || would_be_stopped && proves_miss;
     if run.settings.time_limit != trial.settings.time_limit || !is_decisive {
         return None;
     }
 
     let result = EngineResult::from(Outcome::failed(Status::RunnerFailed, trial.reason.clone()))
         .with_causes(trial.causes.clone())
-        .with_tally(Some(trial.tally));
+        .with_message_count(Some(trial.message_count));
     Some(Adopted {
         result,
         seed: trial.seed,

@@ -18,7 +18,7 @@ use bench_runner::options::{batcher, shell};
 use bench_runner::process::orphans;
 use bench_runner::program::PATH_WITHOUT_PYENV;
 use bench_runner::runner::PLAN_FILE;
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
@@ -298,7 +298,9 @@ impl Engine {
         Ok(Ok(result
             .with_traffic(traffic)
             .with_causes(causes)
-            .with_tally(Tally::read(&request.directory))))
+            .with_message_count(MessageCount::read(
+                &request.directory,
+            ))))
     }
 
     /// Returns whether the child with the id `leader` is Maelstrom's JVM. An unknown program counts as one if it has

@@ -1,6 +1,6 @@
 //! How good the planner's answers are, over many seeds.
 
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 
 use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
@@ -160,13 +160,14 @@ fn no_shorter_timeout_is_checked_after_one_with_too_many_messages() {
 fn the_timeout_of_the_source_is_not_checked_after_a_longer_one_has_too_many_messages() {
     let sweep = Sweep::with_timer(100, 1).finished(&|run| {
         // Most messages are retries in the recovery, so a longer run seems to need fewer for each operation.
-        let tally = Tally {
+        let message_count = MessageCount {
             messages: 1000,
             messages_before_recovery: 100,
-            ..Tally::default()
+            ..MessageCount::default()
         };
-        measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003)
-            .with(|record| Distribution::set_tally(&mut record.measured.distribution, Some(tally)))
+        measure(run, |ms| (20.0 + 3000.0 / ms, 3.0 * ms), 0.003).with(|record| {
+            Distribution::set_message_count(&mut record.measured.distribution, Some(message_count))
+        })
     });
     let checked: Vec<u64> = sweep
         .attempts

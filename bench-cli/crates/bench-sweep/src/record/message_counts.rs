@@ -1,7 +1,7 @@
 //! `tallies.csv`: the messages of short runs and of storms, and what they say about a whole run.
 
 use bench_harness::settings::Settings;
-use bench_runner::runner::budget::Tally;
+use bench_runner::runner::budget::MessageCount;
 
 use super::side_table::SideRow;
 use super::{RunRecord, Status, cell};
@@ -17,12 +17,12 @@ const COLUMNS: [&str; 4] = [
     "elapsed_ms",
 ];
 
-impl SideRow for Tally {
+impl SideRow for MessageCount {
     const FILE: &'static str = TALLIES_FILE;
     const MARK: &'static str = COLUMNS[0];
 
-    fn of(record: &RunRecord) -> Option<&Tally> {
-        record.measured.distribution.as_ref()?.tally()
+    fn of(record: &RunRecord) -> Option<&MessageCount> {
+        record.measured.distribution.as_ref()?.message_count()
     }
 
     fn columns() -> Vec<String> {
@@ -45,8 +45,8 @@ impl SideRow for Tally {
             .collect()
     }
 
-    fn parse(fields: &[&str]) -> Result<Tally, String> {
-        Ok(Tally {
+    fn parse(fields: &[&str]) -> Result<MessageCount, String> {
+        Ok(MessageCount {
             ending: serde_json::from_value(fields[0].trim().to_lowercase().into())
                 .map_err(|error| format!("column ending: {error}"))?,
             messages: whole_number(fields, 1)?,
@@ -93,10 +93,10 @@ pub(crate) fn deviation_of_operations(planned: f64) -> f64 {
 impl RunRecord {
     /// Returns the tally of a run that was ended because of its messages.
     #[doc(hidden)]
-    pub fn storm(&self) -> Option<Tally> {
-        Tally::of(self)
-            .copied()
-            .filter(|tally| tally.has_ended_early() && self.measured.status == Status::RunnerFailed)
+    pub fn storm(&self) -> Option<MessageCount> {
+        MessageCount::of(self).copied().filter(|message_count| {
+            message_count.has_ended_early() && self.measured.status == Status::RunnerFailed
+        })
     }
 
     /// Returns the one figure that a storm proves: the fewest msgs/op that a whole run could have had.
@@ -116,8 +116,9 @@ impl RunRecord {
     ///
     /// The recovery and the final reads do not grow with the operations.
     pub(crate) fn cost_factor_of_longer_run(&self, stretch: f64) -> Option<f64> {
-        let tally = Tally::of(self)?;
-        let growing_messages = tally.messages_before_recovery as f64 / tally.messages.max(1) as f64;
+        let message_count = MessageCount::of(self)?;
+        let growing_messages =
+            message_count.messages_before_recovery as f64 / message_count.messages.max(1) as f64;
         let final_reads = self.settings().client_count() as f64;
         let growing_operations =
             (1.0 - final_reads / self.metrics()?.operations.max(1) as f64).max(0.0);
