@@ -13,9 +13,9 @@ use crate::analysis::runs::{Purpose, StoredAttempt};
 use crate::analysis::{Conclusions, Metric, Series, SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Node, RunSpec, SweepSpec};
+use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, relocate_log};
-use crate::store::ledger;
 use crate::store::origin::Origin;
 
 #[doc(hidden)]
@@ -184,8 +184,8 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
     }
     let folder = sweep.csv.with_file_name(".");
     let fresh = SweepRuns::read_so_far(directory)?;
-    ledger::inherit(&folder, &fresh, directory)?;
-    ledger::update(&folder, |runs| {
+    attempts_table::inherit(&folder, &fresh, directory)?;
+    attempts_table::update(&folder, |runs| {
         for row in fresh.grid() {
             let mut attempt = StoredAttempt {
                 record: row.clone(),

@@ -20,10 +20,10 @@ use crate::spec::description::Build;
 use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
+use crate::store::attempts_table::{self, AttemptsTable};
 use crate::store::folder::{
     add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
 };
-use crate::store::ledger::{self, Ledger};
 use crate::store::origin::Origin;
 use crate::store::resume::{differences, ensure_not_rebuilt, ensure_records_match, recorded};
 use crate::store::{replaced, series_names};
@@ -177,13 +177,17 @@ pub fn merge_reporting(
         start_date: Some(widest.start_date()),
         ..build_in(&widest.folder)
     };
-    let earlier_ledger = if replace { None } else { Ledger::read(out)? };
+    let earlier_attempts_table = if replace {
+        None
+    } else {
+        AttemptsTable::read(out)?
+    };
     write_spec(
         out,
         &spec,
         &build,
         true,
-        Some(&earlier_ledger.unwrap_or_default()),
+        Some(&earlier_attempts_table.unwrap_or_default()),
         None,
     )?;
     let origins: Vec<&Origin> = parts
@@ -213,10 +217,10 @@ pub fn merge_reporting(
             .iter()
             .any(|failure| !failure.attempt.is_row())
         {
-            ledger::inherit(out, &earlier, &part.folder)?;
+            attempts_table::inherit(out, &earlier, &part.folder)?;
         }
     }
-    ledger::write(out, &SweepRuns::read_folder(out, Some(&spec), &records))?;
+    attempts_table::write(out, &SweepRuns::read_folder(out, Some(&spec), &records))?;
     let missing = missing(&spec, &grid, &records, shard_count(&parts))?;
     let builds = origins
         .iter()

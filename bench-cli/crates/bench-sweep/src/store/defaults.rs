@@ -5,8 +5,8 @@ use std::path::Path;
 
 use bench_source::TrackedFiles;
 
+use super::attempts_table::AttemptsTable;
 use super::folder::{self, RUNS_FOLDER};
-use super::ledger::Ledger;
 use super::{SweepFolder, extension};
 use crate::spec::defaults::StoredDefaults;
 use crate::spec::file::DEFAULT_REPETITIONS;
@@ -25,11 +25,14 @@ impl StoredDefaults {
         }
 
         // Resuming reports a damaged table of attempts.
-        let ledger = Ledger::read(folder).ok().flatten().unwrap_or_default();
+        let attempts_table = AttemptsTable::read(folder)
+            .ok()
+            .flatten()
+            .unwrap_or_default();
         Ok(Some(StoredDefaults {
             is_cloned: !has_run_here(folder),
             description,
-            former_timeouts_ms: ledger.former_timeouts_ms,
+            former_timeouts_ms: attempts_table.former_timeouts_ms,
         }))
     }
 }

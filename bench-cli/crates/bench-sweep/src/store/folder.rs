@@ -14,8 +14,8 @@ use bench_runner::{listing, text};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::attempts_table::AttemptsTable;
 use super::code::Code;
-use super::ledger::Ledger;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
@@ -580,7 +580,7 @@ pub(crate) fn write_spec(
     spec: &SweepSpec,
     build: &Build,
     is_whole: bool,
-    ledger: Option<&Ledger>,
+    attempts_table: Option<&AttemptsTable>,
     node_digest: Option<&str>,
 ) -> anyhow::Result<()> {
     remove_extension(folder)?;
@@ -600,9 +600,12 @@ pub(crate) fn write_spec(
     let node = node_digest
         .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
         .unwrap_or_default();
-    let ledger = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
+    let attempts_table = attempts_table
+        .map(AttemptsTable::to_toml)
+        .transpose()?
+        .unwrap_or_default();
     let text = format!(
-        "{heading}\n{date}{node}{}{}{ledger}",
+        "{heading}\n{date}{node}{}{}{attempts_table}",
         SpecFile::from(spec).to_toml()?,
         build.to_toml()?
     );

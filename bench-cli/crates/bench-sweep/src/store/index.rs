@@ -6,9 +6,9 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::attempts_table::InSpecFile;
 use super::document::{Table, Value, quote_seed, unquote_seed};
 use super::folder::{EXTENSION_FILE, files_in, read_toml_cached};
-use super::ledger::InSpecFile;
 use super::{SweepFolder, manifest};
 use crate::analysis::runs::Design;
 use crate::spec::file::SPEC_FILE;

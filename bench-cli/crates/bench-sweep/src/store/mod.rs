@@ -12,7 +12,7 @@
 //!
 //! | on disk | owner |
 //! |---|---|
-//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `ledger`, and `[attempts.record]` to `index` |
+//! | `sweep.toml` | `folder`; its table `[attempts]` belongs to `attempts_table`, and `[attempts.record]` to `index` |
 //! | `sweep.csv`, `latencies.csv`, `routes.csv`, `causes.csv`, `tallies.csv` | `folder`, in the formats of `crate::record` |
 //! | `all-runs.csv` | `record`; `own_columns` keeps what the user has added |
 //! | `attempts.csv` | `replaced` |
@@ -32,6 +32,7 @@
 //! and `resume` which runs are left. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
+pub(crate) mod attempts_table;
 pub(crate) mod checks;
 pub(crate) mod code;
 pub(crate) mod copy;
@@ -42,7 +43,6 @@ pub mod folder;
 mod ignore;
 mod index;
 pub(crate) mod integrity;
-pub(crate) mod ledger;
 pub(crate) mod manifest;
 pub mod origin;
 mod own_columns;

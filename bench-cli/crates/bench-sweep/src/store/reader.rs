@@ -135,7 +135,7 @@ impl Reader<'_> {
         reader.add_forecast(Design::BATCHER_FOLDER, Design::BATCHER);
         reader.add_forecast(Design::TREE_FOLDER, design.on_tree());
         reader.add_simulated();
-        reader.add_ledger();
+        reader.add_attempts_table();
         if let Some(spec) = spec {
             let start = spec
                 .start(folder.root())
@@ -157,7 +157,7 @@ impl Reader<'_> {
             runs: SweepRuns::from_rows(&sweep.records),
         };
         reader.runs.spec.clone_from(&sweep.spec);
-        reader.add_ledger();
+        reader.add_attempts_table();
         reader
             .runs
             .missing_data
@@ -281,40 +281,42 @@ impl Reader<'_> {
     }
 
     /// Adds the failures that only `sweep.toml` has, and notes what is gone.
-    fn add_ledger(&mut self) {
+    fn add_attempts_table(&mut self) {
         let attempts = self.runs.attempts();
         let of_grid = attempts.iter().filter(|attempt| {
             attempt.purpose == Purpose::Grid && attempt.design == self.runs.design
         });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
         let has_answer = self.folder.part(manifest::FOLDER).exists();
-        match self.or_note(self.folder.ledger()) {
-            Some(mut ledger) => {
-                for attempt in self.or_note(ledger.attempts()) {
+        match self.or_note(self.folder.attempts_table()) {
+            Some(mut attempts_table) => {
+                for attempt in self.or_note(attempts_table.attempts()) {
                     self.runs.add_unless_known(attempt);
                 }
-                known = known.max(ledger.replaced);
-                ledger.files.retain(|file| !self.folder.has_file(file));
+                known = known.max(attempts_table.replaced);
+                attempts_table
+                    .files
+                    .retain(|file| !self.folder.has_file(file));
                 if let Some(damage) = self.folder.damage()
-                    && !ledger.files.is_empty()
+                    && !attempts_table.files.is_empty()
                 {
                     self.runs
                         .missing_data
                         .unreadable
                         .push(format!("{damage}; restore it, or repeat the sweep"));
                 }
-                self.runs.missing_data.deleted_files = ledger.files;
-                self.runs.keeps_controls = ledger.record.is_some();
-                self.runs.missing_data.unfinished_search = ledger.unfinished;
-                self.runs.missing_data.skip_reason = ledger.skip_reason;
-                self.runs.set_batching(ledger.batches);
+                self.runs.missing_data.deleted_files = attempts_table.files;
+                self.runs.keeps_controls = attempts_table.record.is_some();
+                self.runs.missing_data.unfinished_search = attempts_table.unfinished;
+                self.runs.missing_data.skip_reason = attempts_table.skip_reason;
+                self.runs.set_batching(attempts_table.batches);
                 self.runs
                     .forecasts
                     .iter_mut()
-                    .for_each(|forecast| forecast.timer.clone_from(&ledger.timer));
-                self.runs.timer = ledger.timer;
-                self.runs.ignored = ledger.ignored;
-                self.runs.former_timeouts_ms = ledger.former_timeouts_ms;
+                    .for_each(|forecast| forecast.timer.clone_from(&attempts_table.timer));
+                self.runs.timer = attempts_table.timer;
+                self.runs.ignored = attempts_table.ignored;
+                self.runs.former_timeouts_ms = attempts_table.former_timeouts_ms;
             }
             None if self.spec.is_none()
                 && (has_answer || self.folder.path().join(folder::ORIGIN_FILE).exists()) =>

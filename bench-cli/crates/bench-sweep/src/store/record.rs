@@ -9,7 +9,7 @@ use bench_harness::settings::Topology;
 use super::document::Table;
 use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
-use super::{Index, SweepFolder, checks, ledger, own_columns, receipts};
+use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
 use crate::analysis::SweepRuns;
 use crate::analysis::runs::{Design, Purpose};
 use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
@@ -152,7 +152,7 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
         }
     }
     // `sweep.toml` has attempts that were made in other folders.
-    for attempt in root.ledger()?.unwrap_or_default().attempts()? {
+    for attempt in root.attempts_table()?.unwrap_or_default().attempts()? {
         let is_known = entries.iter().any(|known| {
             known.record.run.seed == attempt.record.run.seed
                 && is_same_attempt(&known.record, &attempt.record)
@@ -173,7 +173,7 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
     own_columns::write_with_notes(&root.root, &mut entries, sweep.grid())?;
     let is_only_grid = entries.len() == sweep.grid().len() && index.paths().next().is_none();
     let is_needed = !is_only_grid || sweep.spec.as_ref().is_some_and(|spec| spec.has_source());
-    ledger::set_record(&root.root, is_needed.then_some(index))
+    attempts_table::set_record(&root.root, is_needed.then_some(index))
 }
 
 fn entries_of(

@@ -8,9 +8,9 @@ use anyhow::Context as _;
 use bench_runner::options::engine::EngineKind;
 use serde::de::DeserializeOwned;
 
+use super::attempts_table::{AttemptsTable, InSpecFile};
 use super::folder::{self, CONFIRM_FOLDER, CSV_FILE, EXTENSION_FILE, RUNS_FOLDER, files_in};
 use super::integrity::has_foreign_parts;
-use super::ledger::{InSpecFile, Ledger};
 use super::manifest::{self, Manifest};
 use super::record::Record;
 use super::versions::{Lock, Relocation};
@@ -311,10 +311,10 @@ impl SweepFolder {
         self.toml(manifest::FILE)
     }
 
-    pub(crate) fn ledger(&self) -> anyhow::Result<Option<Ledger>> {
+    pub(crate) fn attempts_table(&self) -> anyhow::Result<Option<AttemptsTable>> {
         Ok(self
             .toml(SPEC_FILE)?
-            .and_then(|file: InSpecFile<Ledger>| file.attempts))
+            .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
     }
 
     /// Returns the record, unless the file `name` is read from the disk.

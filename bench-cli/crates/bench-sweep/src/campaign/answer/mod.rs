@@ -24,7 +24,7 @@ use crate::analysis::runs::{Length, Searcher};
 use crate::campaign::sweep::in_session;
 use crate::spec::{Limits, SweepSpec};
 use crate::store::manifest::{self, Confirmed, Manifest};
-use crate::store::{Session, SweepFolder, ledger, reader};
+use crate::store::{Session, SweepFolder, attempts_table, reader};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
@@ -227,7 +227,7 @@ fn store(
         attempts.set_batching(attempts.measure_batching().or(attempts.batches));
     }
 
-    ledger::write(directory, attempts)
+    attempts_table::write(directory, attempts)
 }
 
 /// Stores what `tune` has found as the answer.
@@ -252,7 +252,7 @@ pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::
         }
     })?;
 
-    ledger::write(&options.directory, &read(&searches.searched, options))?;
+    attempts_table::write(&options.directory, &read(&searches.searched, options))?;
     session.save()
 }
 

@@ -33,8 +33,8 @@ use crate::engine::Engine;
 use crate::spec::description::Build;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
+use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::{self, replace_file};
-use crate::store::ledger::Ledger;
 use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
 
@@ -142,13 +142,13 @@ impl<'a> ClusterSweep<'a> {
         let layout = SlurmPaths(self.folder);
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
-        let ledger = Ledger::read(self.folder).ok().flatten();
+        let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
         folder::write_spec(
             self.folder,
             self.spec,
             &self.build,
             true,
-            ledger.as_ref(),
+            attempts_table.as_ref(),
             None,
         )?;
         replace_file(&layout.array_script(), &scripts.array(&self.numbers()))?;

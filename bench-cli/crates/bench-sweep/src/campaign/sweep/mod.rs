@@ -41,7 +41,7 @@ use crate::record::RunRecord;
 use crate::spec::{Names, RunSpec, SweepSpec};
 pub use crate::store::folder::{CSV_FILE, RUNS_FOLDER, SHARDS_FOLDER, StoredSweep};
 pub use crate::store::resume::ended_runs;
-use crate::store::{MAX_RUNS, Session, SweepFolder, ledger, resume};
+use crate::store::{MAX_RUNS, Session, SweepFolder, attempts_table, resume};
 #[doc(inline)]
 pub use crate::store::{extension, folder, origin};
 
@@ -326,7 +326,7 @@ pub fn run_chosen(
         let mut runs =
             SweepRuns::read_folder(&options.directory, Some(&sweep.spec), &sweep.records);
         runs.missing_data.may_lack_answer = false;
-        ledger::write(&options.directory, &runs)?;
+        attempts_table::write(&options.directory, &runs)?;
     }
     Ok(sweep)
 }

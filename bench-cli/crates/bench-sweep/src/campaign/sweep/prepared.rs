@@ -16,9 +16,9 @@ use crate::record::{RunRecord, csv_file};
 use crate::spec::description::Build;
 use crate::spec::names::first_names;
 use crate::spec::{Node, RunSpec, SweepSpec};
+use crate::store::attempts_table::AttemptsTable;
 use crate::store::folder::{self, has_runs_of_answer};
 use crate::store::integrity::Flaw;
-use crate::store::ledger::Ledger;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
 use crate::store::resume::{self, Remaining};
 use crate::store::{extension, hide_from_git, receipts, removal, replaced, series_names};
@@ -343,13 +343,16 @@ impl Prepared {
             start_date: Some(options.start_date()),
             ..build.unwrap_or_default()
         };
-        let mut ledger = if replace {
+        let mut attempts_table = if replace {
             None
         } else {
-            Ledger::read(directory)?
+            AttemptsTable::read(directory)?
         };
         if let Some(ms) = former_timeout_ms(directory, &build, &records) {
-            ledger.get_or_insert_default().former_timeouts_ms.insert(ms);
+            attempts_table
+                .get_or_insert_default()
+                .former_timeouts_ms
+                .insert(ms);
         }
 
         let node_digest = match &work.origin {
@@ -362,7 +365,7 @@ impl Prepared {
             &work.spec,
             &build,
             is_whole,
-            ledger.as_ref(),
+            attempts_table.as_ref(),
             node_digest.as_deref(),
         )?;
         if let Some(origin) = &work.origin {

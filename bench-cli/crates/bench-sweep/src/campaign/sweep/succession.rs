@@ -11,10 +11,10 @@ use super::{CSV_FILE, Options, kept_node, stopping};
 use crate::campaign::confirm::CONFIRM_FOLDER;
 use crate::record::csv_file;
 use crate::spec::{Node, Parameter, SweepSpec};
+use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
-use crate::store::ledger;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
 use crate::store::versions::relocation::discard;
@@ -223,7 +223,7 @@ impl<'h> Succession<'h> {
 
 /// Returns the parameter that the node of the sweep in `directory` is known to ignore.
 pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
-    ledger::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
+    attempts_table::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
 }
 
 impl WantedRuns<'_> {

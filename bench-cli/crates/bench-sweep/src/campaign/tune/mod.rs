@@ -71,7 +71,7 @@ use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};
 pub use crate::store::checks::{StoredCheck, stored_checks};
-use crate::store::{SweepFolder, folder, ledger};
+use crate::store::{SweepFolder, attempts_table, folder};
 
 /// The input to a search.
 #[derive(Clone, Debug)]
@@ -271,7 +271,7 @@ fn search(
     let records = search.attempts.grid().to_vec();
     // A search that is stopped during its first build has not opened its folder yet.
     if !stopped || !records.is_empty() {
-        ledger::write(&options.directory, &search.attempts)?;
+        attempts_table::write(&options.directory, &search.attempts)?;
     }
     Ok(TuneResult {
         recommended: search.confirmed.take(),

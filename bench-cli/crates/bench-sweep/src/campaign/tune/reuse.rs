@@ -17,7 +17,7 @@ use crate::spec::{Node, RunSpec};
 use crate::store::folder::relocate_log;
 use crate::store::integrity::Flaw;
 use crate::store::origin::Origin;
-use crate::store::{ledger, receipts};
+use crate::store::{attempts_table, receipts};
 
 impl Tuner<'_> {
     /// Adds the runs of the earlier sweep `given` to the search, if they lie in the search space and used the
@@ -48,7 +48,7 @@ impl Tuner<'_> {
         }
         receipts::add_rows(&self.options.directory, &records)?;
         let records = self.copy(records)?;
-        ledger::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
+        attempts_table::inherit(&self.options.directory, &SweepRuns::read(given), &folder)?;
         self.take_attempts(SweepRuns::read_so_far(&self.options.directory)?);
         self.reused = records.iter().map(|record| record.run.identity()).collect();
         self.race.reused = records.len();

@@ -18,7 +18,7 @@ pub(super) use self::ignored::has_gained_effect;
 use super::{Event, Observer, Options};
 use crate::record::RunRecord;
 use crate::spec::{Node, SweepSpec};
-use crate::store::ledger;
+use crate::store::attempts_table;
 
 /// The number of runs that must fail alike.
 const MIN_FAILED_RUNS: usize = 3;
@@ -88,7 +88,7 @@ impl<'a> StoppingRule<'a> {
         records: &[RunRecord],
         observer: &mut dyn Observer,
     ) -> anyhow::Result<Option<EarlyStop>> {
-        let Some(finding) = ledger::ignored_in(&self.options.directory) else {
+        let Some(finding) = attempts_table::ignored_in(&self.options.directory) else {
             return Ok(None);
         };
 

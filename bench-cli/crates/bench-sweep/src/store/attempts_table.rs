@@ -24,7 +24,7 @@ const HEADING: &str = "# What sweep.csv does not show. Gates need it, and --spec
 
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Ledger {
+pub(crate) struct AttemptsTable {
     pub unfinished: Option<Searcher>,
     #[serde(rename = "abridged")]
     pub skip_reason: Option<SkipReason>,
@@ -93,10 +93,11 @@ impl Entry {
     }
 }
 
-impl Ledger {
+impl AttemptsTable {
     /// Reads the table of the sweep in `folder`. Sweeps of older releases have none, nor do those that need none.
-    pub fn read(folder: &Path) -> anyhow::Result<Option<Ledger>> {
-        Ok(read_toml(&folder.join(SPEC_FILE))?.and_then(|file: InSpecFile<Ledger>| file.attempts))
+    pub fn read(folder: &Path) -> anyhow::Result<Option<AttemptsTable>> {
+        Ok(read_toml(&folder.join(SPEC_FILE))?
+            .and_then(|file: InSpecFile<AttemptsTable>| file.attempts))
     }
 
     pub fn attempts(&self) -> anyhow::Result<Vec<StoredAttempt>> {
@@ -121,7 +122,7 @@ impl Ledger {
     }
 
     /// Describes `runs`, which are in `folder`.
-    fn new(folder: &Path, runs: &SweepRuns) -> anyhow::Result<Ledger> {
+    fn new(folder: &Path, runs: &SweepRuns) -> anyhow::Result<AttemptsTable> {
         let failures = runs.failures();
         let rows = failures
             .iter()
@@ -149,7 +150,7 @@ impl Ledger {
             }
         }
 
-        Ok(Ledger {
+        Ok(AttemptsTable {
             unfinished: runs.missing_data.unfinished_search,
             skip_reason: runs.missing_data.skip_reason,
             ignored: runs.ignored.clone(),
@@ -159,7 +160,7 @@ impl Ledger {
             replaced: attempts::replaced_count(runs.grid())
                 .saturating_sub(runs.missing_data.unknown_attempts),
             files: list_files(folder),
-            record: Ledger::read(folder)?.and_then(|stored| stored.record),
+            record: AttemptsTable::read(folder)?.and_then(|stored| stored.record),
             failed,
             missed: runs
                 .attempts()
@@ -174,7 +175,7 @@ impl Ledger {
 
 /// Reads the finding that the node of the sweep in `folder` ignores a parameter. Other readers report a damaged table.
 pub(crate) fn ignored_in(folder: &Path) -> Option<IgnoredFinding> {
-    Ledger::read(folder).ok()??.ignored
+    AttemptsTable::read(folder).ok()??.ignored
 }
 
 /// Brings the table of the sweep in `folder` up to date with `runs`.
@@ -182,20 +183,20 @@ pub(crate) fn write(folder: &Path, runs: &SweepRuns) -> anyhow::Result<()> {
     let Some(spec) = &runs.spec else {
         return Ok(());
     };
-    let ledger = Ledger::new(folder, runs)?;
+    let attempts_table = AttemptsTable::new(folder, runs)?;
     // An empty table says that nothing has failed, which an older folder cannot.
-    let is_needed = ledger != Ledger::default()
+    let is_needed = attempts_table != AttemptsTable::default()
         || is_tried_with_partitions(spec) && !runs.missing_data.may_lack_answer;
-    replace(folder, is_needed.then_some(&ledger))
+    replace(folder, is_needed.then_some(&attempts_table))
 }
 
 /// Stores the index of the sweep's record.
 pub(crate) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result<()> {
-    match Ledger::read(folder)? {
+    match AttemptsTable::read(folder)? {
         None if record.is_none() => Ok(()),
         stored => replace(
             folder,
-            Some(&Ledger {
+            Some(&AttemptsTable {
                 record,
                 ..stored.unwrap_or_default()
             }),
@@ -233,13 +234,16 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
 }
 
 /// Replaces or removes the table, and keeps the rest of `sweep.toml` as it is.
-fn replace(folder: &Path, ledger: Option<&Ledger>) -> anyhow::Result<()> {
-    if Ledger::read(folder)?.as_ref() == ledger {
+fn replace(folder: &Path, attempts_table: Option<&AttemptsTable>) -> anyhow::Result<()> {
+    if AttemptsTable::read(folder)?.as_ref() == attempts_table {
         return Ok(());
     }
     let path = folder.join(SPEC_FILE);
     let old = text::read(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    let table = ledger.map(Ledger::to_toml).transpose()?.unwrap_or_default();
+    let table = attempts_table
+        .map(AttemptsTable::to_toml)
+        .transpose()?
+        .unwrap_or_default();
     replace_file(&path, &(without_table(&old) + &table))
 }
 
@@ -293,15 +297,15 @@ mod tests {
             retried: Some(RetryReason::Requested),
             length: None,
         };
-        let ledger = Ledger {
+        let attempts_table = AttemptsTable {
             failed: vec![Entry::new(attempt)],
-            ..Ledger::default()
+            ..AttemptsTable::default()
         };
         let text = format!(
             "seed = 1\n{}\n[build]\ncommand = 'make'\n",
-            ledger.to_toml().unwrap()
+            attempts_table.to_toml().unwrap()
         );
-        let read: InSpecFile<Ledger> = toml::from_str(&text).unwrap();
+        let read: InSpecFile<AttemptsTable> = toml::from_str(&text).unwrap();
         let read = read.attempts.unwrap().attempts().unwrap().remove(0);
         assert!(
             is_same_attempt(&read.record, &record)
