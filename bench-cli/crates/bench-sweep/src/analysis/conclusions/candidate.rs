@@ -41,14 +41,14 @@ impl<'a> Candidate<'a> {
         failures: &[Failure<'a>],
     ) -> Vec<Candidate<'a>> {
         let further = sweep.further();
-        let incidents = sweep.incidents();
+        let failures_and_hangs = sweep.failures_and_hangs();
         let judge = Judge::new(failures).with_baseline(sweep);
         let mut candidates = Vec::new();
         for mut assessed in assess(series, limits) {
             let runs: Vec<&RunRecord> = series.at(assessed.x).collect();
             let mut listed = runs.clone();
             listed.retain(|run| !further.iter().any(|other| std::ptr::eq(*run, *other)));
-            let proof = prove_among(&incidents, sweep, &runs[0].run, limits);
+            let proof = prove_among(&failures_and_hangs, sweep, &runs[0].run, limits);
             let has_bug = proof.shows_bug();
             let confirmation = if has_bug {
                 None

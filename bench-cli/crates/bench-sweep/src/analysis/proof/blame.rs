@@ -114,7 +114,7 @@ impl SweepRuns {
         if !log::log_enabled!(log::Level::Debug) {
             return;
         }
-        for Failure { attempt, blame, .. } in self.incidents() {
+        for Failure { attempt, blame, .. } in self.failures_and_hangs() {
             let reason = match self.finding(attempt, attempt) {
                 (found, reason) if found == blame => reason,
                 _ if attempt.retried.is_some() => "its repetition shows that",
@@ -269,7 +269,7 @@ impl SweepRuns {
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
     pub(crate) fn convictions(&self) -> Vec<Failure<'_>> {
-        let mut convictions = self.incidents();
+        let mut convictions = self.failures_and_hangs();
         convictions.retain(|failure| failure.blame == Blame::Node);
         convictions.sort_by_key(|failure| self.precedence(failure));
         convictions
@@ -286,10 +286,10 @@ impl SweepRuns {
 
     /// Returns whether the line of `run` fails on a healthy network in a way that no timeout cures.
     pub(crate) fn has_broken_line(&self, run: &RunSpec) -> bool {
-        self.incidents().iter().any(|incident| {
-            matches!(incident.blame, Blame::Node | Blame::Parameters)
-                && incident.cuts().is_none()
-                && incident.concerns(run)
+        self.failures_and_hangs().iter().any(|failure| {
+            matches!(failure.blame, Blame::Node | Blame::Parameters)
+                && failure.cuts().is_none()
+                && failure.concerns(run)
         })
     }
 

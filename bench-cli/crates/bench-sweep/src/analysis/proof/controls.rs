@@ -43,30 +43,29 @@ impl SweepRuns {
         if !self.has_control_runs() {
             return Ok(None);
         }
-        let mut incidents = self.incidents();
-        incidents
-            .retain(|incident| incident.cuts().is_none() && incident.attempt.retried.is_none());
-        incidents.sort_by_key(|incident| {
-            let timeout = incident.run().batch_timeout;
-            let is_short = self.side_of(incident.attempt.record) == Some(Ordering::Less);
+        let mut failures = self.failures_and_hangs();
+        failures.retain(|failure| failure.cuts().is_none() && failure.attempt.retried.is_none());
+        failures.sort_by_key(|failure| {
+            let timeout = failure.run().batch_timeout;
+            let is_short = self.side_of(failure.attempt.record) == Some(Ordering::Less);
             (
                 is_short,
                 is_short.then_some(Reverse(timeout)),
                 timeout,
-                incident.run().repetition,
+                failure.run().repetition,
             )
         });
 
-        for incident in &incidents {
-            let failed = &incident.attempt.record.run;
-            let is_settled = incidents.iter().any(|other| {
+        for failure in &failures {
+            let failed = &failure.attempt.record.run;
+            let is_settled = failures.iter().any(|other| {
                 other.blame == Blame::Node && other.concerns(failed) && !self.awaits_extremes(other)
             });
             if is_settled {
                 continue;
             }
 
-            let controls = self.missing_controls(incident, &incidents, spec)?;
+            let controls = self.missing_controls(failure, &failures, spec)?;
             if !controls.is_empty() {
                 return Ok(Some((failed, controls)));
             }
@@ -78,22 +77,22 @@ impl SweepRuns {
 
     fn missing_controls(
         &self,
-        incident: &Failure<'_>,
-        incidents: &[Failure<'_>],
+        failure: &Failure<'_>,
+        failures: &[Failure<'_>],
         spec: &SweepSpec,
     ) -> anyhow::Result<Vec<RunSpec>> {
-        let attempt = incident.attempt;
+        let attempt = failure.attempt;
         let failed = &attempt.record.run;
-        if self.awaits_extremes(incident) {
+        if self.awaits_extremes(failure) {
             return self.missing_extremes(attempt.record, spec);
         }
-        if !matches!(incident.blame, Blame::Unexplained | Blame::Parameters) {
+        if !matches!(failure.blame, Blame::Unexplained | Blame::Parameters) {
             return Ok(Vec::new());
         }
 
         if self.blame(attempt, Some(attempt)) == Blame::Node {
-            if self.parameter_control(failed, incidents).is_none()
-                && let Some(reference) = self.correct_line(failed, incidents)
+            if self.parameter_control(failed, failures).is_none()
+                && let Some(reference) = self.correct_line(failed, failures)
             {
                 let mut control =
                     repetition_with(at_timeout(spec, reference, failed.batch_timeout)?, attempt);
@@ -102,7 +101,7 @@ impl SweepRuns {
                 control.repetition = self.next_control_number();
                 return Ok(vec![control]);
             }
-        } else if incident.blame == Blame::Unexplained
+        } else if failure.blame == Blame::Unexplained
             && may_be_slow_spreading(attempt.record)
             && self.blame_by_recovery(attempt).is_none()
         {
@@ -111,15 +110,15 @@ impl SweepRuns {
         Ok(Vec::new())
     }
 
-    /// Returns whether the runs at a more extreme timeout are the next step for `incident`.
-    fn awaits_extremes(&self, incident: &Failure<'_>) -> bool {
+    /// Returns whether the runs at a more extreme timeout are the next step for `failure`.
+    fn awaits_extremes(&self, failure: &Failure<'_>) -> bool {
         // A finished sweep of an earlier release stays finished.
         let is_finished = self.planning.is_some() && self.missing_data.unfinished_search.is_none();
-        (incident.blame == Blame::Unexplained || !is_finished)
+        (failure.blame == Blame::Unexplained || !is_finished)
             && self
-                .blame_without_controls(incident.attempt, incident.attempt)
+                .blame_without_controls(failure.attempt, failure.attempt)
                 .is_none()
-            && self.blame_by_controls(incident.attempt) == Err(Lacking::Extremes)
+            && self.blame_by_controls(failure.attempt) == Err(Lacking::Extremes)
     }
 
     pub(super) fn next_control_number(&self) -> u32 {
@@ -267,8 +266,8 @@ impl SweepRuns {
     }
 
     /// Moves the blame from the node to the values of `--param`, on each line where these are shown to break it.
-    pub(crate) fn blame_parameters(&self, incidents: &mut [Failure<'_>]) {
-        let before = incidents.to_vec();
+    pub(crate) fn blame_parameters(&self, failures: &mut [Failure<'_>]) {
+        let before = failures.to_vec();
         let mut examined: Vec<&RunSpec> = Vec::new();
         for fault in before
             .iter()
@@ -292,20 +291,20 @@ impl SweepRuns {
                 // A finished sweep without such a control run has only the other line to go by.
                 None => Blame::Parameters,
             };
-            for incident in incidents
+            for failure in failures
                 .iter_mut()
-                .filter(|incident| incident.run().is_on_line_of(run))
+                .filter(|failure| failure.run().is_on_line_of(run))
             {
-                if matches!(incident.blame, Blame::Node | Blame::Unexplained) {
-                    incident.blame = blame;
+                if matches!(failure.blame, Blame::Node | Blame::Unexplained) {
+                    failure.blame = blame;
                 }
             }
         }
     }
 
     /// Finds the run that has repeated a failure on the line of `run` with other parameters.
-    fn parameter_control(&self, run: &RunSpec, incidents: &[Failure<'_>]) -> Option<&RunRecord> {
-        let on_line = incidents
+    fn parameter_control(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunRecord> {
+        let on_line = failures
             .iter()
             .map(Failure::run)
             .filter(|failed| failed.is_on_line_of(run));
@@ -325,10 +324,10 @@ impl SweepRuns {
     }
 
     /// Finds a correct run on a line with other parameters that is not under suspicion, the source's own if possible.
-    fn correct_line(&self, run: &RunSpec, incidents: &[Failure<'_>]) -> Option<&RunSpec> {
-        let suspects: Vec<&Failure<'_>> = incidents
+    fn correct_line(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunSpec> {
+        let suspects: Vec<&Failure<'_>> = failures
             .iter()
-            .filter(|incident| self.blame(incident.attempt, Some(incident.attempt)) == Blame::Node)
+            .filter(|failure| self.blame(failure.attempt, Some(failure.attempt)) == Blame::Node)
             .collect();
         self.correct_runs()
             .filter(|other| other.settings == run.settings && other.parameters != run.parameters)
@@ -350,13 +349,11 @@ impl SweepRuns {
     }
 
     /// Returns whether the line of `run` fails so reliably that correct runs with other parameters are no luck.
-    fn fails_systematically(&self, run: &RunSpec, incidents: &[Failure<'_>]) -> bool {
-        let failed: Vec<&RunRecord> = incidents
+    fn fails_systematically(&self, run: &RunSpec, failures: &[Failure<'_>]) -> bool {
+        let failed: Vec<&RunRecord> = failures
             .iter()
-            .filter(|incident| {
-                incident.attempt.retried.is_none() && incident.run().is_on_line_of(run)
-            })
-            .map(|incident| incident.attempt.record)
+            .filter(|failure| failure.attempt.retried.is_none() && failure.run().is_on_line_of(run))
+            .map(|failure| failure.attempt.record)
             .collect();
         let loses_much = failed
             .iter()

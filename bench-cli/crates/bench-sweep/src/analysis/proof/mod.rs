@@ -58,40 +58,45 @@ impl Proof<'_> {
 
 /// Says what `sweep` proves about the configuration of `run`. `limits` tell whether it needs runs with partitions.
 pub fn prove<'a>(sweep: &'a SweepRuns, run: &RunSpec, limits: &Limits) -> Proof<'a> {
-    prove_among(&sweep.incidents(), sweep, run, limits)
+    prove_among(&sweep.failures_and_hangs(), sweep, run, limits)
 }
 
-/// Like [`prove`], for a caller that proves many configurations with the same [`SweepRuns::incidents`].
+/// Like [`prove`], for a caller that proves many configurations with the same [`SweepRuns::failures_and_hangs`].
 pub(crate) fn prove_among<'a>(
-    incidents: &[Failure<'a>],
+    failures: &[Failure<'a>],
     sweep: &SweepRuns,
     run: &RunSpec,
     limits: &Limits,
 ) -> Proof<'a> {
-    let mut relevant: Vec<&Failure<'a>> = incidents
+    let mut relevant: Vec<&Failure<'a>> = failures
         .iter()
-        .filter(|incident| incident.attempt.design == sweep.design && incident.concerns(run))
+        .filter(|failure| failure.attempt.design == sweep.design && failure.concerns(run))
         .collect();
-    relevant.sort_by_key(|incident| (incident.blame, sweep.precedence(incident)));
+    relevant.sort_by_key(|failure| (failure.blame, sweep.precedence(failure)));
 
-    for incident in relevant {
-        let failure = incident.attempt.record;
-        let cuts = incident.cuts();
-        match incident.blame {
-            Blame::Node => return Proof::Faulty { failure, cuts },
+    for failure in relevant {
+        let record = failure.attempt.record;
+        let cuts = failure.cuts();
+        match failure.blame {
+            Blame::Node => {
+                return Proof::Faulty {
+                    failure: record,
+                    cuts,
+                };
+            }
             // The `Judge` counts such a failure among the runs of its configuration.
             Blame::Configuration if cuts.is_none() => {}
-            Blame::Configuration | Blame::Parameters => return Proof::Rejected(failure),
-            Blame::Unexplained => return Proof::Unexplained(failure),
+            Blame::Configuration | Blame::Parameters => return Proof::Rejected(record),
+            Blame::Unexplained => return Proof::Unexplained(record),
             Blame::Machine => {}
         }
     }
 
-    if let Some(incident) = incidents
+    if let Some(failure) = failures
         .iter()
-        .find(|incident| sweep.rules_out(incident, run))
+        .find(|failure| sweep.rules_out(failure, run))
     {
-        return Proof::Rejected(incident.attempt.record);
+        return Proof::Rejected(failure.attempt.record);
     }
 
     let required = required_partitions(run, limits, sweep);

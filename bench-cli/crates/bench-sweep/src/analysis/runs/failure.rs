@@ -60,15 +60,15 @@ impl Failure<'_> {
 impl SweepRuns {
     /// Lists every attempt that was not correct.
     pub fn failures(&self) -> Vec<Failure<'_>> {
-        let mut failures = self.incidents();
+        let mut failures = self.failures_and_hangs();
         failures.retain(|failure| !failure.attempt.record.is_ok());
         failures
     }
 
     /// Lists the failures, and the runs that have the status `ok` although a node may have hung.
-    pub(crate) fn incidents(&self) -> Vec<Failure<'_>> {
+    pub(crate) fn failures_and_hangs(&self) -> Vec<Failure<'_>> {
         let mut attempts = self.attempts();
-        attempts.retain(|attempt| attempt.has_incident());
+        attempts.retain(|attempt| attempt.has_failed_or_hung());
         if attempts.is_empty() {
             return Vec::new();
         }
@@ -78,7 +78,7 @@ impl SweepRuns {
             .iter()
             .map(|row| row.run.configuration())
             .collect();
-        let mut incidents = Vec::new();
+        let mut failures = Vec::new();
         for &attempt in &attempts {
             let last = match attempt.retried {
                 Some(_) => attempts
@@ -87,27 +87,27 @@ impl SweepRuns {
                     .find(|last| last.is_failed_repetition_of(attempt)),
                 None => Some(attempt),
             };
-            incidents.push(Failure {
+            failures.push(Failure {
                 attempt,
                 blame: self.blame(attempt, last),
                 chooser: self.chooser(attempt, &listed),
                 did_not_repeat: last.is_none(),
             });
         }
-        self.blame_parameters(&mut incidents);
+        self.blame_parameters(&mut failures);
 
         // With `--answer-only`, the listed values are only candidates for the search.
         if self.is_only_answer() || self.planning.is_some_and(|planning| planning.answer_only) {
-            for incident in &mut incidents {
-                if incident.chooser == Chooser::User
-                    && incident.blame.is_value()
+            for failure in &mut failures {
+                if failure.chooser == Chooser::User
+                    && failure.blame.is_value()
                     && self.has_control_runs()
                 {
-                    incident.chooser = Chooser::Sweep;
+                    failure.chooser = Chooser::Sweep;
                 }
             }
         }
-        incidents
+        failures
     }
 
     fn chooser(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
@@ -130,7 +130,7 @@ impl SweepRuns {
 }
 
 impl Attempt<'_> {
-    fn has_incident(self) -> bool {
+    fn has_failed_or_hung(self) -> bool {
         match self.purpose {
             Purpose::Control => false,
             // A short run that was stopped for its messages has checked nothing.
