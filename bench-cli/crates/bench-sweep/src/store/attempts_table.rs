@@ -168,7 +168,11 @@ impl AttemptsTable {
                 .filter(|attempt| runs.is_refuted_by(*attempt))
                 .map(Entry::new)
                 .collect(),
-            controls: runs.exculpations().into_iter().map(Entry::new).collect(),
+            controls: runs
+                .control_evidence()
+                .into_iter()
+                .map(Entry::new)
+                .collect(),
         })
     }
 }
@@ -220,7 +224,7 @@ pub(crate) fn inherit(folder: &Path, earlier: &SweepRuns, from: &Path) -> anyhow
             .filter(|failure| failure.blame != Blame::Machine);
         for attempt in failures
             .map(|failure| failure.attempt)
-            .chain(earlier.exculpations())
+            .chain(earlier.control_evidence())
         {
             let mut attempt = attempt.stored();
             relocate_log(&mut attempt.record, from, folder);

@@ -58,10 +58,10 @@ impl<'a> VersionAnswer<'a> {
             .filter(|side| side.has_failed())
             .and_then(|side| {
                 let own = side.runs.iter().copied().find(|run| run.has_failed());
-                let mut convictions = runs.convictions().into_iter();
+                let mut node_failures = runs.node_failures().into_iter();
                 own.or_else(|| {
                     Some(
-                        convictions
+                        node_failures
                             .find(|fault| fault.concerns(side.run()))?
                             .attempt
                             .record,

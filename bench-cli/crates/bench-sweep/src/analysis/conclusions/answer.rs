@@ -170,7 +170,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         // That Maelstrom's runs did not meet a rare bug does not disprove it.
         if simulated.outcome.grade() == Grade::Failed
             && self.outcome.grade() != Grade::Failed
-            && !simulated.conclusions.runs().convictions().is_empty()
+            && !simulated.conclusions.runs().node_failures().is_empty()
         {
             *self = simulated;
             return;

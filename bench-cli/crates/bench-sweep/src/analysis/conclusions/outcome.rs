@@ -135,7 +135,7 @@ impl<'a> ChallengeOutcome<'a> {
             return storm;
         }
 
-        if let Some(fault) = sweep.convictions().first() {
+        if let Some(fault) = sweep.node_failures().first() {
             return ChallengeOutcome::Incorrect {
                 failure: fault.attempt.record,
                 cuts: fault.cuts(),

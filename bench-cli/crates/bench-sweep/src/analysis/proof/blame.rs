@@ -159,7 +159,7 @@ impl SweepRuns {
                 self.blame_with_partitions(attempt),
                 "of the other runs with the same partitions",
             ),
-            _ if !self.can_convict(record) => (
+            _ if !self.can_blame_node(record) => (
                 Blame::Configuration,
                 "such a run only counts against its own values",
             ),
@@ -219,8 +219,8 @@ impl SweepRuns {
     }
 
     /// Returns whether `failed` can count against more than its own configuration. That takes the user's node, on a
-    /// healthy network. A plain grid has no control runs, and so convicts only for what none could excuse.
-    fn can_convict(&self, failed: &RunRecord) -> bool {
+    /// healthy network. A plain grid has no control runs, and so blames the node only for failures that no control run could explain.
+    fn can_blame_node(&self, failed: &RunRecord) -> bool {
         let is_users_node = self.design == Design::OWN
             && self
                 .spec
@@ -268,11 +268,11 @@ impl SweepRuns {
     }
 
     /// Lists the failures that are blamed on the node: those on a healthy network first, and of these the unmodified code's.
-    pub(crate) fn convictions(&self) -> Vec<Failure<'_>> {
-        let mut convictions = self.failures_and_hangs();
-        convictions.retain(|failure| failure.blame == Blame::Node);
-        convictions.sort_by_key(|failure| self.precedence(failure));
-        convictions
+    pub(crate) fn node_failures(&self) -> Vec<Failure<'_>> {
+        let mut node_failures = self.failures_and_hangs();
+        node_failures.retain(|failure| failure.blame == Blame::Node);
+        node_failures.sort_by_key(|failure| self.precedence(failure));
+        node_failures
     }
 
     /// Orders failures by how well they stand for the node.
@@ -296,7 +296,7 @@ impl SweepRuns {
     /// Lists the runs on a healthy network that prove a bug of the node.
     pub fn faults(&self) -> Vec<&RunRecord> {
         let healthy = self
-            .convictions()
+            .node_failures()
             .into_iter()
             .filter(|failure| failure.cuts().is_none());
         healthy.map(|failure| failure.attempt.record).collect()

@@ -142,7 +142,7 @@ impl SweepRuns {
     /// Finds a loss under partitions that is blamed on a long timeout, although its values are not known to arrive later.
     fn unproven_slow_repair(&self) -> Option<Attempt<'_>> {
         // A finished sweep stays finished.
-        if self.missing_data.unfinished_search.is_none() || !self.convictions().is_empty() {
+        if self.missing_data.unfinished_search.is_none() || !self.node_failures().is_empty() {
             return None;
         }
         self.failures()

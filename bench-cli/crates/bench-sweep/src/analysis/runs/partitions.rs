@@ -185,8 +185,8 @@ impl SweepRuns {
         (written_ms < failed_ms).then(|| (written_ms * failed_ms).sqrt())
     }
 
-    /// Lists the attempts that clear the node of a failure, or that may.
-    pub(crate) fn exculpations(&self) -> Vec<Attempt<'_>> {
+    /// Lists the control runs and the correct runs with partitions, which can show that a failure was not due to the node.
+    pub(crate) fn control_evidence(&self) -> Vec<Attempt<'_>> {
         let has_failed = self.failed_attempts_with_partitions().next().is_some();
         self.last_beside_grid()
             .filter(|attempt| match attempt.purpose {
