@@ -47,6 +47,7 @@
 //! - A *configuration* has one value for each parameter. Its runs differ only in their seeds.
 //! - A *series* is the configurations that differ only in the parameter on the horizontal axis.
 //! - A *design* is a way to broadcast: a node's code apart from its timeout, or that code behind the batcher.
+//! - A *variant* of a node is what a forecast measures: the node behind a batcher, on the topology `tree4`, or both.
 //! - A *version* is the sweep of one state of a node's code. An edit starts a new version, and the previous one is kept.
 //! - A *short run* has a few seconds of operations. It guides what to measure, but is never recorded as a row
 //!   or counted as a pass.

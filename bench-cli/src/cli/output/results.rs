@@ -3,14 +3,14 @@
 use bench_harness::plural::count;
 use bench_sweep::analysis::plan::Wave;
 use bench_sweep::analysis::runs::Cuts;
-use bench_sweep::analysis::runs::{Design, Purpose};
+use bench_sweep::analysis::runs::{NodeVariant, Purpose};
 use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 
 /// The runs of one configuration in the current wave.
 struct Group {
-    design: Design,
+    variant: NodeVariant,
     purpose: Purpose,
     is_as_written: bool,
     planned: Vec<RunSpec>,
@@ -32,9 +32,9 @@ impl Results {
             }) {
                 Some(group) => group.planned.push(run.clone()),
                 None => groups.push(Group {
-                    design: batch.design,
+                    variant: batch.variant,
                     purpose: batch.purpose,
-                    is_as_written: batch.design == Design::OWN && is_unmodified(run),
+                    is_as_written: batch.variant == NodeVariant::ORIGINAL && is_unmodified(run),
                     planned: vec![run.clone()],
                     records: Vec::new(),
                 }),
@@ -94,8 +94,8 @@ impl Group {
         let timeout = run.batch_timeout_ms().map(|ms| format!("{ms} ms"));
         match timeout {
             Some(timeout) if self.is_as_written => format!("your code ({timeout})"),
-            Some(timeout) => format!("{timeout}{}", self.design.suffix()),
-            None => format!("your code{}", self.design.suffix()),
+            Some(timeout) => format!("{timeout}{}", self.variant.suffix()),
+            None => format!("your code{}", self.variant.suffix()),
         }
     }
 }

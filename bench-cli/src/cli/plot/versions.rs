@@ -7,7 +7,7 @@ use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::compare::versions::NamedVersion;
-use bench_sweep::analysis::runs::Design;
+use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::first_names;
@@ -77,7 +77,7 @@ impl Versions {
             for folder in &folders {
                 if has_rows(folder) {
                     self.with_rows.push(folder.clone());
-                } else if has_rows(&folder.join(Design::SIMULATED_FOLDER)) {
+                } else if has_rows(&folder.join(NodeVariant::SIMULATED_FOLDER)) {
                     errln!(
                         "note: {} has only simulated figures, and none of Maelstrom",
                         folder.display()
@@ -127,7 +127,7 @@ impl Versions {
         let parts: Vec<PathBuf> = self
             .only_simulated
             .iter()
-            .map(|folder| folder.join(Design::SIMULATED_FOLDER))
+            .map(|folder| folder.join(NodeVariant::SIMULATED_FOLDER))
             .collect();
         let csvs: Vec<PathBuf> = self
             .only_simulated

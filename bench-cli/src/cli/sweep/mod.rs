@@ -23,7 +23,7 @@ use bench_runner::options::engine::ClockKind;
 
 use bench_runner::errln;
 use bench_sweep::analysis::plan::{NextSteps, SkipReason};
-use bench_sweep::analysis::runs::Design;
+use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::analysis::{SweepRuns, View, conclude};
 
 use bench_sweep::campaign::sweep::{
@@ -293,7 +293,7 @@ fn finish(
     if could_be_gated
         && status == ExitCode::SUCCESS
         && runs.missing_data.unfinished_search.is_none()
-        && runs.of_design(Design::BATCHER).is_none()
+        && runs.of_variant(NodeVariant::BATCHER).is_none()
         && let Some(condition) = unmet(&conclusions)
     {
         Screen::new(args.runs.detail()).note(&format!(

@@ -7,7 +7,7 @@ use bench_runner::options::engine::EngineKind;
 use bench_sweep::analysis::conclusions::{Basis, ChallengeOutcome, ChallengeResult};
 use bench_sweep::analysis::plan::provisional::{first_estimate, wait_in_each_node_ms};
 use bench_sweep::analysis::plan::{NextSteps, SweepRequest, plan};
-use bench_sweep::analysis::runs::{Design, Length, Purpose};
+use bench_sweep::analysis::runs::{Length, NodeVariant, Purpose};
 use bench_sweep::analysis::{Conclusions, Goal, SweepRuns, View, conclude};
 use bench_sweep::campaign::answer::{Narrator, Stage, patch_file};
 use bench_sweep::campaign::sweep::{Event, Existing, Observer};
@@ -180,7 +180,7 @@ impl<'a> Narration<'a> {
     /// Explains the batcher before its first run, since the user has not asked for one.
     fn introduce_batcher(&mut self, next_steps: &NextSteps, attempts: Option<&SweepRuns>) {
         let mut batches = next_steps.wave.iter().flat_map(|wave| &wave.batches);
-        if !self.has_introduced_batcher && batches.any(|batch| batch.design.batcher) {
+        if !self.has_introduced_batcher && batches.any(|batch| batch.variant.batcher) {
             self.has_introduced_batcher = true;
             if let Some(attempts) = attempts {
                 self.show_result_before_forecast(attempts);
@@ -221,7 +221,7 @@ impl<'a> Narration<'a> {
 
         let mut directory = self.sweep.options.directory.clone();
         if self.is_simulated_part {
-            directory.push(Design::SIMULATED_FOLDER);
+            directory.push(NodeVariant::SIMULATED_FOLDER);
         }
         Some(MessageWatch::start(
             directory.join(&batch.folder).join(folder::RUNS_FOLDER),

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bench_sweep::analysis::runs::Design;
+use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::campaign::merge;
 use bench_sweep::campaign::sweep::Existing;
 use bench_sweep::gate::Gate;
@@ -146,9 +146,9 @@ impl Case {
         let run = cluster.history.borrow().failed.clone().unwrap();
         let place = run.directory.strip_prefix(path).unwrap();
         // Maelstrom has the last word, so a simulated failure only chooses where it starts.
-        if place.starts_with(Design::SIMULATED_FOLDER) {
+        if place.starts_with(NodeVariant::SIMULATED_FOLDER) {
             let terminal = Folder::read(path).unwrap().terminal();
-            let is_pooled = terminal.text.contains(Design::SIMULATED_FOLDER)
+            let is_pooled = terminal.text.contains(NodeVariant::SIMULATED_FOLDER)
                 || terminal.text.contains("unfinished");
             self.expect(
                 !is_pooled,

@@ -4,7 +4,7 @@ use bench_harness::settings::Faults;
 use bench_runner::causes::Defect;
 use bench_sweep::analysis::MetricDef;
 use bench_sweep::analysis::plan::PlanningOptions;
-use bench_sweep::analysis::runs::Design as Variant;
+use bench_sweep::analysis::runs::NodeVariant as Variant;
 use bench_sweep::gate::has_failed;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
@@ -246,7 +246,7 @@ impl Examination {
                     // This only follows a value that is lost.
                     Defect::OmitsValue => !attempt.record.is_ok(),
                     Defect::RepeatsBehindBatcher => {
-                        attempt.design == Variant::BATCHER && self.design.retry_ms().is_some()
+                        attempt.variant == Variant::BATCHER && self.design.retry_ms().is_some()
                     }
                     _ => false,
                 };

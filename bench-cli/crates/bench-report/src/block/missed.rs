@@ -176,7 +176,7 @@ pub(super) fn crossing(crossing: Crossing, series: Option<&str>) -> String {
 /// Lists the timeouts of a search, since no table has its short runs.
 fn timeouts_tried(sweep: &SweepRuns) -> String {
     let mut attempts = sweep.attempts();
-    attempts.retain(|attempt| attempt.design == sweep.design);
+    attempts.retain(|attempt| attempt.variant == sweep.variant);
     let timeouts: BTreeSet<u64> = attempts
         .iter()
         .filter_map(|attempt| attempt.record.batch_timeout_ms())

@@ -109,7 +109,7 @@ pub(super) fn failed_elsewhere<'a>(
     for failure in answer.conclusions.failures() {
         let record = failure.attempt.record;
         if failure.is_only_tried()
-            && failure.attempt.design == sweep.design
+            && failure.attempt.variant == sweep.variant
             && *record.settings() == best.run().settings
         {
             failed.push(record);

@@ -9,7 +9,7 @@ use bench_sweep::spec::Names;
 use bench_sweep::spec::names::first_names;
 
 use bench_harness::plural::were;
-use bench_sweep::analysis::runs::{Chooser, Design, Failure, Purpose};
+use bench_sweep::analysis::runs::{Chooser, Failure, NodeVariant, Purpose};
 use bench_sweep::analysis::{Conclusions, SweepRuns};
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -50,7 +50,7 @@ impl Topic {
         match (attempt.purpose, attempt.retried) {
             _ if failure.is_flaky() => Topic::Flaky,
             (_, Some(_)) => Topic::Replaced,
-            _ if attempt.design != Design::OWN => Topic::Forecast,
+            _ if attempt.variant != NodeVariant::ORIGINAL => Topic::Forecast,
             (Purpose::Confirm, None) => Topic::Confirm,
             (Purpose::Inherited, None) => Topic::Inherited,
             (Purpose::Grid, None) => Topic::Row,

@@ -105,7 +105,7 @@ pub enum Significance {
 }
 
 /// The ok runs, grouped by their combination of parameter levels.
-struct Design {
+struct FactorialDesign {
     /// How many levels each parameter has.
     counts: Vec<usize>,
     /// The measured values, keyed by the level index of each parameter.
@@ -157,7 +157,7 @@ impl Effects {
             .iter()
             .map(|values| levels(values, max_count))
             .collect();
-        let mut design = Design {
+        let mut design = FactorialDesign {
             counts: levels.iter().map(Vec::len).collect(),
             cells: BTreeMap::new(),
         };
@@ -305,7 +305,7 @@ fn logarithms(metric: Metric, cell: &[f64]) -> Group {
     }
 }
 
-impl Design {
+impl FactorialDesign {
     /// Returns one term per parameter: the main effects.
     fn mains(&self) -> Vec<Vec<usize>> {
         (0..self.counts.len()).map(|one| vec![one]).collect()

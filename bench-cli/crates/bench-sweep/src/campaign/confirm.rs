@@ -190,7 +190,7 @@ pub fn keep_failures(sweep: &StoredSweep, directory: &Path) -> anyhow::Result<()
             let mut attempt = StoredAttempt {
                 record: row.clone(),
                 purpose: Purpose::Confirm,
-                design: runs.design,
+                variant: runs.variant,
                 retried: None,
                 length: None,
             };

@@ -8,7 +8,7 @@ use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::proof::Blame;
 use crate::spec::RunSpec;
 
-use crate::analysis::runs::{Attempt, Chooser, Cuts, Design, Failure, Purpose};
+use crate::analysis::runs::{Attempt, Chooser, Cuts, Failure, NodeVariant, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
@@ -113,7 +113,7 @@ impl<'a> GatedSweep<'a> {
         let mut by_place: BTreeMap<&str, Vec<Attempt<'_>>> = BTreeMap::new();
         for Failure { attempt, .. } in self.failures(Failure::is_only_tried) {
             let place = match attempt.purpose {
-                _ if attempt.design != Design::OWN => "of a forecast",
+                _ if attempt.variant != NodeVariant::ORIGINAL => "of a forecast",
                 Purpose::Partitions => "with partitions",
                 _ => "of the search",
             };
@@ -172,7 +172,7 @@ impl<'a> GatedSweep<'a> {
             _ if self.runs.has_tried(cuts) => false,
             Cuts::Long => !gone
                 .iter()
-                .any(|file| file.starts_with(Design::LONG_CUT_FOLDER)),
+                .any(|file| file.starts_with(NodeVariant::LONG_CUT_FOLDER)),
             // These are a node that is too close to a limit to tell, and one that misses it for want of batches.
             Cuts::Short => {
                 let limits = self
@@ -189,7 +189,7 @@ impl<'a> GatedSweep<'a> {
                 });
                 is_spared
                     && !gone.iter().any(|file| {
-                        Design::FOLDERS_WITH_PARTITIONS
+                        NodeVariant::FOLDERS_WITH_PARTITIONS
                             .iter()
                             .any(|folder| file.starts_with(folder))
                     })

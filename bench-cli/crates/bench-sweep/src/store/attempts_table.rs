@@ -16,7 +16,9 @@ use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Blame;
-use crate::analysis::runs::{Attempt, Design, IgnoredFinding, Purpose, Searcher, StoredAttempt};
+use crate::analysis::runs::{
+    Attempt, IgnoredFinding, NodeVariant, Purpose, Searcher, StoredAttempt,
+};
 use crate::record::attempts::{self, ATTEMPTS_FILE, RetryReason};
 use crate::spec::file::SPEC_FILE;
 
@@ -56,7 +58,7 @@ pub(crate) struct AttemptsTable {
 struct Entry {
     purpose: Purpose,
     #[serde(flatten)]
-    design: Design,
+    variant: NodeVariant,
     retry_reason: Option<String>,
     /// The fields of its row, by the names of their columns.
     row: BTreeMap<String, String>,
@@ -71,7 +73,7 @@ impl Entry {
     fn new(attempt: Attempt<'_>) -> Entry {
         Entry {
             purpose: attempt.purpose,
-            design: attempt.design,
+            variant: attempt.variant,
             retry_reason: attempt.retried.map(|reason| reason.to_string()),
             row: attempts::to_fields(attempt.record),
         }
@@ -86,7 +88,7 @@ impl Entry {
         Ok(StoredAttempt {
             record: attempts::from_fields(&self.row)?,
             purpose: self.purpose,
-            design: self.design,
+            variant: self.variant,
             retried: retried.map_err(anyhow::Error::msg)?,
             length: None,
         })
@@ -270,7 +272,7 @@ fn without_table(spec_file: &str) -> String {
 fn list_files(folder: &Path) -> Vec<PathBuf> {
     let mut files = vec![PathBuf::from(ATTEMPTS_FILE), PathBuf::from(manifest::FILE)];
     for part in SweepFolder::on_disk(folder).parts() {
-        if !part.subfolder().starts_with(Design::SIMULATED_FOLDER) {
+        if !part.subfolder().starts_with(NodeVariant::SIMULATED_FOLDER) {
             files.extend(
                 [ATTEMPTS_FILE, manifest::FILE, CSV_FILE, SPEC_FILE]
                     .map(|name| part.subfolder().join(name)),
@@ -297,7 +299,7 @@ mod tests {
         let attempt = Attempt {
             record: &record,
             purpose: Purpose::Check,
-            design: Design::BATCHER,
+            variant: NodeVariant::BATCHER,
             retried: Some(RetryReason::Requested),
             length: None,
         };
@@ -316,8 +318,8 @@ mod tests {
                 && read.record.measured.reason == record.measured.reason
         );
         assert_eq!(
-            (read.purpose, read.design, read.retried),
-            (attempt.purpose, attempt.design, attempt.retried)
+            (read.purpose, read.variant, read.retried),
+            (attempt.purpose, attempt.variant, attempt.retried)
         );
         assert_eq!(
             without_table(&text),

@@ -21,7 +21,7 @@ use super::versions::{IsReport, VERSION_FILE};
 use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::SkipReason;
-use crate::analysis::runs::{Check, Design};
+use crate::analysis::runs::{Check, NodeVariant};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
@@ -490,7 +490,7 @@ fn without_rows(folder: &Path) -> anyhow::Error {
     let simulated = simulated.map(|_| {
         format!(
             "\nTo plot its simulated runs: bench-cli plot {} -o simulated.svg",
-            shell::path(&folder.join(Design::SIMULATED_FOLDER))
+            shell::path(&folder.join(NodeVariant::SIMULATED_FOLDER))
         )
     });
     let simulated = simulated.unwrap_or_default();

@@ -10,7 +10,7 @@ use super::attempts_table::InSpecFile;
 use super::document::{Table, Value, quote_seed, unquote_seed};
 use super::folder::{EXTENSION_FILE, files_in, read_toml_cached};
 use super::{SweepFolder, manifest};
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::spec::file::SPEC_FILE;
 
 /// The files that describe a part.
@@ -75,7 +75,7 @@ impl Index {
         }
         files.remove(Path::new(SPEC_FILE));
 
-        let stored_patches = files_in(&root.root.join(Design::PATCHES_FOLDER));
+        let stored_patches = files_in(&root.root.join(NodeVariant::PATCHES_FOLDER));
         let patches = stored_patches
             .iter()
             .filter_map(|file| Some((file_name(file), crc32fast::hash(&fs::read(file).ok()?))))

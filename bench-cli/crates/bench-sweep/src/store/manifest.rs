@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::folder::{files_in, read_toml, replace_file};
 use super::integrity::has_run_logs_in_answer;
 use crate::analysis::plan::{PlanningOptions, Revision};
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::spec::Limits;
 use crate::spec::file::SPEC_FILE;
 
@@ -127,7 +127,7 @@ pub(crate) fn is_claimed(sweep: &Path) -> bool {
     // After an early Ctrl-C, c2a63c0a has left its simulated part without the manifest.
     sweep.join(FILE).exists()
         || sweep
-            .join(Design::SIMULATED_FOLDER)
+            .join(NodeVariant::SIMULATED_FOLDER)
             .join(SPEC_FILE)
             .exists()
         || has_run_logs_in_answer(sweep)

@@ -31,7 +31,7 @@ use super::{SweepFolder, checks, extension};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::runs::{
-    Check, Confirmation, Design, Length, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
+    Check, Confirmation, Length, NodeVariant, PatchBase, Purpose, RunCount, Searcher, StoredAttempt,
 };
 use crate::record::RunRecord;
 use crate::record::attempts::{self, Replaced, is_same_attempt};
@@ -70,7 +70,12 @@ impl SweepRuns {
         spec: Option<&SweepSpec>,
         grid: &[RunRecord],
     ) -> SweepRuns {
-        Reader::read(&SweepFolder::open(directory), spec, grid, Design::OWN)
+        Reader::read(
+            &SweepFolder::open(directory),
+            spec,
+            grid,
+            NodeVariant::ORIGINAL,
+        )
     }
 
     /// Like [`SweepRuns::read`], for a sweep that may have no rows yet.
@@ -83,7 +88,7 @@ impl SweepRuns {
             folder,
             folder.spec()?.as_ref(),
             &folder.rows()?,
-            Design::OWN,
+            NodeVariant::ORIGINAL,
         ))
     }
 
@@ -110,17 +115,17 @@ impl Reader<'_> {
         folder: &SweepFolder,
         spec: Option<&SweepSpec>,
         grid: &[RunRecord],
-        design: Design,
+        variant: NodeVariant,
     ) -> SweepRuns {
         let mut reader = Reader {
             folder,
             spec,
             runs: SweepRuns::from_rows(grid),
         };
-        reader.runs.design = design;
+        reader.runs.variant = variant;
         reader.runs.spec = spec.cloned();
         let build = reader.or_note(folder.build());
-        if design == Design::OWN {
+        if variant == NodeVariant::ORIGINAL {
             reader.runs.written = build.own_values();
         }
         reader.runs.batcher_timeouts = build.source.and_then(|source| source.batcher_timeouts);
@@ -128,12 +133,12 @@ impl Reader<'_> {
         reader.add_probes();
         reader.add_search();
         reader.add_checks(Path::new(""));
-        reader.add_checks(Path::new(Design::SEARCH_FOLDER));
+        reader.add_checks(Path::new(NodeVariant::SEARCH_FOLDER));
         reader.add_partitions();
         reader.add_controls();
         reader.add_confirm();
-        reader.add_forecast(Design::BATCHER_FOLDER, Design::BATCHER);
-        reader.add_forecast(Design::TREE_FOLDER, design.on_tree());
+        reader.add_forecast(NodeVariant::BATCHER_FOLDER, NodeVariant::BATCHER);
+        reader.add_forecast(NodeVariant::TREE_FOLDER, variant.on_tree());
         reader.add_simulated();
         reader.add_attempts_table();
         if let Some(spec) = spec {
@@ -167,7 +172,7 @@ impl Reader<'_> {
     }
 
     fn add_probes(&mut self) {
-        let subfolder = Path::new(Design::PROBES_FOLDER);
+        let subfolder = Path::new(NodeVariant::PROBES_FOLDER);
         let last = self.records_in(subfolder);
         let listed = self
             .spec
@@ -189,19 +194,23 @@ impl Reader<'_> {
             .collect::<Vec<_>>()
         {
             let is_on_tree = record.settings().topology == Topology::Tree4 && !lists_tree;
-            let design = if is_on_tree {
-                self.runs.design.on_tree()
+            let variant = if is_on_tree {
+                self.runs.variant.on_tree()
             } else {
-                self.runs.design
+                self.runs.variant
             };
             self.runs
-                .add_probe(record, design, Length::of(&listed), retried);
+                .add_probe(record, variant, Length::of(&listed), retried);
         }
     }
 
     fn add_search(&mut self) {
-        let records = self.records_in(Path::new(Design::SEARCH_FOLDER));
-        self.add_replaced(Path::new(Design::SEARCH_FOLDER), &records, Purpose::Search);
+        let records = self.records_in(Path::new(NodeVariant::SEARCH_FOLDER));
+        self.add_replaced(
+            Path::new(NodeVariant::SEARCH_FOLDER),
+            &records,
+            Purpose::Search,
+        );
         // After the patch, the grid has the recommended value too.
         let in_grid: HashSet<(RunSpec, bool)> = self
             .runs
@@ -221,7 +230,7 @@ impl Reader<'_> {
     }
 
     fn add_partitions(&mut self) {
-        for subfolder in Design::FOLDERS_WITH_PARTITIONS.map(Path::new) {
+        for subfolder in NodeVariant::FOLDERS_WITH_PARTITIONS.map(Path::new) {
             let records = self.records_in(subfolder);
             self.add_replaced(subfolder, &records, Purpose::Partitions);
             self.runs.add(Purpose::Partitions, records);
@@ -229,19 +238,19 @@ impl Reader<'_> {
     }
 
     fn add_controls(&mut self) {
-        let records = self.records_in(Path::new(Design::CONTROLS_FOLDER));
+        let records = self.records_in(Path::new(NodeVariant::CONTROLS_FOLDER));
         self.runs.add(Purpose::Control, records);
     }
 
     /// A damaged folder is left out, so that no result rests on it.
     fn add_simulated(&mut self) {
-        let part = self.folder.part(Design::SIMULATED_FOLDER);
+        let part = self.folder.part(NodeVariant::SIMULATED_FOLDER);
         if part.exists() {
             self.runs.simulated = SweepRuns::read_in(&part).ok().map(Box::new);
         }
     }
 
-    fn add_forecast(&mut self, subfolder: &str, design: Design) {
+    fn add_forecast(&mut self, subfolder: &str, variant: NodeVariant) {
         let part = self.folder.part(subfolder);
         if !part.exists() {
             return;
@@ -253,9 +262,9 @@ impl Reader<'_> {
         });
         let spec = self
             .or_note(part.spec())
-            .or(of_parent.filter(|_| !design.tree4));
+            .or(of_parent.filter(|_| !variant.tree4));
         let rows = self.or_note(part.rows());
-        let mut forecast = Reader::read(&part, spec.as_ref(), &rows, design);
+        let mut forecast = Reader::read(&part, spec.as_ref(), &rows, variant);
         forecast.prefix_logs(Path::new(subfolder));
         self.runs
             .missing_data
@@ -284,7 +293,7 @@ impl Reader<'_> {
     fn add_attempts_table(&mut self) {
         let attempts = self.runs.attempts();
         let of_grid = attempts.iter().filter(|attempt| {
-            attempt.purpose == Purpose::Grid && attempt.design == self.runs.design
+            attempt.purpose == Purpose::Grid && attempt.variant == self.runs.variant
         });
         let mut known = of_grid.filter(|attempt| attempt.retried.is_some()).count();
         let has_answer = self.folder.part(manifest::FOLDER).exists();
@@ -346,7 +355,7 @@ impl Reader<'_> {
                 .grid()
                 .iter()
                 .any(|row| row.run.repetition > spec.grid.repetitions);
-        if is_shard || is_search || runs.design.tree4 || runs.missing_data.skip_reason.is_some() {
+        if is_shard || is_search || runs.variant.tree4 || runs.missing_data.skip_reason.is_some() {
             return None;
         }
         extension::unfinished(

@@ -11,7 +11,7 @@ use super::folder::{CONFIRM_FOLDER, CSV_FILE};
 use super::index::spec_table;
 use super::{Index, SweepFolder, attempts_table, checks, own_columns, receipts};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::record::all_runs::{self, ALL_RUNS_FILE, Entry};
 use crate::record::attempts::is_same_attempt;
 use crate::record::distribution::LATENCIES_FILE;
@@ -141,7 +141,7 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
     for part in &parts {
         for entry in entries_of(part, part.rows()?, sweep)? {
             // Maelstrom's part has copies of the simulated runs with partitions.
-            let is_simulated_part = part.part.starts_with(Design::SIMULATED_FOLDER);
+            let is_simulated_part = part.part.starts_with(NodeVariant::SIMULATED_FOLDER);
             match entries
                 .iter_mut()
                 .find(|known| is_simulated_part && known.record == entry.record)
@@ -161,7 +161,7 @@ pub(super) fn write(root: &SweepFolder, sweep: &SweepRuns) -> anyhow::Result<()>
             entries.push(Entry {
                 record: attempt.record,
                 purpose: attempt.purpose.name().to_owned(),
-                forecast: attempt.design.name().to_owned(),
+                forecast: attempt.variant.name().to_owned(),
                 retried: attempt.retried,
                 stored_in: Vec::new(),
                 notes: Vec::new(),
@@ -189,12 +189,12 @@ fn entries_of(
 
     let mut entries = Vec::new();
     for (record, retried) in rows.into_iter().map(|row| (row, None)).chain(replaced) {
-        let design = Design {
+        let variant = NodeVariant {
             batcher: record.run.has_batcher(),
             tree4: !part.is_root() && record.settings().topology == Topology::Tree4 && !lists_tree,
         };
         let purpose = match Purpose::of_folder(&part.part) {
-            Purpose::Search if sweep.is_as_written(&record.run) && !design.batcher => {
+            Purpose::Search if sweep.is_as_written(&record.run) && !variant.batcher => {
                 Purpose::AsWritten
             }
             purpose => purpose,
@@ -202,7 +202,7 @@ fn entries_of(
         entries.push(Entry {
             record,
             purpose: purpose.name().to_owned(),
-            forecast: design.name().to_owned(),
+            forecast: variant.name().to_owned(),
             retried,
             stored_in: vec![part.part.clone()],
             notes: Vec::new(),

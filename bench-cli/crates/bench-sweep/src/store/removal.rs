@@ -7,16 +7,16 @@ use anyhow::Context as _;
 
 use super::folder::{self, files_in};
 use super::manifest::{FILE, FOLDER, is_claimed};
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 
 const PARTS: [&str; 7] = [
-    Design::CONTROLS_FOLDER,
-    Design::PROBES_FOLDER,
-    Design::SEARCH_FOLDER,
-    Design::PARTITIONS_FOLDER,
-    Design::SHORT_CUTS_FOLDER,
-    Design::LONG_CUT_FOLDER,
-    Design::TREE_FOLDER,
+    NodeVariant::CONTROLS_FOLDER,
+    NodeVariant::PROBES_FOLDER,
+    NodeVariant::SEARCH_FOLDER,
+    NodeVariant::PARTITIONS_FOLDER,
+    NodeVariant::SHORT_CUTS_FOLDER,
+    NodeVariant::LONG_CUT_FOLDER,
+    NodeVariant::TREE_FOLDER,
 ];
 
 /// Lists the files in the answer of `sweep` that no sweep wrote.
@@ -26,7 +26,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
     }
     let mut foreign = Vec::new();
     for entry in files_in(&sweep.join(FOLDER)) {
-        if [Design::BATCHER_FOLDER, Design::SIMULATED_FOLDER]
+        if [NodeVariant::BATCHER_FOLDER, NodeVariant::SIMULATED_FOLDER]
             .iter()
             .any(|part| entry == sweep.join(part))
         {
@@ -44,7 +44,7 @@ pub(crate) fn foreign_files(sweep: &Path) -> Vec<PathBuf> {
                     .iter()
                     .flat_map(|check| folder::foreign_files_of_part(check)),
             );
-        } else if entry == sweep.join(Design::PATCHES_FOLDER) {
+        } else if entry == sweep.join(NodeVariant::PATCHES_FOLDER) {
             foreign.extend(
                 files_in(&entry)
                     .into_iter()

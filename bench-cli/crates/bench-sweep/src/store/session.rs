@@ -16,7 +16,7 @@ use super::{
     renew_ignore_file, replaced,
 };
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::record::RunRecord;
 use crate::record::all_runs::{self, ALL_RUNS_FILE};
 use crate::record::csv_file::CsvFile;
@@ -175,7 +175,7 @@ fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
             leftovers.take_part(&part.path())?;
         }
     }
-    for patch in files_in(&root.join(Design::PATCHES_FOLDER)) {
+    for patch in files_in(&root.join(NodeVariant::PATCHES_FOLDER)) {
         if fs::read(&patch).is_ok_and(|text| !record.index.has_patch(&patch, &text)) {
             leftovers.take(&patch)?;
         }
@@ -254,7 +254,10 @@ impl Leftovers<'_> {
     fn take_part(&self, part: &Path) -> anyhow::Result<()> {
         let mut files = files_in(part);
         files.retain(|file| folder::is_named_like_ours(file));
-        files.extend([part.join(manifest::FILE), part.join(Design::PATCHES_FOLDER)]);
+        files.extend([
+            part.join(manifest::FILE),
+            part.join(NodeVariant::PATCHES_FOLDER),
+        ]);
         files.iter().try_for_each(|file| self.take(file))?;
 
         // Other parts and the user's files keep a folder.

@@ -5,7 +5,7 @@ use bench_runner::output::wrap::wrapped;
 use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
-use bench_sweep::analysis::runs::Design;
+use bench_sweep::analysis::runs::NodeVariant;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::distinct;
 
@@ -34,8 +34,10 @@ pub(crate) fn named_curves<'a>(selection: &'a Selection<'_>) -> Vec<NamedCurve<'
         let name = &shown.series.name;
         let mut short_name = name.strip_prefix(&prefix).unwrap_or(name).to_owned();
         // A series that is named after its folder must not pass for a measurement of the node itself.
-        if shown.series.records[0].run.has_batcher() && !name.contains(Design::BATCHER.suffix()) {
-            short_name += Design::BATCHER.suffix();
+        if shown.series.records[0].run.has_batcher()
+            && !name.contains(NodeVariant::BATCHER.suffix())
+        {
+            short_name += NodeVariant::BATCHER.suffix();
         }
         named.push(NamedCurve {
             name: short_name,

@@ -87,7 +87,7 @@ fn table_and_fits(
     paragraphs.retain(|paragraph| !paragraph.is_empty());
 
     let mut text = paragraphs.join("\n");
-    if conclusions.runs().design.batcher {
+    if conclusions.runs().variant.batcher {
         text.insert_str(0, &wrapped("Forecast, if your node batched:", width));
     }
     if content == Content::Explained && curves.len() <= MAX_EXPLAINED_SERIES {
@@ -137,7 +137,7 @@ fn table(conclusions: &Conclusions<'_>, selection: &Selection<'_>, width: usize)
     sheet.remove(medians::ABOVE_MODEL);
     columns::split_parameters(&mut sheet, selection);
     if has_source(conclusions) && selection.metrics().chosen().is_none() {
-        columns::keep_essential(&mut sheet, conclusions.runs().design.batcher);
+        columns::keep_essential(&mut sheet, conclusions.runs().variant.batcher);
     }
     columns::narrow(&mut sheet, selection.metrics(), width);
 

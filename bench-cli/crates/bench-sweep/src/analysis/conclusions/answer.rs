@@ -11,7 +11,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::has_objection;
-use crate::analysis::runs::{Design, patch_file};
+use crate::analysis::runs::{NodeVariant, patch_file};
 use crate::spec::names::plain_name;
 use crate::spec::{Limits, RunSpec};
 
@@ -217,24 +217,24 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 
         match (&self.outcome, simulated.value()) {
             (ChallengeOutcome::Incorrect { cuts: None, .. }, _) => true,
-            (_, Some((design, best))) => {
-                has_ended || has_objection(sweep, design, best.run(), &self.limits)
+            (_, Some((variant, best))) => {
+                has_ended || has_objection(sweep, variant, best.run(), &self.limits)
             }
             (_, None) => !is_open && self.decision.or(self.forecast).is_some(),
         }
     }
 
     /// Returns the configuration that meets the limits, for the node itself or else in its forecast.
-    pub fn value(&self) -> Option<(Design, &Recommendation<'a>)> {
+    pub fn value(&self) -> Option<(NodeVariant, &Recommendation<'a>)> {
         if let Some(best) = self.outcome.within_limits() {
-            return Some((Design::OWN, best));
+            return Some((NodeVariant::ORIGINAL, best));
         }
-        let design = if self.decision.is_some() {
-            Design::BATCHER
+        let variant = if self.decision.is_some() {
+            NodeVariant::BATCHER
         } else {
-            Design::OWN
+            NodeVariant::ORIGINAL
         };
-        Some((design, self.forecast?.outcome().within_limits()?))
+        Some((variant, self.forecast?.outcome().within_limits()?))
     }
 
     /// Returns whether the configuration of `run` has passed within these limits, although another may be better.

@@ -53,7 +53,7 @@ pub use super::lateness::Trouble;
 use super::pareto::{self, Standing};
 use super::plan::Missing;
 
-use super::runs::{Design, Failure};
+use super::runs::{Failure, NodeVariant};
 use super::{Conditions, FitRange, Series, SweepRuns, Warning};
 use crate::analysis::proof::Blame;
 use crate::record::RunRecord;
@@ -229,18 +229,18 @@ impl<'a> Conclusions<'a> {
 
     /// Returns the forecast for the same node with a batcher, if one was measured. It decides no gate.
     pub fn with_batcher(&self) -> Option<&Conclusions<'a>> {
-        self.forecast(Design::BATCHER)
+        self.forecast(NodeVariant::BATCHER)
     }
 
-    /// Returns the forecast for this design on the topology `tree4`, if one was measured.
+    /// Returns the forecast for this node on the topology `tree4`, if one was measured.
     pub fn on_tree(&self) -> Option<&Conclusions<'a>> {
-        self.forecast(self.runs.design.on_tree())
+        self.forecast(self.runs.variant.on_tree())
     }
 
-    fn forecast(&self, design: Design) -> Option<&Conclusions<'a>> {
+    fn forecast(&self, variant: NodeVariant) -> Option<&Conclusions<'a>> {
         self.forecasts
             .iter()
-            .find(|forecast| forecast.runs.design == design)
+            .find(|forecast| forecast.runs.variant == variant)
     }
 
     /// Returns the conclusions that have lines to show: the forecast, unless the node itself was measured at several timeouts.
@@ -259,7 +259,7 @@ impl<'a> Conclusions<'a> {
         self.runs.rows()
     }
 
-    /// Returns every attempt that was not correct, whatever its purpose and design.
+    /// Returns every attempt that was not correct, whatever its purpose and variant of the node.
     pub fn failures(&self) -> &[Failure<'a>] {
         &self.failures
     }

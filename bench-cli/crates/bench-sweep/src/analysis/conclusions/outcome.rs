@@ -9,7 +9,7 @@ use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Proof;
-use crate::analysis::runs::{Cuts, Design};
+use crate::analysis::runs::{Cuts, NodeVariant};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -222,7 +222,7 @@ impl<'a> Doubt<'a> {
             sweep.missing_data.unfinished_search.is_some() && sweep.forecasts.is_empty();
         let has_other_values = decision.as_it_is().is_none() && !decision.is_settled();
         let lacks_rows = sweep.missing_data.unfinished_grid.is_some()
-            && sweep.design == Design::OWN
+            && sweep.variant == NodeVariant::ORIGINAL
             && sweep.forecasts.is_empty();
 
         match decision.choice() {

@@ -1,4 +1,4 @@
-//! The runs of other designs: the node behind a batcher, and on the topology `tree4`.
+//! The runs of other variants: the node behind a batcher, and on the topology `tree4`.
 
 use bench_harness::settings::Topology;
 use bench_runner::causes::Defect;
@@ -12,7 +12,7 @@ use super::steps::Planner;
 use super::wave::at_timeouts;
 use super::{Batch, Halt, proposal};
 use crate::analysis::passing::Judge;
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{MetricDef, SweepRuns};
 use crate::record::RunRecord;
 use crate::spec::{Limits, Parameter, SweepSpec};
@@ -40,12 +40,12 @@ impl<'a> Planner<'a> {
         let mut is_confirmed = false;
         if self.chooses_batcher_timeouts() && self.can_probe(&spec) {
             for &limits in &self.request.limits {
-                let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
+                let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
                 is_confirmed |= self
                     .search_from_probes(&search, None)?
                     .is_none_or(|found| found.confirmed_ms.is_some());
             }
-            self.searched.push(Design::BATCHER);
+            self.searched.push(NodeVariant::BATCHER);
             if !is_confirmed {
                 if self.is_forecast_futile() {
                     return Ok(());
@@ -55,9 +55,9 @@ impl<'a> Planner<'a> {
             }
         } else {
             self.measure_forecast(&spec)?;
-            self.search_after_grid(Design::BATCHER, &spec)?;
+            self.search_after_grid(NodeVariant::BATCHER, &spec)?;
         }
-        self.partitions(Design::BATCHER, &spec)
+        self.partitions(NodeVariant::BATCHER, &spec)
     }
 
     /// Returns whether the batcher's timeouts are open. A given list is theirs only if the node has no timer of its own.
@@ -79,7 +79,7 @@ impl<'a> Planner<'a> {
         }
         let forecast = self
             .sweep
-            .of_design(Design::BATCHER)
+            .of_variant(NodeVariant::BATCHER)
             .map(SweepRuns::attempts)
             .unwrap_or_default();
         let begun = forecast
@@ -106,24 +106,23 @@ impl<'a> Planner<'a> {
             .map(|look| look.record)
             .or(self.sweep.grid().first());
         first.is_some_and(|record| record.causes().of(Defect::ClientWaits).is_some())
-            && self.sweep.of_design(Design::BATCHER).is_none()
+            && self.sweep.of_variant(NodeVariant::BATCHER).is_none()
     }
 
     /// Returns whether a forecast without an answer has shown why: its fresh runs fail or starve, or the node swamps its batcher.
     fn is_forecast_futile(&self) -> bool {
         let Some(forecast) = self
             .sweep
-            .of_design(Design::BATCHER)
+            .of_variant(NodeVariant::BATCHER)
             .filter(|runs| runs.grid().is_empty())
         else {
             return false;
         };
         let is_starving = |spec: &SweepSpec| {
-            let mut searches = self
-                .request
-                .limits
-                .iter()
-                .map(|limits| Search::new(self.sweep, Design::BATCHER, spec.clone(), *limits));
+            let mut searches =
+                self.request.limits.iter().map(|limits| {
+                    Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), *limits)
+                });
             searches.all(|search| search.is_ok_and(|search| search.is_starving()))
         };
         if forecast.confirmations.is_empty() && self.batched.as_ref().is_some_and(is_starving) {
@@ -145,7 +144,7 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a node without a timeout misses no limit but that on messages.
     fn lacks_batching(&self) -> bool {
-        match (self.conclude(Design::OWN), self.look) {
+        match (self.conclude(NodeVariant::ORIGINAL), self.look) {
             (Some(conclusions), _) => conclusions
                 .decisions()
                 .any(|(_, decision)| decision.needs_batching()),
@@ -183,7 +182,7 @@ impl<'a> Planner<'a> {
     fn timer_without_batches(&self) -> Option<u64> {
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| {
-            attempt.design == Design::OWN && attempt.purpose != Purpose::Partitions
+            attempt.variant == NodeVariant::ORIGINAL && attempt.purpose != Purpose::Partitions
         });
         // Later rows must not add a forecast to an answer that has been announced.
         attempts.retain(|attempt| !self.begins_with_answer() || attempt.purpose != Purpose::Grid);
@@ -221,7 +220,7 @@ impl<'a> Planner<'a> {
         }
         let stored = self
             .sweep
-            .of_design(Design::BATCHER)
+            .of_variant(NodeVariant::BATCHER)
             .filter(|runs| !runs.grid().is_empty());
         let stored = stored.and_then(|runs| runs.spec.as_ref());
         let repetitions = match (
@@ -250,7 +249,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the forecast's answer within the last of the limits, or else the timeout that came closest.
     fn center_of_line(&self, spec: &SweepSpec) -> anyhow::Result<f64> {
-        let conclusions = self.conclude(Design::BATCHER);
+        let conclusions = self.conclude(NodeVariant::BATCHER);
         let answers = conclusions
             .iter()
             .flat_map(|conclusions| conclusions.decisions());
@@ -258,7 +257,7 @@ impl<'a> Planner<'a> {
             .filter_map(|(_, decision)| decision.recommendation()?.run().batch_timeout_ms())
             .last();
         let limits = self.request.limits[self.request.limits.len() - 1];
-        let search = Search::new(self.sweep, Design::BATCHER, spec.clone(), limits)?;
+        let search = Search::new(self.sweep, NodeVariant::BATCHER, spec.clone(), limits)?;
         let probes = search.samples(&[Purpose::Probe]);
         let aimed = search.aim(&Line::new(&probes, &limits)).timeout_ms();
         let shortest = probes
@@ -273,33 +272,33 @@ impl<'a> Planner<'a> {
     }
 
     fn measure_forecast(&self, spec: &SweepSpec) -> Result<(), Halt> {
-        let runs = match self.sweep.of_design(Design::BATCHER) {
+        let runs = match self.sweep.of_variant(NodeVariant::BATCHER) {
             Some(forecast) => missing_rows(forecast, spec)?,
             None => spec.runs()?,
         };
         if runs.is_empty() {
             return Ok(());
         }
-        let batch = Batch::new(Design::BATCHER, Purpose::Grid, spec.clone(), runs);
+        let batch = Batch::new(NodeVariant::BATCHER, Purpose::Grid, spec.clone(), runs);
         Halt::run("Estimating what batching would gain", batch)
     }
 
-    /// Returns the design that `tree4` would change, if the sweep may forecast that.
-    pub(super) fn design_for_tree(&self) -> Option<Design> {
+    /// Returns the variant that `tree4` would change, if the sweep may forecast that.
+    pub(super) fn variant_for_tree(&self) -> Option<NodeVariant> {
         let planning = self.request.planning;
         let is_wanted =
             planning.may_choose_topology && planning.may_choose_timeouts && !planning.answer_only;
-        let design = if self.batched.is_some() {
-            Design::BATCHER
+        let variant = if self.batched.is_some() {
+            NodeVariant::BATCHER
         } else {
-            Design::OWN
+            NodeVariant::ORIGINAL
         };
-        (is_wanted && !self.has_hopeless_bug()).then_some(design)
+        (is_wanted && !self.has_hopeless_bug()).then_some(variant)
     }
 
     /// Finds a good timeout on `tree4` within the last of the limits, if the node follows a deeper topology.
     pub(super) fn forecast_tree(&self) -> Result<(), Halt> {
-        let Some(base) = self.design_for_tree() else {
+        let Some(base) = self.variant_for_tree() else {
             return Ok(());
         };
         let Some(conclusions) = self

@@ -6,7 +6,7 @@ use super::search::Search;
 use super::steps::Planner;
 use super::{Halt, Revision, SkipReason, SweepRequest, proposal, varies_only_timeout};
 use crate::analysis::conclusions::MIN_GAIN;
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 
 /// One combination of the other parameters, after its short runs.
@@ -58,7 +58,7 @@ impl<'a> Planner<'a> {
                 self.choose_among(&rivals, limits)?;
             }
         }
-        self.searched.push(Design::OWN);
+        self.searched.push(NodeVariant::ORIGINAL);
         Ok(())
     }
 
@@ -147,7 +147,7 @@ impl<'a> Planner<'a> {
                 .written_ms()
                 .filter(|_| self.request.is_as_written(run)),
             proposed_ms: proposal::timeout_on_line_ms(self.sweep, run, limits),
-            ..Search::new(self.sweep, Design::OWN, self.line_of(run), limits)?
+            ..Search::new(self.sweep, NodeVariant::ORIGINAL, self.line_of(run), limits)?
         };
         let row = search
             .samples(&[Purpose::Grid])
@@ -183,7 +183,7 @@ impl<'a> Planner<'a> {
             .enumerate();
         match newest_first.find(|(_, (run, _))| run.is_on_line_of(&winner.run)) {
             Some((1.., (_, check))) => Err(Halt::Revise(Revision {
-                design: Design::OWN,
+                variant: NodeVariant::ORIGINAL,
                 limits: winner.limits,
                 confirmed: vec![check.clone()],
                 withdrawn: Vec::new(),

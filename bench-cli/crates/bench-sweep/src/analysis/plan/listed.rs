@@ -7,7 +7,7 @@ use bench_runner::options::list::Choice;
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
 use crate::analysis::SweepRuns;
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{RunSpec, SweepSpec};
 
@@ -75,7 +75,12 @@ impl<'a> Planner<'a> {
     }
 
     pub(super) fn rows(&self, runs: Vec<RunSpec>) -> Batch {
-        let batch = Batch::new(Design::OWN, Purpose::Grid, self.request.spec.clone(), runs);
+        let batch = Batch::new(
+            NodeVariant::ORIGINAL,
+            Purpose::Grid,
+            self.request.spec.clone(),
+            runs,
+        );
         Batch {
             is_for_answer: self.request.planning.answer_only,
             ..batch
@@ -154,7 +159,7 @@ impl<'a> Planner<'a> {
         if runs.is_empty() {
             return Ok(());
         }
-        let batch = Batch::like(Design::OWN, Purpose::AsWritten, spec, runs)?;
+        let batch = Batch::like(NodeVariant::ORIGINAL, Purpose::AsWritten, spec, runs)?;
         Halt::run("Measuring your unmodified code for comparison", batch)
     }
 }

@@ -9,7 +9,7 @@ use super::search::Search;
 use super::short_runs::{FAR_OFF, ShortRun, as_trial, max_messages, saves_time};
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::series::routes_show_idle_timer;
 use crate::analysis::{Conclusions, MetricDef};
 use crate::record::RunRecord;
@@ -74,7 +74,7 @@ impl<'a> Planner<'a> {
             return Ok(None);
         };
         let short = ShortRun::Look.of(&whole, spec.seed);
-        let search = Search::new(self.sweep, Design::OWN, spec.clone(), limits[0])?;
+        let search = Search::new(self.sweep, NodeVariant::ORIGINAL, spec.clone(), limits[0])?;
         let stored_trial = search
             .samples(&[Purpose::Probe])
             .into_iter()
@@ -104,7 +104,7 @@ impl<'a> Planner<'a> {
             let max_messages = Some(max_messages(&short, &whole, limits));
             Batch {
                 max_messages,
-                ..Batch::like(Design::OWN, Purpose::Probe, spec, vec![short])?
+                ..Batch::like(NodeVariant::ORIGINAL, Purpose::Probe, spec, vec![short])?
             }
         };
         Halt::run("Measuring your node", batch)
@@ -147,7 +147,7 @@ impl<'a> Planner<'a> {
         if self.has_timeouts() || self.skip_reason.is_some() || !may_add_runs {
             return Ok(());
         }
-        let conclusions = self.conclude(Design::OWN);
+        let conclusions = self.conclude(NodeVariant::ORIGINAL);
         let decisions = conclusions.iter().flat_map(Conclusions::decisions);
         let mut too_close =
             decisions.filter_map(|(_, decision)| decision.as_it_is().and(decision.too_close()));
@@ -166,7 +166,7 @@ impl<'a> Planner<'a> {
                 .iter()
                 .all(|done| done.run.repetition != run.repetition)
         });
-        let batch = Batch::like(Design::OWN, Purpose::Search, &spec, runs)?;
+        let batch = Batch::like(NodeVariant::ORIGINAL, Purpose::Search, &spec, runs)?;
         Halt::run(
             "Adding runs, because the first results are close to a limit",
             batch,

@@ -61,7 +61,7 @@ use self::steps::Planner;
 pub use self::wave::{Batch, Wave};
 use super::SweepRuns;
 use super::conclusions::is_tried_with_partitions;
-use super::runs::{Design, Length};
+use super::runs::{Length, NodeVariant};
 use crate::spec::file::DEFAULT_BATCH_TIMEOUTS;
 use crate::spec::{Limits, Node, Parameter, RunSpec, SweepSpec};
 
@@ -127,8 +127,8 @@ pub struct NextSteps {
     pub is_blocked: bool,
     /// Why listed runs are left out, if some are.
     pub skip_reason: Option<SkipReason>,
-    /// The designs whose search has ended.
-    pub searched: Vec<Design>,
+    /// The variants whose search has ended.
+    pub searched: Vec<NodeVariant>,
 }
 
 impl NextSteps {
@@ -154,10 +154,10 @@ pub enum SkipReason {
     Storm,
 }
 
-/// The checks that confirm a value of one design within one set of limits.
+/// The checks that confirm a value of one variant within one set of limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Revision {
-    pub design: Design,
+    pub variant: NodeVariant,
     pub limits: Limits,
     /// The folders of checks, the best last.
     pub confirmed: Vec<PathBuf>,
@@ -300,7 +300,7 @@ impl SweepRequest {
             Some(timeouts) => spec.behind_batcher(timeouts).ok(),
             // Only the source can tell how a timer gets its value in a forecast, until that has begun.
             None => attempts
-                .of_design(Design::BATCHER)
+                .of_variant(NodeVariant::BATCHER)
                 .and_then(|forecast| forecast.spec.clone()),
         };
         Some(SweepRequest {

@@ -7,7 +7,7 @@ use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
 use crate::analysis::runs::Cuts;
-use crate::analysis::runs::{Design, Purpose, RunCount, Searcher};
+use crate::analysis::runs::{NodeVariant, Purpose, RunCount, Searcher};
 use crate::compat::has_ended_by_its_own_rules;
 use crate::spec::Limits;
 
@@ -84,8 +84,8 @@ impl Planner<'_> {
 
     fn step_of(&self, batch: &Batch) -> Missing {
         match batch.purpose {
-            _ if batch.design.tree4 => Missing::Tree,
-            Purpose::Grid if batch.design.batcher => {
+            _ if batch.variant.tree4 => Missing::Tree,
+            Purpose::Grid if batch.variant.batcher => {
                 let planned = batch.spec.run_count();
                 Missing::Forecast(RunCount {
                     done: planned - batch.runs.len(),
@@ -158,17 +158,17 @@ impl Planner<'_> {
         }
         let (listed, left) = self.listed_step();
         let left = left.saturating_sub(runs_in_wave(|batch| {
-            batch.purpose == Purpose::Grid && batch.design == Design::OWN
+            batch.purpose == Purpose::Grid && batch.variant == NodeVariant::ORIGINAL
         }));
         if left > 0 {
             steps.push((listed, left));
         }
         let has_line = runs_in_wave(|batch| {
-            batch.design.tree4 || batch.design.batcher && batch.purpose == Purpose::Grid
+            batch.variant.tree4 || batch.variant.batcher && batch.purpose == Purpose::Grid
         }) > 0
             || self
                 .sweep
-                .of_design(Design::BATCHER)
+                .of_variant(NodeVariant::BATCHER)
                 .is_some_and(|forecast| !forecast.grid().is_empty());
         if let Some(batched) = self
             .request
@@ -189,7 +189,7 @@ impl Planner<'_> {
             steps.push((Missing::Forecast(RunCount { done: 0, planned }), planned));
         }
         if self.expects_tree()
-            && runs_in_wave(|batch| batch.design.tree4 && batch.purpose == Purpose::Grid) == 0
+            && runs_in_wave(|batch| batch.variant.tree4 && batch.purpose == Purpose::Grid) == 0
         {
             steps.push((Missing::Tree, FRESH_RUNS as usize));
         }
@@ -212,7 +212,7 @@ impl Planner<'_> {
             .iter()
             .map(|attempt| attempt.record)
             .find(|record| record.is_ok());
-        self.design_for_tree().is_some()
+        self.variant_for_tree().is_some()
             && self.request.has_runs_beyond_grid()
             && first.is_some_and(|first| first.is_simulated() && could_use_tree(&[first]))
     }

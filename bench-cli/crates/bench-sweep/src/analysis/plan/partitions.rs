@@ -6,27 +6,27 @@ use super::steps::Planner;
 use super::{Batch, Halt, SweepRequest, Wave};
 use crate::analysis::Conclusions;
 use crate::analysis::proof::missing::{self, batches};
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 impl Planner<'_> {
     /// Fills a wave of whole runs with those that the answer needs too, which saves a round.
     pub(super) fn add_further_runs(&self, wave: &mut Wave) -> anyhow::Result<()> {
         let Batch {
-            design,
+            variant,
             purpose,
             spec,
             runs,
             ..
         } = wave.batches[0].clone();
         if purpose == Purpose::Check && !self.can_postpone_partitions(&wave.batches[0]) {
-            let runs = self.missing_partitions(design, &runs[0], &spec.limits[0]);
+            let runs = self.missing_partitions(variant, &runs[0], &spec.limits[0]);
             let spec = SweepSpec {
                 seed: self.request.spec.seed,
                 limits: self.request.spec.limits.clone(),
                 ..spec
             };
-            let with_partitions = batches(design, &spec, &runs)?;
+            let with_partitions = batches(variant, &spec, &runs)?;
             // These take seconds, and can spare Maelstrom minutes.
             if spec.engine == EngineKind::Maelstrom && !with_partitions.is_empty() {
                 *wave = Wave {
@@ -49,7 +49,7 @@ impl Planner<'_> {
     fn can_postpone_partitions(&self, check: &Batch) -> bool {
         // A confirmed forecast is announced at once, so its runs with partitions must be done by then. Under Maelstrom,
         // they come first, because they are much quicker than the check.
-        if check.design != Design::OWN || check.spec.engine == EngineKind::Maelstrom {
+        if check.variant != NodeVariant::ORIGINAL || check.spec.engine == EngineKind::Maelstrom {
             return false;
         }
 
@@ -68,7 +68,7 @@ impl Planner<'_> {
         if check.purpose != Purpose::Check || !self.can_postpone_partitions(check) {
             return 0;
         }
-        self.missing_partitions(check.design, &check.runs[0], &check.spec.limits[0])
+        self.missing_partitions(check.variant, &check.runs[0], &check.spec.limits[0])
             .len()
     }
 
@@ -107,10 +107,10 @@ impl Planner<'_> {
     }
 
     /// Runs the answers to 3d and 3e with partitions, since both challenges build on 3c.
-    pub(super) fn partitions(&self, design: Design, spec: &SweepSpec) -> Result<(), Halt> {
+    pub(super) fn partitions(&self, variant: NodeVariant, spec: &SweepSpec) -> Result<(), Halt> {
         let mut runs = Vec::new();
         for (_, decision) in self
-            .conclude(design)
+            .conclude(variant)
             .iter()
             .flat_map(Conclusions::decisions)
         {
@@ -119,10 +119,11 @@ impl Planner<'_> {
                 .map(|answer| &answer.best)
                 .or(decision.too_close())
                 .or_else(|| decision.within_limits_so_far(self.sweep));
-            let best = best.filter(|best| best.confirmation.is_some() || !self.awaits_grid(design));
+            let best =
+                best.filter(|best| best.confirmation.is_some() || !self.awaits_grid(variant));
             for run in best
                 .iter()
-                .flat_map(|best| self.missing_partitions(design, best.run(), decision.limits()))
+                .flat_map(|best| self.missing_partitions(variant, best.run(), decision.limits()))
             {
                 if !runs.contains(&run) {
                     runs.push(run);
@@ -131,7 +132,7 @@ impl Planner<'_> {
         }
         halt(missing::wave(
             "Testing with network partitions",
-            design,
+            variant,
             spec,
             &runs,
         )?)
@@ -149,11 +150,11 @@ impl Planner<'_> {
         else {
             return Ok(());
         };
-        let runs = self.missing_partitions(Design::OWN, &run, limits);
+        let runs = self.missing_partitions(NodeVariant::ORIGINAL, &run, limits);
         if runs.is_empty() {
             return Ok(());
         }
-        let mut batches = batches(Design::OWN, spec, &runs)?;
+        let mut batches = batches(NodeVariant::ORIGINAL, spec, &runs)?;
         // A loss can be told only once there is a row.
         batches.extend(self.cheap_row(false)?);
         Err(Halt::Run(Wave {
@@ -162,8 +163,8 @@ impl Planner<'_> {
         }))
     }
 
-    fn awaits_grid(&self, design: Design) -> bool {
-        design == Design::OWN && self.missing_listed().is_ok_and(|runs| !runs.is_empty())
+    fn awaits_grid(&self, variant: NodeVariant) -> bool {
+        variant == NodeVariant::ORIGINAL && self.missing_listed().is_ok_and(|runs| !runs.is_empty())
     }
 
     fn fails_with_partitions(&self) -> bool {
@@ -176,13 +177,18 @@ impl Planner<'_> {
     }
 
     /// Lists the runs with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
-    fn missing_partitions(&self, design: Design, run: &RunSpec, limits: &Limits) -> Vec<RunSpec> {
+    fn missing_partitions(
+        &self,
+        variant: NodeVariant,
+        run: &RunSpec,
+        limits: &Limits,
+    ) -> Vec<RunSpec> {
         // Neither a batcher nor another timeout cures what the unmodified node gets wrong.
         if self.fails_with_partitions() {
             return Vec::new();
         }
 
-        missing::partitions(self.sweep, design, &self.request.spec, run, limits)
+        missing::partitions(self.sweep, variant, &self.request.spec, run, limits)
     }
 }
 

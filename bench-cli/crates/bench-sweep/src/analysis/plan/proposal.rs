@@ -4,7 +4,7 @@ use super::TIMER;
 use super::check::is_inconclusive;
 use crate::analysis::conclusions::Decision;
 use crate::analysis::passing::{Judge, NextRun};
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
@@ -12,11 +12,11 @@ use crate::spec::{Limits, RunSpec};
 /// Returns whether the runs of `sweep` speak against the `proposed` configuration, or have moved on to another.
 pub(crate) fn has_objection(
     sweep: &SweepRuns,
-    design: Design,
+    variant: NodeVariant,
     proposed: &RunSpec,
     limits: &Limits,
 ) -> bool {
-    let Some(runs) = sweep.of_design(design) else {
+    let Some(runs) = sweep.of_variant(variant) else {
         return false;
     };
 
@@ -38,7 +38,7 @@ pub(crate) fn has_objection(
     checks.any(|check| {
         let is_open = !check.is_complete() || is_inconclusive(&check.runs, limits);
         Some(check.timeout_ms()) != proposed.batch_timeout_ms()
-            || !is_open && !sweep.has_confirmed(design, check)
+            || !is_open && !sweep.has_confirmed(variant, check)
     })
 }
 
@@ -50,8 +50,12 @@ fn finished(sweep: &SweepRuns) -> Option<&SweepRuns> {
 }
 
 /// Returns the timeout that Maelstrom checks first: the simulated answer, or else the one that came closest.
-pub(super) fn first_timeout_ms(sweep: &SweepRuns, design: Design, limits: Limits) -> Option<u64> {
-    let conclusions = conclude(finished(sweep)?.of_design(design)?, View::new(&[limits]));
+pub(super) fn first_timeout_ms(
+    sweep: &SweepRuns,
+    variant: NodeVariant,
+    limits: Limits,
+) -> Option<u64> {
+    let conclusions = conclude(finished(sweep)?.of_variant(variant)?, View::new(&[limits]));
     let (_, decision) = conclusions.decisions().next()?;
     best_run(decision)?.batch_timeout_ms()
 }
@@ -75,7 +79,9 @@ fn best_run<'a>(decision: &Decision<'a>) -> Option<&'a RunSpec> {
 
 /// Returns the value that the simulated forecast has given to the node's own timer.
 pub(super) fn timer_behind_batcher(sweep: &SweepRuns) -> Option<String> {
-    let attempts = finished(sweep)?.of_design(Design::BATCHER)?.attempts();
+    let attempts = finished(sweep)?
+        .of_variant(NodeVariant::BATCHER)?
+        .attempts();
     let (_, value) = attempts
         .first()?
         .record

@@ -6,7 +6,7 @@ use super::SweepRequest;
 use super::line::Sample;
 use super::look::CLEAR_MISS;
 use crate::analysis::conclusions::routes;
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::analysis::{Goal, MetricDef, SweepRuns};
 use crate::record::RunRecord;
 
@@ -56,7 +56,8 @@ pub fn first_estimate(request: &SweepRequest, sweep: &SweepRuns) -> Option<Estim
         return None;
     };
     let record = attempt.record;
-    let is_unmodified = attempt.design == Design::OWN && request.is_unmodified(&record.run);
+    let is_unmodified =
+        attempt.variant == NodeVariant::ORIGINAL && request.is_unmodified(&record.run);
     if attempt.length.is_none() || !is_unmodified || record.is_late() {
         return None;
     }

@@ -19,7 +19,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::{CLEAR_GAIN, MIN_GAIN};
 use crate::analysis::passing::{Judge, NextRun};
 use crate::analysis::proof::{Blame, Proof, prove};
-use crate::analysis::runs::{Check, Design, Failure, Purpose};
+use crate::analysis::runs::{Check, Failure, NodeVariant, Purpose};
 use crate::analysis::service::Baseline;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
@@ -28,11 +28,11 @@ use crate::spec::{Limits, RunSpec, SweepSpec};
 const MAX_FAILED_CHECKS: usize = 2;
 const MAX_PROBE_WAVES: usize = 3;
 
-/// The runs of one design that differ only in their timeout, and the limits within which the best is wanted.
+/// The runs of one variant that differ only in their timeout, and the limits within which the best is wanted.
 pub(super) struct Search<'a> {
-    /// All attempts, of every design.
+    /// All attempts, of every variant.
     pub sweep: &'a SweepRuns,
-    pub design: Design,
+    pub variant: NodeVariant,
     /// It has one value of each parameter but the timeout.
     pub spec: SweepSpec,
     /// Any run of `spec`.
@@ -59,15 +59,15 @@ pub(super) struct Found {
 impl<'a> Search<'a> {
     pub(super) fn new(
         sweep: &'a SweepRuns,
-        design: Design,
+        variant: NodeVariant,
         spec: SweepSpec,
         limits: Limits,
     ) -> anyhow::Result<Search<'a>> {
         let run = spec.first_run()?;
-        let proposed_ms = proposal::first_timeout_ms(sweep, design, limits);
+        let proposed_ms = proposal::first_timeout_ms(sweep, variant, limits);
         Ok(Search {
             sweep,
-            design,
+            variant,
             spec,
             run,
             limits,
@@ -94,7 +94,7 @@ impl<'a> Search<'a> {
 
     fn unbuildable_ms(&self) -> impl Iterator<Item = u64> {
         // The timeout of a batcher needs no build.
-        let timeouts: &[u64] = if self.design.batcher {
+        let timeouts: &[u64] = if self.variant.batcher {
             &[]
         } else {
             &self.sweep.unbuildable_ms
@@ -105,7 +105,7 @@ impl<'a> Search<'a> {
     /// Lists the last attempts on the line that have one of `purposes`.
     pub(super) fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
         let mut attempts = self.sweep.attempts();
-        attempts.retain(|attempt| attempt.retried.is_none() && attempt.design == self.design);
+        attempts.retain(|attempt| attempt.retried.is_none() && attempt.variant == self.variant);
         attempts
             .retain(|attempt| purposes.contains(&attempt.purpose) && self.has(&attempt.record.run));
         attempts.iter().map(Sample::of).collect()
@@ -162,7 +162,7 @@ impl<'a> Search<'a> {
             ];
             timeouts.dedup();
             // The longer probe of a node that swamps its batcher would take minutes, so the shorter one comes first.
-            if self.design == Design::BATCHER
+            if self.variant == NodeVariant::BATCHER
                 && self.run.engine == EngineKind::Simulated
                 && known.is_empty()
             {
@@ -222,13 +222,13 @@ impl<'a> Search<'a> {
         let note = format!(
             "Trying {} ms{}",
             timeouts.join(" and "),
-            self.design.suffix()
+            self.variant.suffix()
         );
         let max_messages = missing
             .iter()
             .map(|short| max_messages(short, &self.run, &[self.limits]))
             .max();
-        let batch = Batch::like(self.design, Purpose::Probe, &self.spec, missing)?;
+        let batch = Batch::like(self.variant, Purpose::Probe, &self.spec, missing)?;
         Halt::run(
             note,
             Batch {
@@ -294,7 +294,7 @@ impl<'a> Search<'a> {
         }
         Halt::run(
             note,
-            Batch::new(self.design, purpose, spec.clone(), missing),
+            Batch::new(self.variant, purpose, spec.clone(), missing),
         )
     }
 
@@ -302,7 +302,7 @@ impl<'a> Search<'a> {
     pub(super) fn checks(&self) -> Vec<&'a Check> {
         let checks = self
             .sweep
-            .of_design(self.design)
+            .of_variant(self.variant)
             .into_iter()
             .flat_map(|runs| &runs.checks);
         let bounds = self.limits.goal().bounds;
@@ -410,7 +410,7 @@ impl<'a> Search<'a> {
                     .find(|run| self.is_too_slow(run, 1.0))
             })
             .collect();
-        self.design.batcher
+        self.variant.batcher
             && first_misses.len() >= MAX_FAILED_CHECKS
             && first_misses
                 .iter()
@@ -545,7 +545,7 @@ impl<'a> Search<'a> {
             return Ok(false);
         }
         if is_inconclusive(&check.runs, &self.limits)
-            && !self.sweep.has_confirmed(self.design, check)
+            && !self.sweep.has_confirmed(self.variant, check)
         {
             return Err(Halt::Machine);
         }
@@ -680,7 +680,7 @@ impl<'a> Search<'a> {
         let confirmed: Vec<PathBuf> = confirmed.iter().map(|check| check.folder.clone()).collect();
         let stored = self
             .sweep
-            .of_design(self.design)
+            .of_variant(self.variant)
             .into_iter()
             .flat_map(|runs| &runs.confirmations);
         let mut stored: Vec<PathBuf> = stored
@@ -692,7 +692,7 @@ impl<'a> Search<'a> {
         }
         stored.retain(|folder| !confirmed.contains(folder));
         Err(Halt::Revise(Revision {
-            design: self.design,
+            variant: self.variant,
             limits: self.limits,
             confirmed,
             withdrawn: stored,
@@ -703,7 +703,7 @@ impl<'a> Search<'a> {
     fn new_check(&self, ms: u64) -> anyhow::Result<Wave> {
         let number = self
             .sweep
-            .of_design(self.design)
+            .of_variant(self.variant)
             .map_or(0, |runs| runs.checks.len())
             + 1;
         let mut spec = at_timeouts(&self.spec, &[ms], FRESH_RUNS);
@@ -713,7 +713,7 @@ impl<'a> Search<'a> {
         spec.limits = vec![self.limits];
         self.check_wave(
             spec,
-            &Path::new(Design::SEARCH_FOLDER).join(Check::folder_name(number)),
+            &Path::new(NodeVariant::SEARCH_FOLDER).join(Check::folder_name(number)),
             &[],
         )
     }
@@ -732,13 +732,13 @@ impl<'a> Search<'a> {
         let note = format!(
             "Confirming {} ms{}",
             spec.first_run()?.batch_timeout_ms().unwrap_or(0),
-            self.design.suffix()
+            self.variant.suffix()
         );
-        let batch = Batch::new(self.design, Purpose::Check, spec, runs);
+        let batch = Batch::new(self.variant, Purpose::Check, spec, runs);
         Ok(Wave::new(
             note,
             Batch {
-                folder: self.design.folder().join(folder),
+                folder: self.variant.folder().join(folder),
                 ends_at_miss: Some(self.limits),
                 ..batch
             },

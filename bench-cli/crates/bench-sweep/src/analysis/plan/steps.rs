@@ -7,7 +7,7 @@ use super::listed::missing_rows;
 use super::search::{Found, Search};
 use super::{Halt, SkipReason, SweepRequest, varies_only_timeout};
 use crate::analysis::conclusions::{self, Candidate, Decision};
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{Conclusions, SweepRuns, View, conclude};
 use crate::spec::parameter::BATCH_TIMEOUT;
 use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
@@ -23,7 +23,7 @@ pub(super) struct Planner<'a> {
     pub is_answered: bool,
     pub is_blocked: bool,
     pub skip_reason: Option<SkipReason>,
-    pub searched: Vec<Design>,
+    pub searched: Vec<NodeVariant>,
     /// The node behind a batcher, once it is known that it gets that forecast.
     pub batched: Option<SweepSpec>,
 }
@@ -80,7 +80,7 @@ impl<'a> Planner<'a> {
             }
             self.listed()?;
             self.as_written()?;
-            self.search_after_grid(Design::OWN, spec)?;
+            self.search_after_grid(NodeVariant::ORIGINAL, spec)?;
         }
         if matches!(
             self.skip_reason,
@@ -90,7 +90,7 @@ impl<'a> Planner<'a> {
             return Ok(());
         }
         self.repeat_while_too_close()?;
-        self.partitions(Design::OWN, spec)?;
+        self.partitions(NodeVariant::ORIGINAL, spec)?;
         if self.skip_reason == Some(SkipReason::NoBatchTimeout) {
             self.partitions_as_written()?;
         }
@@ -186,7 +186,12 @@ impl<'a> Planner<'a> {
         Ok(Search {
             written_ms: self.written_ms(),
             earlier_ms: self.earlier_answer_ms(&limits),
-            ..Search::new(self.sweep, Design::OWN, self.request.spec.clone(), limits)?
+            ..Search::new(
+                self.sweep,
+                NodeVariant::ORIGINAL,
+                self.request.spec.clone(),
+                limits,
+            )?
         })
     }
 
@@ -231,7 +236,7 @@ impl<'a> Planner<'a> {
             self.found
                 .extend(self.search_from_probes(&self.own_search(limits)?, start)?);
         }
-        self.searched.push(Design::OWN);
+        self.searched.push(NodeVariant::ORIGINAL);
         if self.found.iter().any(|found| found.line.points.is_empty()) {
             self.examine_failure()?;
         } else if self.is_no_batch_timeout() {
@@ -275,7 +280,7 @@ impl<'a> Planner<'a> {
     ) -> Result<Option<Found>, Halt> {
         let center_ms = self.center_ms(look, &search.limits);
         let needs_probes = search.proposed_ms.is_none();
-        let Some(runs) = self.sweep.of_design(search.design) else {
+        let Some(runs) = self.sweep.of_variant(search.variant) else {
             let known = if needs_probes {
                 search.probe(Vec::new(), center_ms)?
             } else {
@@ -338,10 +343,10 @@ impl<'a> Planner<'a> {
             })
     }
 
-    /// Searches the most promising series of each decision on the finished grid of `design`.
+    /// Searches the most promising series of each decision on the finished grid of `variant`.
     pub(super) fn search_after_grid(
         &mut self,
-        design: Design,
+        variant: NodeVariant,
         spec: &SweepSpec,
     ) -> Result<(), Halt> {
         let SweepRequest {
@@ -352,8 +357,8 @@ impl<'a> Planner<'a> {
         } = self.request;
         let Some(runs) = self
             .sweep
-            .of_design(design)
-            .filter(|_| *can_search || design.batcher)
+            .of_variant(variant)
+            .filter(|_| *can_search || variant.batcher)
         else {
             return Ok(());
         };
@@ -370,7 +375,7 @@ impl<'a> Planner<'a> {
             if !is_worth_a_search(decision, planning.may_choose_timeouts) {
                 continue;
             }
-            let Some(search) = self.best_series(decision, design, spec)? else {
+            let Some(search) = self.best_series(decision, variant, spec)? else {
                 continue;
             };
             if !self.has_ended(&search, runs) {
@@ -383,14 +388,14 @@ impl<'a> Planner<'a> {
                 search.confirm(search.samples(&whole))?;
             }
         }
-        self.searched.push(design);
+        self.searched.push(variant);
         Ok(())
     }
 
     fn best_series(
         &self,
         decision: &Decision<'_>,
-        design: Design,
+        variant: NodeVariant,
         spec: &SweepSpec,
     ) -> anyhow::Result<Option<Search<'a>>> {
         let mut best: Option<(f64, Search<'a>)> = None;
@@ -411,7 +416,7 @@ impl<'a> Planner<'a> {
             let Some(of_line) = SweepSpec::like(Some(spec), &[run]) else {
                 continue;
             };
-            let mut search = Search::new(self.sweep, design, of_line, *decision.limits())?;
+            let mut search = Search::new(self.sweep, variant, of_line, *decision.limits())?;
             let line = Line::new(
                 &search.samples(&[Purpose::Grid, Purpose::AsWritten]),
                 &search.limits,
@@ -419,7 +424,9 @@ impl<'a> Planner<'a> {
             let mut candidates = decision.candidates().iter().map(Candidate::run);
             let has_written = candidates
                 .any(|other| other.is_on_line_of(run) && self.request.is_as_written(other));
-            search.written_ms = self.written_ms().filter(|_| has_written && !design.batcher);
+            search.written_ms = self
+                .written_ms()
+                .filter(|_| has_written && !variant.batcher);
             if !self.request.planning.may_choose_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
@@ -435,10 +442,10 @@ impl<'a> Planner<'a> {
         Ok(best.map(|(_, search)| search))
     }
 
-    pub(super) fn conclude(&self, design: Design) -> Option<Conclusions<'a>> {
+    pub(super) fn conclude(&self, variant: NodeVariant) -> Option<Conclusions<'a>> {
         let runs = self
             .sweep
-            .of_design(design)
+            .of_variant(variant)
             .filter(|runs| !runs.rows().is_empty())?;
         Some(conclusions::conclude(runs, View::new(&self.request.limits)))
     }

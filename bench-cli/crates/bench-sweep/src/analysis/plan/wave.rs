@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::analysis::runs::{Cuts, Design, Purpose};
+use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Runs that do not depend on each other's results.
@@ -19,7 +19,7 @@ pub struct Wave {
 /// The runs of a wave that share a folder.
 #[derive(Clone, Debug)]
 pub struct Batch {
-    pub design: Design,
+    pub variant: NodeVariant,
     pub purpose: Purpose,
     /// Relative to the sweep's folder.
     pub folder: PathBuf,
@@ -56,11 +56,16 @@ impl Wave {
 
 impl Batch {
     /// Creates a batch of some `runs` of `spec`, in the usual folder of their purpose.
-    pub fn new(design: Design, purpose: Purpose, spec: SweepSpec, runs: Vec<RunSpec>) -> Batch {
+    pub fn new(
+        variant: NodeVariant,
+        purpose: Purpose,
+        spec: SweepSpec,
+        runs: Vec<RunSpec>,
+    ) -> Batch {
         Batch {
-            design,
+            variant,
             purpose,
-            folder: design.folder_of(purpose),
+            folder: variant.folder_of(purpose),
             spec,
             runs,
             max_messages: None,
@@ -76,7 +81,7 @@ impl Batch {
 
     /// Like [`Batch::new`], for runs that differ from those of `spec` in their values or settings.
     pub(crate) fn like(
-        design: Design,
+        variant: NodeVariant,
         purpose: Purpose,
         spec: &SweepSpec,
         runs: Vec<RunSpec>,
@@ -84,7 +89,7 @@ impl Batch {
         let like = SweepSpec::like(Some(spec), &runs.iter().collect::<Vec<_>>())
             .context("a batch has no run")?;
         Ok(Batch::new(
-            design,
+            variant,
             purpose,
             SweepSpec { axis: None, ..like },
             runs,

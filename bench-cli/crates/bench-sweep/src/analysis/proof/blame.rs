@@ -6,7 +6,7 @@ use bench_runner::judge::has_healthy_network;
 use super::controls::Lacking;
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::runs::{Attempt, Cuts, Design, Failure, Purpose};
+use crate::analysis::runs::{Attempt, Cuts, Failure, NodeVariant, Purpose};
 use crate::record::attempts::RetryReason;
 use crate::record::{RunRecord, Status, Validity};
 use crate::spec::{Node, RunSpec};
@@ -154,7 +154,7 @@ impl SweepRuns {
 
         Some(match Symptom::of(record) {
             _ if !attempt.is_result() => (Blame::Machine, "the attempt has no result"),
-            _ if attempt.design != self.design => (Blame::Configuration, "it is a forecast"),
+            _ if attempt.variant != self.variant => (Blame::Configuration, "it is a forecast"),
             _ if attempt.purpose == Purpose::Partitions => (
                 self.blame_with_partitions(attempt),
                 "of the other runs with the same partitions",
@@ -215,13 +215,14 @@ impl SweepRuns {
 
     /// Returns whether the sweep makes the runs that can clear its node.
     pub(crate) fn has_control_runs(&self) -> bool {
-        self.design == Design::OWN && self.spec.as_ref().is_some_and(is_tried_with_partitions)
+        self.variant == NodeVariant::ORIGINAL
+            && self.spec.as_ref().is_some_and(is_tried_with_partitions)
     }
 
     /// Returns whether `failed` can count against more than its own configuration. That takes the user's node, on a
     /// healthy network. A plain grid has no control runs, and so blames the node only for failures that no control run could explain.
     fn can_blame_node(&self, failed: &RunRecord) -> bool {
-        let is_users_node = self.design == Design::OWN
+        let is_users_node = self.variant == NodeVariant::ORIGINAL
             && self
                 .spec
                 .as_ref()
@@ -320,7 +321,7 @@ impl SweepRuns {
             .filter(|failure| {
                 failure.cuts().is_some()
                     && failure.blame.is_value()
-                    && failure.attempt.design == self.design
+                    && failure.attempt.variant == self.variant
             })
             .map(|failure| failure.attempt.record)
             .filter(|failed| Cuts::tries_line(&failed.run, run))

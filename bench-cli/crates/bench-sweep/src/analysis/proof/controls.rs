@@ -150,7 +150,7 @@ impl SweepRuns {
             .filter(|failure| {
                 failure.cuts().is_some()
                     && failure.blame == Blame::Configuration
-                    && failure.attempt.design == self.design
+                    && failure.attempt.variant == self.variant
             })
             .map(|failure| failure.attempt)
             .filter(|attempt| {
@@ -374,7 +374,7 @@ impl SweepRuns {
             .into_iter()
             .filter(|attempt| {
                 attempt.record.is_ok()
-                    && attempt.design == self.design
+                    && attempt.variant == self.variant
                     && attempt.purpose != Purpose::Control
             })
             .map(|attempt| &attempt.record.run)

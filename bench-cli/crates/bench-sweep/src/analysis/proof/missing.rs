@@ -10,7 +10,7 @@ use super::{Proof, prove};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Cuts, Design, Purpose};
+use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -39,7 +39,7 @@ pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Opt
     let has_partitions = !run.settings.nemesis.faults.is_empty();
     let batch = Batch {
         cuts: has_partitions.then(|| Cuts::of(&run)),
-        ..Batch::like(Design::OWN, Purpose::Control, &spec, runs)?
+        ..Batch::like(NodeVariant::ORIGINAL, Purpose::Control, &spec, runs)?
     };
     Ok(Some(Wave::new(note, batch)))
 }
@@ -61,7 +61,7 @@ pub(crate) fn reference(
         for run in references_for(&doubtful.record.run, sweep, spec)? {
             let Some(record) = sweep.partitioned(&run) else {
                 let note = format!("Testing your node with {}", Cuts::describe(&run));
-                return wave(note, Design::OWN, spec, &[run]);
+                return wave(note, NodeVariant::ORIGINAL, spec, &[run]);
             };
             has_failed |= !record.is_ok();
         }
@@ -84,7 +84,9 @@ fn references_for(
     }
 
     let mut attempts = sweep.attempts();
-    attempts.retain(|attempt| attempt.design == Design::OWN && attempt.purpose != Purpose::Control);
+    attempts.retain(|attempt| {
+        attempt.variant == NodeVariant::ORIGINAL && attempt.purpose != Purpose::Control
+    });
     if sweep.written.is_empty() {
         attempts.retain(|attempt| attempt.record.is_ok() && !attempt.record.run.has_batcher());
     }
@@ -167,12 +169,12 @@ pub(crate) fn as_written(
                 Proof::Proven | Proof::LacksPartitions
             )
         {
-            runs.extend(partitions(sweep, Design::OWN, spec, run, limits));
+            runs.extend(partitions(sweep, NodeVariant::ORIGINAL, spec, run, limits));
         }
     }
     wave(
         "Testing your unmodified code with network partitions",
-        Design::OWN,
+        NodeVariant::ORIGINAL,
         spec,
         &runs,
     )
@@ -181,7 +183,7 @@ pub(crate) fn as_written(
 /// Lists the runs with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.
 pub(crate) fn partitions(
     sweep: &SweepRuns,
-    design: Design,
+    variant: NodeVariant,
     spec: &SweepSpec,
     run: &RunSpec,
     limits: &Limits,
@@ -190,7 +192,7 @@ pub(crate) fn partitions(
         return Vec::new();
     }
 
-    let made = sweep.of_design(design);
+    let made = sweep.of_variant(variant);
 
     let mut missing = Vec::new();
     for mut run in Cuts::ALL.iter().filter_map(|cuts| cuts.apply(run)) {
@@ -217,7 +219,7 @@ pub(crate) fn partitions(
 /// Returns the wave of `runs`, which have partitions, unless there are none.
 pub(crate) fn wave(
     note: impl Into<String>,
-    design: Design,
+    variant: NodeVariant,
     spec: &SweepSpec,
     runs: &[RunSpec],
 ) -> anyhow::Result<Option<Wave>> {
@@ -226,13 +228,13 @@ pub(crate) fn wave(
     }
     Ok(Some(Wave {
         note: note.into(),
-        batches: batches(design, spec, runs)?,
+        batches: batches(variant, spec, runs)?,
     }))
 }
 
 /// Divides `runs`, which try configurations of `spec`, among their folders.
 pub(crate) fn batches(
-    design: Design,
+    variant: NodeVariant,
     spec: &SweepSpec,
     runs: &[RunSpec],
 ) -> anyhow::Result<Vec<Batch>> {
@@ -248,12 +250,12 @@ pub(crate) fn batches(
             continue;
         };
         let folder = match cuts {
-            Cuts::Long => Design::LONG_CUT_FOLDER,
-            Cuts::Short if spec.engine == EngineKind::Maelstrom => Design::SHORT_CUTS_FOLDER,
-            Cuts::Short => Design::PARTITIONS_FOLDER,
+            Cuts::Long => NodeVariant::LONG_CUT_FOLDER,
+            Cuts::Short if spec.engine == EngineKind::Maelstrom => NodeVariant::SHORT_CUTS_FOLDER,
+            Cuts::Short => NodeVariant::PARTITIONS_FOLDER,
         };
         let batch = Batch::like(
-            design,
+            variant,
             Purpose::Partitions,
             &SweepSpec {
                 engine,
@@ -262,7 +264,7 @@ pub(crate) fn batches(
             runs,
         )?;
         batches.push(Batch {
-            folder: design.folder().join(folder),
+            folder: variant.folder().join(folder),
             cuts: Some(cuts),
             ..batch
         });

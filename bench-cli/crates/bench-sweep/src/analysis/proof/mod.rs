@@ -70,7 +70,7 @@ pub(crate) fn prove_among<'a>(
 ) -> Proof<'a> {
     let mut relevant: Vec<&Failure<'a>> = failures
         .iter()
-        .filter(|failure| failure.attempt.design == sweep.design && failure.concerns(run))
+        .filter(|failure| failure.attempt.variant == sweep.variant && failure.concerns(run))
         .collect();
     relevant.sort_by_key(|failure| (failure.blame, sweep.precedence(failure)));
 

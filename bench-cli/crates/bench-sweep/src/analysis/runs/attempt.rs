@@ -1,4 +1,4 @@
-//! One execution of a run, with its purpose and its design.
+//! One execution of a run, with its purpose and its variant of the node.
 
 use std::time::Duration;
 
@@ -49,37 +49,37 @@ impl Purpose {
     }
 }
 
-/// How a forecast changes the node that the user has asked about. By default, it does not.
+/// The user's node, or a variation of it that a forecast measures: behind a batcher, on the topology `tree4`, or both.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 #[serde(default)]
-pub struct Design {
+pub struct NodeVariant {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub batcher: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub tree4: bool,
 }
 
-impl Design {
-    pub const OWN: Design = Design {
+impl NodeVariant {
+    pub const ORIGINAL: NodeVariant = NodeVariant {
         batcher: false,
         tree4: false,
     };
-    pub const BATCHER: Design = Design {
+    pub const BATCHER: NodeVariant = NodeVariant {
         batcher: true,
         tree4: false,
     };
 
     #[must_use]
-    pub fn on_tree(self) -> Design {
-        Design {
+    pub fn on_tree(self) -> NodeVariant {
+        NodeVariant {
             tree4: true,
             ..self
         }
     }
 
-    /// Returns the word that `all-runs.csv` has, which is empty for the node's own design.
+    /// Returns the value of the column `design` in `all-runs.csv`, which is empty for the original node.
     pub(crate) fn name(self) -> &'static str {
         match (self.batcher, self.tree4) {
             (false, false) => "",
@@ -89,7 +89,7 @@ impl Design {
         }
     }
 
-    /// Names the design as the end of a phrase, which is empty for the node's own.
+    /// Names the variant at the end of a phrase. The original node needs no such words.
     pub fn suffix(self) -> &'static str {
         match (self.batcher, self.tree4) {
             (false, false) => "",
@@ -127,7 +127,7 @@ pub struct Attempt<'a> {
     /// Its log is relative to the sweep's folder.
     pub record: &'a RunRecord,
     pub purpose: Purpose,
-    pub design: Design,
+    pub variant: NodeVariant,
     /// Why a later attempt has replaced it, if one has.
     pub retried: Option<RetryReason>,
     /// How long a probe has lasted.
@@ -139,7 +139,7 @@ pub struct Attempt<'a> {
 pub struct StoredAttempt {
     pub record: RunRecord,
     pub purpose: Purpose,
-    pub design: Design,
+    pub variant: NodeVariant,
     pub retried: Option<RetryReason>,
     pub length: Option<Length>,
 }
@@ -149,7 +149,7 @@ impl StoredAttempt {
         Attempt {
             record: &self.record,
             purpose: self.purpose,
-            design: self.design,
+            variant: self.variant,
             retried: self.retried,
             length: self.length,
         }
@@ -161,14 +161,14 @@ impl Attempt<'_> {
         let Attempt {
             record,
             purpose,
-            design,
+            variant,
             retried,
             length,
         } = self;
         StoredAttempt {
             record: record.clone(),
             purpose,
-            design,
+            variant,
             retried,
             length,
         }
@@ -192,6 +192,8 @@ impl Attempt<'_> {
 
     /// Returns whether the attempt is a row of the `sweep.csv` that the user has asked for.
     pub fn is_row(self) -> bool {
-        self.purpose == Purpose::Grid && self.retried.is_none() && self.design == Design::OWN
+        self.purpose == Purpose::Grid
+            && self.retried.is_none()
+            && self.variant == NodeVariant::ORIGINAL
     }
 }

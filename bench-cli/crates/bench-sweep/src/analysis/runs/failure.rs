@@ -112,7 +112,7 @@ impl SweepRuns {
 
     fn chooser(&self, attempt: Attempt<'_>, listed: &HashSet<ConfigurationId>) -> Chooser {
         let run = &attempt.record.run;
-        if attempt.design != self.design || attempt.purpose == Purpose::Partitions {
+        if attempt.variant != self.variant || attempt.purpose == Purpose::Partitions {
             Chooser::Sweep
         } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
             Chooser::Source

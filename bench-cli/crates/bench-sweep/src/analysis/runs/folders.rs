@@ -1,8 +1,8 @@
-//! Where a sweep stores the runs of each design and purpose.
+//! Where a sweep stores the runs of each variant and purpose.
 
 use std::path::{Path, PathBuf};
 
-use super::{Cuts, Design, Purpose};
+use super::{Cuts, NodeVariant, Purpose};
 use crate::spec::RunSpec;
 use crate::spec::names::plain_name;
 
@@ -10,13 +10,13 @@ impl Purpose {
     /// Tells why the runs in a subfolder of a sweep were made.
     pub(crate) fn of_folder(subfolder: &Path) -> Purpose {
         let name = subfolder.file_name().unwrap_or_default().to_string_lossy();
-        if subfolder.ends_with(Design::PROBES_FOLDER) {
+        if subfolder.ends_with(NodeVariant::PROBES_FOLDER) {
             Purpose::Probe
-        } else if subfolder.ends_with(Design::SEARCH_FOLDER) {
+        } else if subfolder.ends_with(NodeVariant::SEARCH_FOLDER) {
             Purpose::Search
-        } else if subfolder.ends_with(Design::CONTROLS_FOLDER) {
+        } else if subfolder.ends_with(NodeVariant::CONTROLS_FOLDER) {
             Purpose::Control
-        } else if Design::FOLDERS_WITH_PARTITIONS
+        } else if NodeVariant::FOLDERS_WITH_PARTITIONS
             .iter()
             .any(|folder| subfolder.ends_with(folder))
         {
@@ -35,14 +35,16 @@ impl Cuts {
     /// Tells which partitions the runs in a subfolder of a sweep had, if any.
     pub(crate) fn of_folder(subfolder: &Path) -> Option<Cuts> {
         match Purpose::of_folder(subfolder) {
-            Purpose::Partitions if subfolder.ends_with(Design::LONG_CUT_FOLDER) => Some(Cuts::Long),
+            Purpose::Partitions if subfolder.ends_with(NodeVariant::LONG_CUT_FOLDER) => {
+                Some(Cuts::Long)
+            }
             Purpose::Partitions => Some(Cuts::Short),
             _ => None,
         }
     }
 }
 
-impl Design {
+impl NodeVariant {
     pub(crate) const BATCHER_FOLDER: &str = "answer/batcher";
     pub const SIMULATED_FOLDER: &str = "answer/simulated";
     pub(crate) const TREE_FOLDER: &str = "answer/tree4";
@@ -56,15 +58,15 @@ impl Design {
     pub(crate) const SHORT_CUTS_FOLDER: &str = "answer/short-cuts";
     pub(crate) const LONG_CUT_FOLDER: &str = "answer/long-cut";
     pub(crate) const FOLDERS_WITH_PARTITIONS: [&str; 3] = [
-        Design::PARTITIONS_FOLDER,
-        Design::SHORT_CUTS_FOLDER,
-        Design::LONG_CUT_FOLDER,
+        NodeVariant::PARTITIONS_FOLDER,
+        NodeVariant::SHORT_CUTS_FOLDER,
+        NodeVariant::LONG_CUT_FOLDER,
     ];
 
-    /// Returns the folder that has the design's `answer`, from the sweep's folder.
+    /// Returns the folder that has the variant's `answer`, from the sweep's folder.
     pub(crate) fn folder(self) -> &'static Path {
         Path::new(if self.batcher {
-            Design::BATCHER_FOLDER
+            NodeVariant::BATCHER_FOLDER
         } else {
             ""
         })
@@ -72,12 +74,12 @@ impl Design {
 
     pub(crate) fn folder_of(self, purpose: Purpose) -> PathBuf {
         match purpose {
-            Purpose::Probe => self.folder().join(Design::PROBES_FOLDER),
-            Purpose::Control => self.folder().join(Design::CONTROLS_FOLDER),
-            Purpose::Partitions => self.folder().join(Design::PARTITIONS_FOLDER),
-            Purpose::Grid if self.tree4 => self.folder().join(Design::TREE_FOLDER),
+            Purpose::Probe => self.folder().join(NodeVariant::PROBES_FOLDER),
+            Purpose::Control => self.folder().join(NodeVariant::CONTROLS_FOLDER),
+            Purpose::Partitions => self.folder().join(NodeVariant::PARTITIONS_FOLDER),
+            Purpose::Grid if self.tree4 => self.folder().join(NodeVariant::TREE_FOLDER),
             Purpose::Grid => self.folder().to_owned(),
-            _ => self.folder().join(Design::SEARCH_FOLDER),
+            _ => self.folder().join(NodeVariant::SEARCH_FOLDER),
         }
     }
 }
@@ -95,6 +97,6 @@ pub fn patch_file(directory: &Path, run: &RunSpec) -> PathBuf {
         altered => format!("{altered}-{:08x}", crc32fast::hash(values.as_bytes())),
     };
     directory
-        .join(Design::PATCHES_FOLDER)
+        .join(NodeVariant::PATCHES_FOLDER)
         .join(format!("{name}.patch"))
 }

@@ -1,4 +1,4 @@
-//! Every attempt of a sweep, each with its purpose and its design. This is the only input of
+//! Every attempt of a sweep, each with its purpose and its variant. This is the only input of
 //! [`conclude`](super::conclude).
 
 mod attempt;
@@ -16,7 +16,7 @@ use bench_runner::options::value::Value;
 use bench_runner::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
-pub use self::attempt::{Attempt, Design, Length, Purpose, StoredAttempt};
+pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
 pub use self::cuts::Cuts;
 pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
@@ -32,7 +32,7 @@ use crate::spec::{Limits, Parameter, RunSpec, SweepSpec};
 /// The fresh runs of one check.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// Relative to the folder of its design.
+    /// Relative to the folder of its variant.
     pub folder: PathBuf,
     /// The runs that it has planned, all of one configuration.
     pub spec: SweepSpec,
@@ -162,8 +162,8 @@ pub struct SweepRuns {
     /// The attempts that are neither rows of `sweep.csv` nor of a check.
     others: Vec<StoredAttempt>,
     pub(crate) ignored: Option<IgnoredFinding>,
-    pub design: Design,
-    /// The sweeps of other designs. Each is judged like this one.
+    pub variant: NodeVariant,
+    /// The sweeps of other variants. Each is judged like this one.
     pub forecasts: Vec<SweepRuns>,
     /// The sweep in simulated time from whose answer one under Maelstrom starts. Its runs are no attempts of this one.
     pub simulated: Option<Box<SweepRuns>>,
@@ -227,12 +227,12 @@ impl SweepRuns {
 
     /// Adds the last attempts of runs that followed the grid.
     pub fn add(&mut self, purpose: Purpose, records: impl IntoIterator<Item = RunRecord>) {
-        let design = self.design;
+        let variant = self.variant;
         self.others
             .extend(records.into_iter().map(|record| StoredAttempt {
                 record,
                 purpose,
-                design,
+                variant,
                 retried: None,
                 length: None,
             }));
@@ -242,37 +242,37 @@ impl SweepRuns {
         self.others.push(StoredAttempt {
             record,
             purpose,
-            design: self.design,
+            variant: self.variant,
             retried: Some(reason),
             length: None,
         });
     }
 
-    /// Adds an attempt to the sweep of its design, or else to this one.
+    /// Adds an attempt to the sweep of its variant, or else to this one.
     pub(crate) fn add_attempt(&mut self, attempt: StoredAttempt) {
         match self
             .forecasts
             .iter_mut()
-            .find(|forecast| forecast.of_design(attempt.design).is_some())
+            .find(|forecast| forecast.of_variant(attempt.variant).is_some())
         {
             Some(forecast) => forecast.add_attempt(attempt),
             None => self.others.push(attempt),
         }
     }
 
-    /// Finds this sweep, or the forecast that has `design`.
-    pub fn of_design(&self, design: Design) -> Option<&SweepRuns> {
-        if self.design == design {
+    /// Finds this sweep, or the forecast that has `variant`.
+    pub fn of_variant(&self, variant: NodeVariant) -> Option<&SweepRuns> {
+        if self.variant == variant {
             return Some(self);
         }
         self.forecasts
             .iter()
-            .find_map(|forecast| forecast.of_design(design))
+            .find_map(|forecast| forecast.of_variant(variant))
     }
 
-    pub(crate) fn has_confirmed(&self, design: Design, check: &Check) -> bool {
+    pub(crate) fn has_confirmed(&self, variant: NodeVariant, check: &Check) -> bool {
         let mut confirmations = self
-            .of_design(design)
+            .of_variant(variant)
             .into_iter()
             .flat_map(|runs| &runs.confirmations);
         confirmations.any(|confirmation| confirmation.check == check.folder)
@@ -291,9 +291,9 @@ impl SweepRuns {
             .unwrap_or(self)
     }
 
-    /// Changes the confirmations of one design.
+    /// Changes the confirmations of one variant.
     pub fn revise(&mut self, revision: &Revision) {
-        if self.design != revision.design {
+        if self.variant != revision.variant {
             return self
                 .forecasts
                 .iter_mut()
@@ -357,7 +357,7 @@ impl SweepRuns {
         let others = self
             .others
             .iter_mut()
-            .filter(|attempt| attempt.design == self.design)
+            .filter(|attempt| attempt.variant == self.variant)
             .map(|attempt| &mut attempt.record);
         let fresh = self.checks.iter_mut().flat_map(|check| &mut check.runs);
         for record in self.grid.iter_mut().chain(others).chain(fresh) {
@@ -375,17 +375,17 @@ impl SweepRuns {
         let mut checks = self
             .checks
             .iter()
-            .filter(|_| self.grid.is_empty() && self.design != Design::OWN);
+            .filter(|_| self.grid.is_empty() && self.variant != NodeVariant::ORIGINAL);
         checks
             .rfind(|check| !check.runs.is_empty())
             .map_or(&self.grid, |check| &check.runs)
     }
 
-    /// Adds a short run of `design`, whose configuration has the `full` length.
+    /// Adds a short run of `variant`, whose configuration has the `full` length.
     pub fn add_probe(
         &mut self,
         mut record: RunRecord,
-        design: Design,
+        variant: NodeVariant,
         full: Length,
         retried: Option<RetryReason>,
     ) {
@@ -399,13 +399,13 @@ impl SweepRuns {
         self.others.push(StoredAttempt {
             record,
             purpose: Purpose::Probe,
-            design,
+            variant,
             retried,
             length,
         });
     }
 
-    /// Lists the attempts of all purposes and designs.
+    /// Lists the attempts of all purposes and variants.
     pub fn attempts(&self) -> Vec<Attempt<'_>> {
         let grid = self
             .grid
@@ -427,16 +427,16 @@ impl SweepRuns {
         Attempt {
             record,
             purpose,
-            design: self.design,
+            variant: self.variant,
             retried: None,
             length: None,
         }
     }
 
-    /// Iterates over the last attempts of this design that are no rows.
+    /// Iterates over the last attempts of this variant that are no rows.
     fn last_beside_grid(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.attempts_beside_grid()
-            .filter(|attempt| attempt.retried.is_none() && attempt.design == self.design)
+            .filter(|attempt| attempt.retried.is_none() && attempt.variant == self.variant)
     }
 
     /// Returns the runs that followed the grid with its settings.
@@ -502,8 +502,9 @@ impl SweepRuns {
     /// Returns the first run of the node itself that was ended because of its messages.
     pub fn storm(&self) -> Option<&RunRecord> {
         let mut attempts = self.attempts();
-        attempts
-            .retain(|attempt| attempt.design == Design::OWN && attempt.record.storm().is_some());
+        attempts.retain(|attempt| {
+            attempt.variant == NodeVariant::ORIGINAL && attempt.record.storm().is_some()
+        });
         Some(attempts.first()?.record)
     }
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bench_runner::causes::Defect;
 use bench_runner::runner::PLAN_FILE;
 
-use super::{Attempt, Cuts, Design, Purpose, SweepRuns};
+use super::{Attempt, Cuts, NodeVariant, Purpose, SweepRuns};
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::record::RunRecord;
 use crate::spec::parameter::BATCH_TIMEOUT;
@@ -14,7 +14,7 @@ use crate::spec::{Limits, RunSpec};
 impl SweepRuns {
     fn attempts_with_partitions(&self) -> impl Iterator<Item = Attempt<'_>> {
         self.attempts_beside_grid().filter(|attempt| {
-            attempt.purpose == Purpose::Partitions && attempt.design == self.design
+            attempt.purpose == Purpose::Partitions && attempt.variant == self.variant
         })
     }
 
@@ -38,7 +38,7 @@ impl SweepRuns {
         let mut gone = self.missing_data.deleted_files.iter();
         self.missing_data.unfinished_search.is_none()
             && gone.any(|file| {
-                Design::FOLDERS_WITH_PARTITIONS
+                NodeVariant::FOLDERS_WITH_PARTITIONS
                     .iter()
                     .any(|folder| file.starts_with(folder))
             })
@@ -65,10 +65,13 @@ impl SweepRuns {
 
     /// Returns the plan that a long cut has followed, from the node's directory. `--keep none` keeps none.
     pub(super) fn plan_of(&self, record: &RunRecord) -> Option<PathBuf> {
-        let (_, log) = record.measured.log.rsplit_once(Design::LONG_CUT_FOLDER)?;
+        let (_, log) = record
+            .measured
+            .log
+            .rsplit_once(NodeVariant::LONG_CUT_FOLDER)?;
         Some(
             self.folder
-                .join(format!("{}{log}", Design::LONG_CUT_FOLDER))
+                .join(format!("{}{log}", NodeVariant::LONG_CUT_FOLDER))
                 .with_file_name(PLAN_FILE),
         )
     }
@@ -136,7 +139,8 @@ impl SweepRuns {
 
     /// Returns whether the node has no timeout of its own that could serve as a reference.
     pub(crate) fn compares_with_shorter_timeout(&self) -> bool {
-        self.design == Design::OWN && self.written.is_empty() || self.is_too_slow_as_written()
+        self.variant == NodeVariant::ORIGINAL && self.written.is_empty()
+            || self.is_too_slow_as_written()
     }
 
     /// Returns whether the source's own timeout is so long that it misses every limit on latency, even without faults.
@@ -144,7 +148,7 @@ impl SweepRuns {
         let limits = self.own_limits();
         let mut healthy = self.attempts();
         healthy.retain(|attempt| {
-            attempt.design == self.design
+            attempt.variant == self.variant
                 && !matches!(attempt.purpose, Purpose::Partitions | Purpose::Control)
         });
         healthy

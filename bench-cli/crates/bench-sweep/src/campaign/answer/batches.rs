@@ -6,7 +6,7 @@ use anyhow::Context as _;
 
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Cuts, Design, Purpose};
+use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
 use crate::campaign::sweep::Event;
 use crate::campaign::sweep::parts::{Part, Parts, Preflight, Role};
 use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
@@ -26,7 +26,12 @@ impl<'a> SweepWave<'a> {
     pub fn new(wave: &Wave, spec: &SweepSpec, options: &'a Options) -> SweepWave<'a> {
         let mut sweep_wave = SweepWave {
             options,
-            grid: Batch::new(Design::OWN, Purpose::Grid, spec.clone(), Vec::new()),
+            grid: Batch::new(
+                NodeVariant::ORIGINAL,
+                Purpose::Grid,
+                spec.clone(),
+                Vec::new(),
+            ),
             in_subfolders: Vec::new(),
         };
         for batch in &wave.batches {
@@ -57,7 +62,10 @@ impl<'a> SweepWave<'a> {
 
         for stored in SweepFolder::on_disk(directory).parts_of_answer() {
             // The simulated part is a sweep of its own, which repeats its runs itself.
-            if stored.subfolder().starts_with(Design::SIMULATED_FOLDER) {
+            if stored
+                .subfolder()
+                .starts_with(NodeVariant::SIMULATED_FOLDER)
+            {
                 continue;
             }
             let Some(batch) =
@@ -188,7 +196,7 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
     let place = Place::of(batch);
     let options = options_for(batch, place, of_sweep);
     let is_whole_grid =
-        batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.design.tree4;
+        batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.variant.tree4;
 
     // A folder of chosen runs describes those of all its waves.
     let mut spec = batch.spec.clone();
@@ -225,7 +233,7 @@ fn role(batch: &Batch) -> Role {
             ends_at_miss: batch.ends_at_miss,
         },
         (Purpose::Control, _) => Role::Control,
-        _ if batch.design.tree4 => Role::OnTree,
+        _ if batch.variant.tree4 => Role::OnTree,
         _ => Role::Measurement,
     }
 }
@@ -245,7 +253,7 @@ fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
     if batch.is_for_answer && batch.spec.has_source() && batch.spec.grid.users().next().is_some() {
         options.preflight = false;
     }
-    if batch.design.batcher {
+    if batch.variant.batcher {
         options.kept_node = options.kept_node.behind_batcher();
     }
     if batch.purpose == Purpose::Probe && options.keep == Keep::All {
@@ -268,8 +276,8 @@ fn repetitions_in(
     if runs.is_empty() {
         return Ok(None);
     }
-    let design = Design {
-        batcher: subfolder.starts_with(Design::BATCHER_FOLDER),
+    let variant = NodeVariant {
+        batcher: subfolder.starts_with(NodeVariant::BATCHER_FOLDER),
         tree4: false,
     };
     let purpose = if is_probe {
@@ -281,7 +289,7 @@ fn repetitions_in(
         folder::spec_in(&directory.join(&subfolder))?.map(|spec| Batch {
             cuts: Cuts::of_folder(&subfolder),
             folder: subfolder,
-            ..Batch::new(design, purpose, spec, runs)
+            ..Batch::new(variant, purpose, spec, runs)
         }),
     )
 }

@@ -174,7 +174,7 @@ fn store(
 
     for revision in &next_steps.revisions {
         attempts.revise(revision);
-        Manifest::update(&directory.join(revision.design.folder()), |manifest| {
+        Manifest::update(&directory.join(revision.variant.folder()), |manifest| {
             manifest.revise(revision)
         })?;
     }
@@ -196,12 +196,12 @@ fn store(
 
     // The runs that `--answer-only` has left out may yet contradict the search.
     if has_ended && !request.planning.answer_only {
-        for design in next_steps
+        for variant in next_steps
             .searched
             .iter()
-            .filter(|design| attempts.of_design(**design).is_some())
+            .filter(|variant| attempts.of_variant(**variant).is_some())
         {
-            Manifest::update(&directory.join(design.folder()), |manifest| {
+            Manifest::update(&directory.join(variant.folder()), |manifest| {
                 manifest.end_search(&request.limits)
             })?;
         }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use bench_source::{ChangedFile, Source, relative};
 
-use crate::analysis::runs::{Design, patch_file};
+use crate::analysis::runs::{NodeVariant, patch_file};
 use crate::record::RunRecord;
 
 /// How a patch stands to the source as it is now.
@@ -63,7 +63,7 @@ pub(super) fn write_patches<'a>(
     let base = source.patch_base()?;
     for (file, run) in files {
         let patch = unified_diff(&source.changed_files(&run.values())?, &base)?;
-        let written = fs::create_dir_all(directory.join(Design::PATCHES_FOLDER))
+        let written = fs::create_dir_all(directory.join(NodeVariant::PATCHES_FOLDER))
             .and_then(|()| fs::write(&file, patch));
         written.with_context(|| format!("cannot write {}", file.display()))?;
     }

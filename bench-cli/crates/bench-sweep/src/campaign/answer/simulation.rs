@@ -11,7 +11,7 @@ use super::{Narrator, Stage, attempts_so_far, batches, store, waves};
 use crate::analysis::conclusions::Basis;
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
 use crate::campaign::sweep::parts::Preflight;
@@ -43,7 +43,7 @@ impl Simulation {
         }
 
         let options = Options {
-            directory: options.directory.join(Design::SIMULATED_FOLDER),
+            directory: options.directory.join(NodeVariant::SIMULATED_FOLDER),
             measured_jobs: MeasuredJobs::default(),
             ..options.clone()
         };
@@ -184,14 +184,17 @@ fn store_progress(request: &SweepRequest, options: &Options) -> anyhow::Result<S
 /// Copies the runs with partitions into the folder of the `sweep`, which would only repeat them with the same seeds.
 fn take_over_partitions(simulated: &Path, sweep: &Path) -> anyhow::Result<()> {
     const FOLDERS: [(&str, &str); 2] = [
-        (Design::LONG_CUT_FOLDER, Design::LONG_CUT_FOLDER),
-        (Design::PARTITIONS_FOLDER, Design::SHORT_CUTS_FOLDER),
+        (NodeVariant::LONG_CUT_FOLDER, NodeVariant::LONG_CUT_FOLDER),
+        (
+            NodeVariant::PARTITIONS_FOLDER,
+            NodeVariant::SHORT_CUTS_FOLDER,
+        ),
     ];
 
-    for design in [Design::OWN, Design::BATCHER] {
+    for variant in [NodeVariant::ORIGINAL, NodeVariant::BATCHER] {
         for (from, to) in FOLDERS {
-            let from = simulated.join(design.folder()).join(from);
-            let to = sweep.join(design.folder()).join(to);
+            let from = simulated.join(variant.folder()).join(from);
+            let to = sweep.join(variant.folder()).join(to);
             if folder::has_rows(&from) && !to.exists() {
                 manifest::claim_folders(sweep, &to)?;
                 copy_atomically(&from, &to, sweep)

@@ -10,7 +10,7 @@ use crate::analysis::advice::{Assessed, Verdict};
 use crate::analysis::passing::{ConfigurationVerdict, NextRun};
 use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::{FRESH_RUNS, Room, Ruling, rule};
-use crate::analysis::runs::{Check, Design, Purpose};
+use crate::analysis::runs::{Check, NodeVariant, Purpose};
 use crate::analysis::{Series, Warning};
 use crate::campaign::sweep::Event;
 use crate::record::RunRecord;
@@ -58,7 +58,12 @@ impl Tuner<'_> {
             Room::Nowhere
         };
         loop {
-            let batch = Batch::new(Design::OWN, Purpose::Check, sweep.clone(), sweep.runs()?);
+            let batch = Batch::new(
+                NodeVariant::ORIGINAL,
+                Purpose::Check,
+                sweep.clone(),
+                sweep.runs()?,
+            );
             if self.execute(
                 Batch {
                     folder: folder.clone(),

@@ -7,7 +7,7 @@ use super::{Ending, Tuner};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Wave, varies_only_timeout};
 use crate::analysis::proof::{Proof, missing, prove};
-use crate::analysis::runs::Design;
+use crate::analysis::runs::NodeVariant;
 use crate::campaign::answer::batches;
 use crate::campaign::sweep::parts::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
@@ -116,9 +116,13 @@ impl Tuner<'_> {
         ) {
             return Ok(None);
         }
-        let runs = missing::partitions(sweep, Design::OWN, spec, run, limits);
-        let of_proposed =
-            missing::wave("Testing with network partitions", Design::OWN, spec, &runs)?;
+        let runs = missing::partitions(sweep, NodeVariant::ORIGINAL, spec, run, limits);
+        let of_proposed = missing::wave(
+            "Testing with network partitions",
+            NodeVariant::ORIGINAL,
+            spec,
+            &runs,
+        )?;
         Ok(of_proposed.or(missing::as_written(sweep, spec, limits)?))
     }
 }

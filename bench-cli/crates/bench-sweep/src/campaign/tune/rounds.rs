@@ -10,7 +10,7 @@ use super::race::Next;
 use super::{Ending, Tuner};
 use crate::analysis::plan::Batch;
 use crate::analysis::plan::check::MAX_CHECKS;
-use crate::analysis::runs::{Design, Purpose};
+use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{Series, Warning};
 use crate::campaign::sweep::Event;
 use crate::record::RunRecord;
@@ -155,7 +155,7 @@ impl Tuner<'_> {
     pub(super) fn round(&self, runs: Vec<RunSpec>) -> Batch {
         Batch {
             folder: PathBuf::new(),
-            ..Batch::new(Design::OWN, Purpose::Search, self.tried(), runs)
+            ..Batch::new(NodeVariant::ORIGINAL, Purpose::Search, self.tried(), runs)
         }
     }
 

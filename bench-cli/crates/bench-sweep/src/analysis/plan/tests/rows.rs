@@ -8,7 +8,7 @@ use bench_runner::options::value_list::ValueList;
 
 use super::models::LIMITS;
 use crate::analysis::plan::{Batch, NextSteps, PlanningOptions, SkipReason, SweepRequest, plan};
-use crate::analysis::runs::{Check, Design, Length, PatchBase, Purpose};
+use crate::analysis::runs::{Check, Length, NodeVariant, PatchBase, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::spec::RunSpec;
@@ -147,22 +147,22 @@ impl Sweep {
     fn store(&mut self, batch: &Batch, record: RunRecord) {
         let full = Length::of(&self.request.spec.first_run().unwrap().settings);
         let owner = if batch.is_short() {
-            Design {
+            NodeVariant {
                 tree4: false,
-                ..batch.design
+                ..batch.variant
             }
         } else {
-            batch.design
+            batch.variant
         };
-        let runs = of_design(&mut self.attempts, owner);
+        let runs = of_variant(&mut self.attempts, owner);
         match batch.purpose {
-            Purpose::Probe => runs.add_probe(record, batch.design, full, None),
+            Purpose::Probe => runs.add_probe(record, batch.variant, full, None),
             Purpose::Grid => {
                 runs.spec = Some(batch.spec.clone());
                 runs.add_row(record);
             }
             Purpose::Check => {
-                let folder = batch.folder.strip_prefix(batch.design.folder()).unwrap();
+                let folder = batch.folder.strip_prefix(batch.variant.folder()).unwrap();
                 let earlier = runs.checks.pop_if(|check| check.folder == folder);
                 let records = earlier
                     .into_iter()
@@ -189,26 +189,26 @@ impl Sweep {
     }
 }
 
-fn of_design(sweep: &mut SweepRuns, design: Design) -> &mut SweepRuns {
-    if sweep.design == design {
+fn of_variant(sweep: &mut SweepRuns, variant: NodeVariant) -> &mut SweepRuns {
+    if sweep.variant == variant {
         return sweep;
     }
-    let child = if design.batcher && !sweep.design.batcher {
-        Design::BATCHER
+    let child = if variant.batcher && !sweep.variant.batcher {
+        NodeVariant::BATCHER
     } else {
-        design
+        variant
     };
     let index = sweep
         .forecasts
         .iter()
-        .position(|forecast| forecast.design == child)
+        .position(|forecast| forecast.variant == child)
         .unwrap_or_else(|| {
             let mut forecast = SweepRuns::default();
-            forecast.design = child;
+            forecast.variant = child;
             sweep.forecasts.push(forecast);
             sweep.forecasts.len() - 1
         });
-    of_design(&mut sweep.forecasts[index], design)
+    of_variant(&mut sweep.forecasts[index], variant)
 }
 
 fn in_words(batch: &Batch) -> String {
@@ -216,6 +216,6 @@ fn in_words(batch: &Batch) -> String {
         "{} {:?}{}",
         batch.runs.len(),
         batch.purpose,
-        batch.design.suffix()
+        batch.variant.suffix()
     )
 }
