@@ -218,7 +218,7 @@ impl ResolvedFlags {
     /// replaced them since, so the values of the `stored` sweep stay too.
     pub(crate) fn add_own_parameters(&mut self, stored: Option<&Description>) {
         let Description { file, build, .. } = &mut self.description;
-        for (name, own) in build.written() {
+        for (name, own) in build.constants() {
             let (Ok(parameter @ Parameter::User(_)), Some(list)) =
                 (Parameter::named(name), file.parameters.get_mut(name))
             else {

@@ -12,7 +12,7 @@ use bench_sweep::spec::RunSpec;
 struct Group {
     variant: NodeVariant,
     purpose: Purpose,
-    is_as_written: bool,
+    has_source_values: bool,
     planned: Vec<RunSpec>,
     records: Vec<RunRecord>,
 }
@@ -34,7 +34,7 @@ impl Results {
                 None => groups.push(Group {
                     variant: batch.variant,
                     purpose: batch.purpose,
-                    is_as_written: batch.variant == NodeVariant::ORIGINAL && is_unmodified(run),
+                    has_source_values: batch.variant == NodeVariant::ORIGINAL && is_unmodified(run),
                     planned: vec![run.clone()],
                     records: Vec::new(),
                 }),
@@ -93,7 +93,7 @@ impl Group {
     fn name(&self, run: &RunSpec) -> String {
         let timeout = run.batch_timeout_ms().map(|ms| format!("{ms} ms"));
         match timeout {
-            Some(timeout) if self.is_as_written => format!("your code ({timeout})"),
+            Some(timeout) if self.has_source_values => format!("your code ({timeout})"),
             Some(timeout) => format!("{timeout}{}", self.variant.suffix()),
             None => format!("your code{}", self.variant.suffix()),
         }

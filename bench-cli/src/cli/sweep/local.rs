@@ -333,5 +333,6 @@ fn has_own_parameters(stored: &Description) -> bool {
         let both = listed.and_then(|list| read(&list.0)).zip(read(own));
         both.is_some_and(|(listed, own)| own.iter().all(|value| listed.contains(value)))
     };
-    timeouts.is_some_and(includes_default_timeouts) && stored.build.written().iter().all(is_listed)
+    timeouts.is_some_and(includes_default_timeouts)
+        && stored.build.constants().iter().all(is_listed)
 }

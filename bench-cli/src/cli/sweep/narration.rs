@@ -150,7 +150,7 @@ impl<'a> Narration<'a> {
                 cuts: Some(_),
                 ..
             } = answer.outcome
-                && self.request.is_as_written(&failure.run)
+                && self.request.has_source_values(&failure.run)
                 && !std::mem::replace(&mut self.has_told_failure, true)
             {
                 if status_area::is_open() {

@@ -83,7 +83,7 @@ impl Examination {
         );
         let mut failed_rows = plain.runs.grid().iter().filter(|row| !row.is_ok());
         let fails_as_written = failed_rows
-            .any(|row| row.run.batch_timeout.is_none() || plain.runs.is_as_written(&row.run));
+            .any(|row| row.run.batch_timeout.is_none() || plain.runs.has_source_values(&row.run));
         let agrees = if has_failed(&answer_only.runs) {
             fails
         } else {

@@ -12,15 +12,15 @@ pub(super) fn of_miss(decision: &Decision<'_>, conclusions: &Conclusions<'_>) ->
     let failed = candidates
         .clone()
         .filter(|candidate| candidate.failure.is_some());
-    let written = candidates
+    let as_written = candidates
         .clone()
-        .filter(|candidate| conclusions.runs().is_as_written(candidate.run()));
+        .filter(|candidate| conclusions.runs().has_source_values(candidate.run()));
     let closest = decision
         .remedy()
         .map(|remedy| &remedy.witness)
         .or(decision.as_it_is());
     let goal = decision.limits().goal();
-    let mut suspects = failed.chain(closest).chain(written);
+    let mut suspects = failed.chain(closest).chain(as_written);
     let (candidate, cause) = suspects.find_map(|candidate| {
         Some((
             candidate,
@@ -45,16 +45,16 @@ pub(super) fn remaining_bug(recommended: &Recommendation<'_>) -> Option<String> 
 }
 
 /// Explains why the source's own value yields to the recommended one, if it misses a limit.
-pub(super) fn of_written(
+pub(super) fn of_unmodified_code(
     recommended: &Recommendation<'_>,
     goal: &Goal,
     conclusions: &Conclusions<'_>,
 ) -> Option<String> {
-    let written = recommended
+    let as_written = recommended
         .instead_of
         .as_ref()
         .filter(|_| remaining_bug(recommended).is_none())?;
-    Some(at(written, of_candidate(written, goal)?, conclusions))
+    Some(at(as_written, of_candidate(as_written, goal)?, conclusions))
 }
 
 /// Says why a node that needs batching has no forecast, if its defects have prevented one.
@@ -99,7 +99,7 @@ fn of_short_runs<'a>(
 }
 
 fn at(candidate: &Candidate<'_>, cause: &Explanation, conclusions: &Conclusions<'_>) -> String {
-    let your = if conclusions.runs().is_as_written(candidate.run()) {
+    let your = if conclusions.runs().has_source_values(candidate.run()) {
         "your "
     } else {
         ""

@@ -20,7 +20,7 @@ pub(super) fn describe(
     let circumstance = match cuts {
         Some(_) => " under network partitions".to_owned(),
         None if failure.run.has_batcher() => " behind a batcher".to_owned(),
-        None if sweep.is_as_written(&failure.run) || failure.run.batch_timeout.is_none() => {
+        None if sweep.has_source_values(&failure.run) || failure.run.batch_timeout.is_none() => {
             String::new()
         }
         None => format!(" with {}", values(&failure.run)),
@@ -46,7 +46,7 @@ pub(super) fn describe(
         explanation += " Maelstrom would accept this run, since its checker only looks at the reads that were answered.";
     }
     let is_at_other_timeout =
-        failure.run.batch_timeout.is_some() && !sweep.is_as_written(&failure.run);
+        failure.run.batch_timeout.is_some() && !sweep.has_source_values(&failure.run);
     if is_at_other_timeout && sweep.faults().contains(&failure) {
         explanation += " The network was healthy, and the timeout does not explain this, so another timeout would only hide it.";
     }

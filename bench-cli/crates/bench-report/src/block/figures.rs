@@ -71,7 +71,7 @@ pub(super) fn table_of_runs(
 fn heading(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> String {
     let run = candidate.run();
     let sweep = answer.conclusions.runs();
-    let has_idle_timer = sweep.batches == Some(false) && sweep.is_as_written(run);
+    let has_idle_timer = sweep.batches == Some(false) && sweep.has_source_values(run);
 
     match run.batch_timeout_ms() {
         Some(ms) if run.has_batcher() => format!("batched every {ms} ms"),
@@ -79,7 +79,7 @@ fn heading(candidate: &Candidate<'_>, answer: &ChallengeResult<'_, '_>) -> Strin
         _ if has_idle_timer || answer.decision.and_then(Decision::as_it_is).is_some() => {
             the_node(answer).to_owned()
         }
-        _ if sweep.is_as_written(run) => format!("your {}", values(run)),
+        _ if sweep.has_source_values(run) => format!("your {}", values(run)),
         _ => name(candidate, answer),
     }
 }

@@ -116,7 +116,7 @@ fn existing_timer(ms: f64, sweep: &SweepRuns) -> String {
         None => "your existing timer".to_owned(),
     };
 
-    if matches!(&sweep.written[..], [(_, current)] if current.size() == Some(ms)) {
+    if matches!(&sweep.source_values[..], [(_, current)] if current.size() == Some(ms)) {
         format!("Leave {timer} unchanged.")
     } else {
         format!("The forecast also sets {timer} to {ms} ms.")
@@ -299,7 +299,7 @@ mod tests {
     fn a_timer_is_only_said_to_change_if_it_does() {
         let mut sweep = SweepRuns::default();
         sweep.timer = Some("main.go:3".to_owned());
-        sweep.written = vec![(
+        sweep.source_values = vec![(
             BATCH_TIMEOUT.to_owned(),
             Value::Duration(Duration::from_millis(500)),
         )];

@@ -84,7 +84,7 @@ pub(super) fn remedies(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 pub(super) fn flood_of_own_value(sweep: &SweepRuns) -> Option<String> {
     let storm = sweep
         .storm()
-        .filter(|storm| sweep.is_as_written(&storm.run))?;
+        .filter(|storm| sweep.has_source_values(&storm.run))?;
     if !sweep.as_written().is_empty() {
         return None;
     }

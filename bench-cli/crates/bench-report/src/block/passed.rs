@@ -26,7 +26,7 @@ pub(super) fn describe<'a>(
     ));
 
     let mut sentences = evidence(best, answer);
-    if best.is_as_written {
+    if best.has_source_values {
         sentences.push("Your code needs no change.".to_owned());
     }
     sentences.extend(need_for_patch(best, answer));
@@ -58,7 +58,7 @@ fn configuration(best: &Recommendation<'_>, answer: &ChallengeResult<'_, '_>) ->
         .run()
         .batch_timeout_ms()
         .is_some_and(|ms| name == format!("{ms} ms"));
-    let article = if best.is_as_written { "your" } else { "a" };
+    let article = if best.has_source_values { "your" } else { "a" };
 
     if answer.decision.and_then(Decision::as_it_is).is_some() {
         String::new()
@@ -205,7 +205,7 @@ fn fault_of_own_value(
     let Some(own) = &best.instead_of else {
         return missed::flood_of_own_value(answer.conclusions.runs());
     };
-    let cause = cause::of_written(best, &answer.limits.goal(), answer.conclusions);
+    let cause = cause::of_unmodified_code(best, &answer.limits.goal(), answer.conclusions);
     let Some(failure) = own.failure else {
         return cause;
     };

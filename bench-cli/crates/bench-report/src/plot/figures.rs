@@ -109,7 +109,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             .iter()
             .find(|plot| plot.0 == name)
             .with_context(|| format!("there is no plot {name}"))?;
-        let with_written = [&self.extended[..], &self.selection.as_written].concat();
+        let with_unmodified_code = [&self.extended[..], &self.selection.as_written].concat();
         let content = match on_words {
             // Alternatives are side by side anyway, with their stars.
             Some(series)
@@ -123,7 +123,7 @@ impl<'s, 'a> Figures<'s, 'a> {
                 }
             }
             _ if [MESSAGES, FRONTIER].contains(&name) => Content {
-                series: &with_written,
+                series: &with_unmodified_code,
                 ..whole
             },
             _ if [BYTES, DISTRIBUTION, HEAT_MAP].contains(&name) => Content {

@@ -76,18 +76,18 @@ impl ServiceChange {
         (before - self.after.operations) / noise.max(MAX_DROP_OF_OPERATIONS * before)
     }
 
-    /// Returns the timeout between `written_ms` and `tried_ms` up to which the loss is expected to be tolerable.
-    pub(crate) fn tolerable_ms(&self, written_ms: f64, tried_ms: f64) -> f64 {
+    /// Returns the timeout between `source_timeout_ms` and `tried_ms` up to which the loss is expected to be tolerable.
+    pub(crate) fn tolerable_ms(&self, source_timeout_ms: f64, tried_ms: f64) -> f64 {
         /// The rest is for the error of the interpolation.
         const AIMED_LOAD: f64 = 0.6;
-        written_ms + (tried_ms - written_ms) * AIMED_LOAD / self.load()
+        source_timeout_ms + (tried_ms - source_timeout_ms) * AIMED_LOAD / self.load()
     }
 }
 
 /// The runs of the code as it is written, with which other configurations are compared.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Baseline {
-    written: Vec<(String, Value)>,
+    source_values: Vec<(String, Value)>,
     runs: Vec<RunRecord>,
 }
 
@@ -97,7 +97,7 @@ impl Baseline {
         // Faults decide how many operations succeed, and a forecast changes no code.
         runs.retain(|record| has_healthy_network(record.settings()) && !record.run.has_batcher());
         Baseline {
-            written: sweep.written.clone(),
+            source_values: sweep.source_values.clone(),
             runs: runs.into_iter().cloned().collect(),
         }
     }
@@ -105,7 +105,7 @@ impl Baseline {
     /// Compares the whole `runs` of one configuration. Returns `None` for the code as it is written, or if runs are lacking.
     pub(crate) fn compare(&self, runs: &[&RunRecord]) -> Option<ServiceChange> {
         let tried = &runs.first()?.run;
-        if self.runs.is_empty() || tried.has_values(&self.written) || tried.has_batcher() {
+        if self.runs.is_empty() || tried.has_values(&self.source_values) || tried.has_batcher() {
             return None;
         }
 

@@ -74,7 +74,7 @@ impl<'a> Sweeps<'a> {
                 absent.retain(|configuration| {
                     !configuration.runs[0][0]
                         .run
-                        .has_values(&self.before.build.own_values())
+                        .has_values(&self.before.build.source_values())
                 });
             }
             self.doubt_absent(&absent, checks);

@@ -115,7 +115,7 @@ fn check_as_written(
         .into_iter()
         .find(|(_, runs)| runs.is_empty())
     {
-        let resume = (!sweep.build.own_values().is_empty()).then(|| sweep.with_flags(""));
+        let resume = (!sweep.build.source_values().is_empty()).then(|| sweep.with_flags(""));
         return checks.doubt(
             format!(
                 "{change}, and {} has not measured its own value",
@@ -126,7 +126,7 @@ fn check_as_written(
     }
     // Runs are paired by their values.
     for RunRecord { run, .. } in &mut new {
-        for (name, value) in before.build.own_values() {
+        for (name, value) in before.build.source_values() {
             match run.parameters.iter_mut().find(|(own, _)| *own == name) {
                 Some((_, own)) => *own = value,
                 None => run.batch_timeout = old[0].run.batch_timeout,

@@ -88,7 +88,9 @@ impl GatedSweep<'_> {
                         [],
                     );
                 }
-                Grade::Undecided if result.current().is_none() && self.runs.written.is_empty() => {
+                Grade::Undecided
+                    if result.current().is_none() && self.runs.source_values.is_empty() =>
+                {
                     checks.doubt("it is unknown which of these configurations your code has; vary its constants with --source, or measure only one".to_owned(), []);
                 }
                 Grade::Undecided => {

@@ -158,7 +158,7 @@ impl<'a> GatedSweep<'a> {
 
     /// Says how the varied constants of `later` are written differently, which no row of a grid shows.
     pub fn rewritten_in(&self, later: &GatedSweep<'_>) -> Option<String> {
-        let [before, after] = [self, later].map(|sweep| sweep.build.written());
+        let [before, after] = [self, later].map(|sweep| sweep.build.constants());
         let list = |all: &[(&str, &str)]| {
             all.iter()
                 .map(|(name, value)| format!("{} {value}", name.replace('_', " ")))

@@ -269,7 +269,7 @@ impl StoredDefaults {
             .former_timeouts_ms
             .iter()
             .any(|&ms| timeout.value.size() == Some(ms as f64));
-        let in_source = self.description.build.own_values();
+        let in_source = self.description.build.source_values();
         is_former || in_source.contains(&(BATCH_TIMEOUT.to_owned(), timeout.value.clone()))
     }
 }

@@ -106,19 +106,19 @@ impl Build {
     }
 
     /// Returns the parameter of each varied constant, with the value that the source has there, if that is stored.
-    pub fn written(&self) -> Vec<(&str, &str)> {
+    pub fn constants(&self) -> Vec<(&str, &str)> {
         let anchors = self.source.iter().flat_map(|table| &table.vary);
-        let mut written: Vec<_> = anchors
+        let mut constants: Vec<_> = anchors
             .filter_map(|anchor| Some((&*anchor.parameter, anchor.value.as_deref()?)))
             .collect();
-        written.sort_by_key(|(name, _)| *name);
-        written.dedup();
-        written
+        constants.sort_by_key(|(name, _)| *name);
+        constants.dedup();
+        constants
     }
 
     /// Returns the configuration that the source is as it is written. There is none if two constants of one parameter
     /// differ, or the parameter cannot have the constant's value.
-    pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
+    pub(crate) fn source_values(&self) -> Vec<(String, Value)> {
         let value = |same: &[(&str, &str)]| {
             let [(name, text)] = *same else { return None };
             let [only] = Parameter::named(name)
@@ -129,7 +129,7 @@ impl Build {
                 .ok()?;
             Some((name.to_owned(), only.value))
         };
-        self.written()
+        self.constants()
             .chunk_by(|a, b| a.0 == b.0)
             .map(value)
             .collect::<Option<_>>()

@@ -126,7 +126,7 @@ impl Reader<'_> {
         reader.runs.spec = spec.cloned();
         let build = reader.or_note(folder.build());
         if variant == NodeVariant::ORIGINAL {
-            reader.runs.written = build.own_values();
+            reader.runs.source_values = build.source_values();
         }
         reader.runs.batcher_timeouts = build.source.and_then(|source| source.batcher_timeouts);
         reader.add_replaced(Path::new(""), grid, Purpose::Grid);
@@ -441,7 +441,7 @@ impl Reader<'_> {
     /// Tells the runs of the source as it is written from those of the search, whose folder they share.
     fn purpose_of(&self, record: &RunRecord, of_folder: Purpose) -> Purpose {
         match of_folder {
-            Purpose::Search if self.runs.is_as_written(&record.run) => Purpose::AsWritten,
+            Purpose::Search if self.runs.has_source_values(&record.run) => Purpose::AsWritten,
             purpose => purpose,
         }
     }

@@ -194,7 +194,7 @@ fn entries_of(
             tree4: !part.is_root() && record.settings().topology == Topology::Tree4 && !lists_tree,
         };
         let purpose = match Purpose::of_folder(&part.part) {
-            Purpose::Search if sweep.is_as_written(&record.run) && !variant.batcher => {
+            Purpose::Search if sweep.has_source_values(&record.run) && !variant.batcher => {
                 Purpose::AsWritten
             }
             purpose => purpose,

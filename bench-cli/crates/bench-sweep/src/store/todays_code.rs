@@ -48,9 +48,9 @@ impl SweepRuns {
             Today::Found(place, provenance) => {
                 // No run has an empty list of values.
                 let values = provenance
-                    .values_in(&place, &table.vary, &self.written)
+                    .values_in(&place, &table.vary, &self.source_values)
                     .unwrap_or_default();
-                if values != self.written {
+                if values != self.source_values {
                     if let Some(simulated) = &mut self.simulated {
                         simulated.edited_values = Some(values.clone());
                     }

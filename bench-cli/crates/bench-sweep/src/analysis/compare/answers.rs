@@ -321,7 +321,7 @@ fn at_equal_timeouts<'a>(
         (
             has_repetitions,
             later.verdict.is_recommended,
-            after.runs().is_as_written(later.run()),
+            after.runs().has_source_values(later.run()),
         )
     })
 }

@@ -60,7 +60,7 @@ impl Standing {
     #[doc(hidden)]
     pub fn use_answers(&mut self, sweeps: [&SweepRuns; 2]) {
         for (best, sweep) in self.best.iter_mut().zip(sweeps) {
-            if sweep.attempts().into_iter().all(Attempt::is_row) && sweep.written.is_empty() {
+            if sweep.attempts().into_iter().all(Attempt::is_row) && sweep.source_values.is_empty() {
                 continue;
             }
             let conclusions = conclude(sweep, View::new(std::slice::from_ref(&self.limits)));

@@ -269,7 +269,7 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
 /// Names the patch of each pass. The last one, which is that of 3e by default, is also `best.patch`.
 fn name_patches(answers: &mut [ChallengeResult<'_, '_>]) {
     let passes = answers.iter().filter_map(|answer| answer.outcome.passed());
-    let has_several = passes.filter(|best| !best.is_as_written).count() > 1;
+    let has_several = passes.filter(|best| !best.has_source_values).count() > 1;
 
     let mut is_last = true;
     for answer in answers.iter_mut().rev() {
@@ -280,7 +280,7 @@ fn name_patches(answers: &mut [ChallengeResult<'_, '_>]) {
             .confirmation
             .map_or("", |confirmation| &confirmation.scenario);
 
-        if !best.is_as_written {
+        if !best.has_source_values {
             if !search_of_tune.is_empty() {
                 answer.patches.push(patch_name(search_of_tune));
             } else if has_several || !is_last {
@@ -300,7 +300,7 @@ fn patch_name(qualifier: &str) -> String {
 
 fn name_stored_patch(answer: &mut ChallengeResult<'_, '_>) {
     if let Some(best) = answer.outcome.passed()
-        && !best.is_as_written
+        && !best.has_source_values
     {
         answer
             .patches

@@ -31,7 +31,7 @@ pub struct Row<'a> {
     pub runs: Vec<&'a RunRecord>,
     /// Whether the grid has the configuration.
     pub is_listed: bool,
-    pub is_as_written: bool,
+    pub has_source_values: bool,
     /// The number of its failed attempts that are not among `runs`.
     pub other_failures: usize,
     /// The verdict of its scenario on each of the limits.
@@ -122,12 +122,12 @@ impl RowVerdict {
 impl<'a> Row<'a> {
     fn new(point: Point, series: &Series<'a>, is_listed: bool, sweep: &SweepRuns) -> Row<'a> {
         let runs: Vec<&RunRecord> = series.at(point.x).collect();
-        let is_as_written = sweep.is_as_written(&runs[0].run);
+        let has_source_values = sweep.has_source_values(&runs[0].run);
         Row {
             point,
             runs,
             is_listed,
-            is_as_written,
+            has_source_values,
             other_failures: 0,
             verdicts: Vec::new(),
         }
@@ -201,7 +201,7 @@ impl<'a> Curve<'a> {
     pub fn as_written(&self) -> Option<&'a RunRecord> {
         self.rows
             .iter()
-            .find(|row| row.is_as_written)
+            .find(|row| row.has_source_values)
             .map(|row| row.runs[0])
     }
 
@@ -227,7 +227,7 @@ impl<'a> Curve<'a> {
         let shows_all =
             !has_line && !self.series.is_unbatched() && !self.rows.iter().any(Row::is_recommended);
         self.rows.iter().filter(move |row| {
-            shows_all || row.is_listed || row.is_as_written || row.is_recommended()
+            shows_all || row.is_listed || row.has_source_values || row.is_recommended()
         })
     }
 

@@ -234,7 +234,7 @@ impl<'a> Decision<'a> {
         }
         self.candidates
             .iter()
-            .find(|candidate| sweep.is_as_written(candidate.run()))
+            .find(|candidate| sweep.has_source_values(candidate.run()))
             .or(Some(closest))
     }
 

@@ -120,10 +120,10 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     pub fn current(&self) -> Option<&'c Candidate<'a>> {
         let sweep = self.conclusions.runs();
         match self.decision?.candidates() {
-            [only] if sweep.written.is_empty() => Some(only),
+            [only] if sweep.source_values.is_empty() => Some(only),
             candidates => candidates
                 .iter()
-                .filter(|candidate| sweep.is_as_written(candidate.run()))
+                .filter(|candidate| sweep.has_source_values(candidate.run()))
                 .min_by_key(|candidate| candidate.grade()),
         }
     }
@@ -152,9 +152,9 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
     /// Judges the node as it is, without a patch.
     pub fn current_grade(&self) -> Grade {
         let sweep = self.conclusions.runs();
-        let floods = sweep
-            .storm()
-            .is_some_and(|run| sweep.is_as_written(&run.run) && run.is_storm_beyond(&self.limits));
+        let floods = sweep.storm().is_some_and(|run| {
+            sweep.has_source_values(&run.run) && run.is_storm_beyond(&self.limits)
+        });
         match (&self.outcome, self.current()) {
             (ChallengeOutcome::Undecided(Doubt::FarTooSlow(_)), _) => Grade::Undecided,
             (ChallengeOutcome::Missed(Miss::Storm(_)), _) => Grade::Missed,

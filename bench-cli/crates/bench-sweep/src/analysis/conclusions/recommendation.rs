@@ -21,7 +21,7 @@ pub(crate) const CLEAR_GAIN: f64 = 0.1;
 pub struct Recommendation<'a> {
     pub best: Candidate<'a>,
     /// Whether the source has these values already.
-    pub is_as_written: bool,
+    pub has_source_values: bool,
 
     /// The source as it is written, if that is another configuration and was measured.
     pub instead_of: Option<Candidate<'a>>,
@@ -47,7 +47,7 @@ impl<'a> Recommendation<'a> {
             (None, Choice::Best(cheapest)) => unless_as_good(cheapest, as_written),
             (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
         };
-        let is_as_written = sweep.is_as_written(best.run());
+        let has_source_values = sweep.has_source_values(best.run());
         let mut partitioned: Vec<&RunRecord> = Cuts::ALL
             .iter()
             .filter_map(|cuts| sweep.partitioned(&cuts.apply(best.run())?))
@@ -56,8 +56,8 @@ impl<'a> Recommendation<'a> {
         Some(Recommendation {
             best: best.clone(),
 
-            is_as_written,
-            instead_of: if is_as_written {
+            has_source_values,
+            instead_of: if has_source_values {
                 None
             } else {
                 as_written.cloned()
@@ -74,13 +74,13 @@ impl<'a> Recommendation<'a> {
 
     /// Returns whether the runs so far show that a patch is better than the code as it is written.
     pub fn has_known_gain(&self) -> bool {
-        let Some(written) = &self.instead_of else {
+        let Some(as_written) = &self.instead_of else {
             return false;
         };
-        match written.judgement {
+        match as_written.judgement {
             ConfigurationVerdict::NoEvidence => false,
             ConfigurationVerdict::WithinSoFar => {
-                self.best.messages() <= written.messages() * (1.0 - CLEAR_GAIN)
+                self.best.messages() <= as_written.messages() * (1.0 - CLEAR_GAIN)
             }
             // Code that has passed is only replaced for a proven saving.
             _ => true,
@@ -90,11 +90,11 @@ impl<'a> Recommendation<'a> {
 
 /// Finds the configuration that the source has. If other parameters make several, finds the best of them.
 fn as_written<'d, 'a>(decision: &'d Decision<'a>, sweep: &SweepRuns) -> Option<&'d Candidate<'a>> {
-    let written = decision
+    let as_written = decision
         .candidates()
         .iter()
-        .filter(|candidate| sweep.is_as_written(candidate.run()));
-    written.min_by(|a, b| a.cmp_cost_within_limits(b))
+        .filter(|candidate| sweep.has_source_values(candidate.run()));
+    as_written.min_by(|a, b| a.cmp_cost_within_limits(b))
 }
 
 /// Finds the configuration that fresh runs have confirmed last, among those that no run has contradicted since.
@@ -118,11 +118,11 @@ fn unless_as_good<'d, 'a>(
     as_written: Option<&'d Candidate<'a>>,
 ) -> &'d Candidate<'a> {
     match as_written {
-        Some(written)
-            if written.judgement == ConfigurationVerdict::Passed
-                && !shows_saving(&messages_of(written), &messages_of(winner)) =>
+        Some(as_written)
+            if as_written.judgement == ConfigurationVerdict::Passed
+                && !shows_saving(&messages_of(as_written), &messages_of(winner)) =>
         {
-            written
+            as_written
         }
         _ => winner,
     }

@@ -200,7 +200,7 @@ proptest! {
 fn a_single_run_of_the_source_does_not_displace_a_confirmed_value() {
     let own = with_max(200, 1, 300).with(|record| record.metrics_mut().msgs_per_op = Some(4.7));
     let mut runs = SweepRuns::from_rows(std::slice::from_ref(&own));
-    runs.written = own.run.values();
+    runs.source_values = own.run.values();
 
     let fresh = [1, 2, 3, 4].map(|repetition| {
         with_max(210, repetition, 310).with(|record| record.metrics_mut().msgs_per_op = Some(4.8))

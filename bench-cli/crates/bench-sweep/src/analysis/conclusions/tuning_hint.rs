@@ -28,7 +28,7 @@ impl ChallengeResult<'_, '_> {
             self.outcome,
             ChallengeOutcome::Passed(_) | ChallengeOutcome::Missed(Miss::Limits)
         );
-        if !is_correct || sweep.written.len() != 1 {
+        if !is_correct || sweep.source_values.len() != 1 {
             return None;
         }
 

@@ -245,7 +245,7 @@ impl Line {
         &mut self,
         samples: &[Sample<'_>],
         baseline: &Baseline,
-        written_ms: u64,
+        source_timeout_ms: u64,
     ) {
         let mut by_timeout: BTreeMap<u64, Vec<&RunRecord>> = BTreeMap::new();
         for sample in samples.iter().filter(|sample| sample.length.is_none()) {
@@ -260,8 +260,8 @@ impl Line {
             else {
                 continue;
             };
-            if ms > written_ms {
-                let tolerable_ms = change.tolerable_ms(written_ms as f64, ms as f64);
+            if ms > source_timeout_ms {
+                let tolerable_ms = change.tolerable_ms(source_timeout_ms as f64, ms as f64);
                 self.ceiling_ms = self.ceiling_ms.min(tolerable_ms);
             } else {
                 self.floor_ms = self.floor_ms.max(ms as f64);

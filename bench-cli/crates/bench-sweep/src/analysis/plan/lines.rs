@@ -69,7 +69,7 @@ impl<'a> Planner<'a> {
         timeouts.sort_unstable();
         let middle = timeouts.get(timeouts.len() / 2).copied();
         let chosen = self
-            .written_ms()
+            .source_timeout_ms()
             .filter(|ms| timeouts.contains(ms))
             .or(middle);
         runs.retain(|run| run.repetition == 1 && run.batch_timeout_ms() == chosen);
@@ -125,7 +125,7 @@ impl<'a> Planner<'a> {
         let mut best: Option<(f64, &Search<'a>)> = None;
         for contender in &contenders {
             // The source's own values get the benefit of the doubt, so that listing others gives no worse patch.
-            let bar = match contender.search.written_ms {
+            let bar = match contender.search.source_timeout_ms {
                 Some(_) => 1.0 + 2.0 * MIN_GAIN,
                 None => 1.0 - 2.0 * MIN_GAIN,
             };
@@ -143,9 +143,9 @@ impl<'a> Planner<'a> {
 
     fn contender(&self, run: &RunSpec, limits: Limits) -> anyhow::Result<Contender<'a>> {
         let search = Search {
-            written_ms: self
-                .written_ms()
-                .filter(|_| self.request.is_as_written(run)),
+            source_timeout_ms: self
+                .source_timeout_ms()
+                .filter(|_| self.request.has_source_values(run)),
             proposed_ms: proposal::timeout_on_line_ms(self.sweep, run, limits),
             ..Search::new(self.sweep, NodeVariant::ORIGINAL, self.line_of(run), limits)?
         };

@@ -15,7 +15,7 @@ impl<'a> Planner<'a> {
     /// Returns the first listed run of the node as it is written.
     pub(super) fn run_as_written(&self) -> anyhow::Result<Option<RunSpec>> {
         let mut runs = self.request.spec.runs()?.into_iter();
-        Ok(runs.find(|run| self.is_as_written(run)))
+        Ok(runs.find(|run| self.has_source_values(run)))
     }
 
     pub(super) fn row_as_written(&self) -> Option<&'a RunRecord> {
@@ -24,11 +24,11 @@ impl<'a> Planner<'a> {
             .grid()
             .iter()
             .filter(|row| row.run.repetition == 1);
-        rows.find(|row| self.is_as_written(&row.run))
+        rows.find(|row| self.has_source_values(&row.run))
     }
 
-    fn is_as_written(&self, run: &RunSpec) -> bool {
-        run.batch_timeout.is_none() || self.request.is_as_written(run)
+    fn has_source_values(&self, run: &RunSpec) -> bool {
+        run.batch_timeout.is_none() || self.request.has_source_values(run)
     }
 
     /// Returns whether a whole run of the node as it is written would take minutes, and the user has not asked for it.
@@ -39,7 +39,7 @@ impl<'a> Planner<'a> {
             .as_deref()
             .and_then(|simulated| simulated.storm());
         let is_storm = self.look.is_some_and(|look| look.is_storm())
-            || simulated.is_some_and(|storm| self.is_as_written(&storm.run));
+            || simulated.is_some_and(|storm| self.has_source_values(&storm.run));
         self.request.planning.may_choose_runs && is_storm
     }
 
@@ -55,7 +55,7 @@ impl<'a> Planner<'a> {
                 if !self.request.planning.answer_only && !self.is_storm_as_written() =>
             {
                 let mut runs = missing_rows(self.sweep, &self.request.spec)?;
-                runs.retain(|run| self.is_as_written(run));
+                runs.retain(|run| self.has_source_values(run));
                 Ok(runs)
             }
             (Some(_), None) if !self.is_storm_as_written() => {
@@ -102,12 +102,12 @@ impl<'a> Planner<'a> {
             || is_checking && self.skip_reason.is_none() && self.look_exceeds(2.0);
         let mut runs = self.request.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
-        let written = if is_slow {
+        let as_written = if is_slow {
             None
         } else {
             self.run_as_written()?
         };
-        Ok(written
+        Ok(as_written
             .or_else(|| runs.get(runs.len() / 2).cloned())
             .map(|run| self.rows(vec![run])))
     }
@@ -117,17 +117,17 @@ impl<'a> Planner<'a> {
         let SweepRequest {
             spec, can_search, ..
         } = self.request;
-        if self.request.written.is_empty()
+        if self.request.source_values.is_empty()
             || !can_search
             || !self.sweep.grid().iter().any(RunRecord::is_ok)
         {
             return Ok(());
         }
-        let mut written = spec.clone();
-        for (parameter, choices) in &mut written.grid.axes {
+        let mut as_written = spec.clone();
+        for (parameter, choices) in &mut as_written.grid.axes {
             let Some((_, value)) = self
                 .request
-                .written
+                .source_values
                 .iter()
                 .find(|(name, _)| name == parameter.name())
             else {
@@ -152,7 +152,7 @@ impl<'a> Planner<'a> {
             .iter()
             .map(|record| record.run.slot())
             .collect();
-        let mut runs = written.runs()?;
+        let mut runs = as_written.runs()?;
         runs.retain(|run| {
             !listed.contains(&run.configuration()) && !measured.contains(&run.slot())
         });

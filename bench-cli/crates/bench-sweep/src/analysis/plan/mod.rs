@@ -75,7 +75,7 @@ pub struct SweepRequest {
     pub limits: Vec<Limits>,
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
-    pub written: Vec<(String, Value)>,
+    pub source_values: Vec<(String, Value)>,
     /// Whether any timeout can be the answer, because it becomes a patch or is that of a batcher.
     pub can_search: bool,
     /// The same node behind a batcher, if that may be forecast.
@@ -256,13 +256,13 @@ impl SweepRequest {
         !limits.is_empty() && (*can_search || batched.is_some() || is_tried_with_partitions(spec))
     }
 
-    pub fn is_as_written(&self, run: &RunSpec) -> bool {
-        run.has_values(&self.written)
+    pub fn has_source_values(&self, run: &RunSpec) -> bool {
+        run.has_values(&self.source_values)
     }
 
     /// Returns whether `run` measures the node as the user has it: without a batcher, and with its own timeout if it has one.
     pub fn is_unmodified(&self, run: &RunSpec) -> bool {
-        !run.has_batcher() && (run.batch_timeout.is_none() || self.is_as_written(run))
+        !run.has_batcher() && (run.batch_timeout.is_none() || self.has_source_values(run))
     }
 
     /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
@@ -306,7 +306,7 @@ impl SweepRequest {
         Some(SweepRequest {
             is_listed: attempts.missing_data.unfinished_grid.is_some(),
             limits: limits.to_vec(),
-            written: attempts.written.clone(),
+            source_values: attempts.source_values.clone(),
             planning: attempts.planning.unwrap_or(PlanningOptions {
                 may_choose_timeouts: has_defaults,
                 ..PlanningOptions::default()

@@ -79,7 +79,7 @@ impl Planner<'_> {
         }
         let spec = &self.request.spec;
         halt(missing::control(self.sweep, spec)?)?;
-        if self.has_fault() || !self.request.can_search && !self.sweep.written.is_empty() {
+        if self.has_fault() || !self.request.can_search && !self.sweep.source_values.is_empty() {
             return Ok(());
         }
 
@@ -173,7 +173,7 @@ impl Planner<'_> {
             .failed_with_partitions()
             .map(|attempt| &attempt.record.run);
         self.request.is_one_line()
-            && failed.any(|run| run.batch_timeout.is_none() || self.sweep.is_as_written(run))
+            && failed.any(|run| run.batch_timeout.is_none() || self.sweep.has_source_values(run))
     }
 
     /// Lists the runs with partitions that the configuration of `run` lacks, if `limits` are those of a challenge.

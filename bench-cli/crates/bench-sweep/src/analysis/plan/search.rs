@@ -39,7 +39,7 @@ pub(super) struct Search<'a> {
     pub run: RunSpec,
     pub limits: Limits,
     /// The timeout of the node's source.
-    pub written_ms: Option<u64>,
+    pub source_timeout_ms: Option<u64>,
     /// The answer of the version before. It stays unless another is clearly better, so that equal code gets equal figures.
     pub earlier_ms: Option<u64>,
     /// Where simulated time has ended. If that is confirmed, the search is over.
@@ -71,7 +71,7 @@ impl<'a> Search<'a> {
             spec,
             run,
             limits,
-            written_ms: None,
+            source_timeout_ms: None,
             earlier_ms: None,
             proposed_ms,
             range_ms: None,
@@ -259,7 +259,7 @@ impl<'a> Search<'a> {
             Aim::Roomy(_) | Aim::Squeezed(_) => None,
         };
         let Some(ms) = promising else { return Ok(None) };
-        let purpose = if self.written_ms == Some(ms) {
+        let purpose = if self.source_timeout_ms == Some(ms) {
             Purpose::Grid
         } else {
             Purpose::Search
@@ -366,7 +366,7 @@ impl<'a> Search<'a> {
             (Some(_), _) if best == self.proposed_ms => None,
             // The failed checks have only shown that a patch is unsafe.
             (None, _) if failed_checks.len() == MAX_FAILED_CHECKS => self
-                .written_ms
+                .source_timeout_ms
                 .filter(|ms| self.may_pass(*ms, &line, &known)),
             (None, Some(cautious_ms)) => Some(cautious_ms),
             _ => self.next_to_check(aim, &line, &known, best),
@@ -476,8 +476,8 @@ impl<'a> Search<'a> {
         for &ms in failed_checks_ms {
             line.failed_ms.push(ms as f64);
             // The line cannot tell where failures begin, so go halfway to the source's own timeout.
-            if let Some(written) = self.written_ms.filter(|written| *written < ms) {
-                line.ceiling_ms = line.ceiling_ms.min(((written.max(1) * ms) as f64).sqrt());
+            if let Some(source_ms) = self.source_timeout_ms.filter(|source_ms| *source_ms < ms) {
+                line.ceiling_ms = line.ceiling_ms.min(((source_ms.max(1) * ms) as f64).sqrt());
             }
         }
         for failed in self.sweep.rejected_with_partitions(&self.run) {
@@ -489,8 +489,8 @@ impl<'a> Search<'a> {
                 None => line.floor_ms = line.floor_ms.max(ms),
             }
         }
-        if let Some(written_ms) = self.written_ms {
-            line.avoid_poor_service(known, &Baseline::new(self.sweep), written_ms);
+        if let Some(source_timeout_ms) = self.source_timeout_ms {
+            line.avoid_poor_service(known, &Baseline::new(self.sweep), source_timeout_ms);
         }
         // The stable latency omits the wait of clients, and so sets no bound beyond the listed timeouts.
         if known
@@ -534,7 +534,7 @@ impl<'a> Search<'a> {
         judge: &Judge,
     ) -> Result<bool, Halt> {
         let ms = check.timeout_ms();
-        let is_contradicted = self.written_ms != Some(ms) && self.is_contradicted(ms, known);
+        let is_contradicted = self.source_timeout_ms != Some(ms) && self.is_contradicted(ms, known);
         if is_contradicted
             || matches!(
                 prove(self.sweep, &check.planned()?, &self.limits),
@@ -567,7 +567,7 @@ impl<'a> Search<'a> {
     /// The source's own timeout needs no room. It yields only to a better one, or if a run misses.
     pub(super) fn room(&self, ms: u64, line: &Line) -> Room {
         match self.aim(line) {
-            _ if self.written_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
+            _ if self.source_timeout_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,
             Aim::Roomy(_) => Room::Elsewhere,
             _ => Room::Nowhere,
         }
@@ -596,7 +596,7 @@ impl<'a> Search<'a> {
 
     /// Returns the messages by which timeouts compete. The source's own wins a tie.
     fn score(&self, line: &Line, ms: u64) -> f64 {
-        let handicap = if self.written_ms == Some(ms) {
+        let handicap = if self.source_timeout_ms == Some(ms) {
             1.0 - MIN_GAIN
         } else {
             1.0
@@ -615,26 +615,28 @@ impl<'a> Search<'a> {
             Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(self.earlier_near(ms, line).unwrap_or(ms)),
             Aim::TooCostly(_) | Aim::TooSlow => None,
         };
-        let written = self.written_ms.filter(|ms| self.may_pass(*ms, line, known));
-        if written.is_some() && has_no_effect(line) {
-            return written;
+        let source_ms = self
+            .source_timeout_ms
+            .filter(|ms| self.may_pass(*ms, line, known));
+        if source_ms.is_some() && has_no_effect(line) {
+            return source_ms;
         }
         // Only whole runs can show that the change is not worth a patch.
-        if let (Some(ms), Some(best)) = (written, best)
+        if let (Some(ms), Some(best)) = (source_ms, best)
             && ms != best
             && self.checks().iter().all(|check| check.timeout_ms() != ms)
             && self.may_be_as_good(ms, line.messages_at(best))
         {
-            return written;
+            return source_ms;
         }
         // A shorter timeout saves no messages, whatever a short run has read.
-        let written = written.filter(|ms| best.is_none_or(|best| *ms > best));
-        let next = written
+        let source_ms = source_ms.filter(|ms| best.is_none_or(|best| *ms > best));
+        let next = source_ms
             .into_iter()
             .chain(aimed)
             .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
         let Some(best) = best else {
-            return (written.is_some() || !has_no_effect(line)).then_some(next);
+            return (source_ms.is_some() || !has_no_effect(line)).then_some(next);
         };
         // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
         let share =
@@ -643,9 +645,9 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether the first whole run at the source's own timeout leaves it open that `messages` are no saving.
-    fn may_be_as_good(&self, written_ms: u64, messages: f64) -> bool {
+    fn may_be_as_good(&self, source_timeout_ms: u64, messages: f64) -> bool {
         let rows = self.samples(&[Purpose::Grid, Purpose::AsWritten]);
-        full_runs_at(&rows, written_ms)
+        full_runs_at(&rows, source_timeout_ms)
             .into_iter()
             .filter(|row| row.run.repetition == 1 && self.limits.are_met_by(row))
             .filter_map(RunRecord::msgs_per_op)

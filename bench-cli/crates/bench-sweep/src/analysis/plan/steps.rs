@@ -162,9 +162,9 @@ impl<'a> Planner<'a> {
             .is_empty()
     }
 
-    pub(super) fn written_ms(&self) -> Option<u64> {
+    pub(super) fn source_timeout_ms(&self) -> Option<u64> {
         self.request
-            .written
+            .source_values
             .iter()
             .find_map(|(name, value)| match value {
                 Value::Duration(timeout) if name == BATCH_TIMEOUT => {
@@ -184,7 +184,7 @@ impl<'a> Planner<'a> {
 
     fn own_search(&self, limits: Limits) -> anyhow::Result<Search<'a>> {
         Ok(Search {
-            written_ms: self.written_ms(),
+            source_timeout_ms: self.source_timeout_ms(),
             earlier_ms: self.earlier_answer_ms(&limits),
             ..Search::new(
                 self.sweep,
@@ -255,7 +255,7 @@ impl<'a> Planner<'a> {
         if self.is_storm_as_written()
             && self.look.is_some()
             && !self.has_hopeless_bug()
-            && self.written_ms().is_some_and(|ms| ms < long_ms)
+            && self.source_timeout_ms().is_some_and(|ms| ms < long_ms)
         {
             return Ok(self.own_search(limits)?.probes_at(&[long_ms])?.pop());
         }
@@ -309,7 +309,8 @@ impl<'a> Planner<'a> {
         }
         if !has_grid && needs_probes && !known.iter().any(Sample::spoils_forecast) {
             known.retain(|sample| {
-                sample.length.is_some() || sample.record.batch_timeout_ms() == search.written_ms
+                sample.length.is_some()
+                    || sample.record.batch_timeout_ms() == search.source_timeout_ms
             });
             known.extend(search.second_opinion(&known)?);
         }
@@ -370,7 +371,7 @@ impl<'a> Planner<'a> {
                 .filter(|row| !runs.grid().contains(row))
                 .cloned(),
         );
-        rows.written.clone_from(&runs.written);
+        rows.source_values.clone_from(&runs.source_values);
         for (_, decision) in conclude(&rows, View::new(limits)).decisions() {
             if !is_worth_a_search(decision, planning.may_choose_timeouts) {
                 continue;
@@ -422,11 +423,11 @@ impl<'a> Planner<'a> {
                 &search.limits,
             );
             let mut candidates = decision.candidates().iter().map(Candidate::run);
-            let has_written = candidates
-                .any(|other| other.is_on_line_of(run) && self.request.is_as_written(other));
-            search.written_ms = self
-                .written_ms()
-                .filter(|_| has_written && !variant.batcher);
+            let has_source_values = candidates
+                .any(|other| other.is_on_line_of(run) && self.request.has_source_values(other));
+            search.source_timeout_ms = self
+                .source_timeout_ms()
+                .filter(|_| has_source_values && !variant.batcher);
             if !self.request.planning.may_choose_timeouts {
                 let ends = line.points.first().zip(line.points.last());
                 search.range_ms = ends.map(|(first, last)| (first.ms as u64, last.ms as u64));
@@ -472,23 +473,23 @@ fn is_worth_a_search(decision: &Decision<'_>, is_open: bool) -> bool {
     can_pass
         && has_effect
         && decision.as_it_is().is_none()
-        && (is_open || is_written_between_listed(decision))
+        && (is_open || is_source_timeout_between_listed(decision))
 }
 
 /// Returns whether the source's own timeout lies between the listed ones and beats them all. The list itself then has
 /// no answer.
-fn is_written_between_listed(decision: &Decision<'_>) -> bool {
+fn is_source_timeout_between_listed(decision: &Decision<'_>) -> bool {
     let Some(recommendation) = decision.recommendation() else {
         return false;
     };
-    let written = recommendation.run().batch_timeout;
+    let source_timeout = recommendation.run().batch_timeout;
     let timeouts: Vec<_> = decision
         .candidates()
         .iter()
         .map(|candidate| candidate.run().batch_timeout)
         .collect();
-    recommendation.is_as_written
+    recommendation.has_source_values
         && recommendation.best.listed.is_empty()
-        && timeouts.iter().any(|timeout| *timeout < written)
-        && timeouts.iter().any(|timeout| *timeout > written)
+        && timeouts.iter().any(|timeout| *timeout < source_timeout)
+        && timeouts.iter().any(|timeout| *timeout > source_timeout)
 }

@@ -249,13 +249,13 @@ impl SweepRuns {
             .iter()
             .any(|other| other.is_on_line_of(run) && other.batch_timeout < run.batch_timeout);
 
-        if survivors.iter().any(|other| self.is_as_written(other))
+        if survivors.iter().any(|other| self.has_source_values(other))
             || has_shorter && self.compares_with_shorter_timeout()
         {
             // The reference may have been lucky, so a control run has the last word, where there is one.
             self.blame_by_recovery(attempt)
                 .map_or(Blame::Configuration, |(blame, _)| blame)
-        } else if self.written.is_empty()
+        } else if self.source_values.is_empty()
             && survivors
                 .iter()
                 .any(|other| other.parameters != run.parameters)
@@ -280,7 +280,7 @@ impl SweepRuns {
     pub(super) fn precedence(&self, failure: &Failure<'_>) -> impl Ord + use<> {
         (
             failure.cuts().is_some(),
-            !self.is_as_written(failure.run()),
+            !self.has_source_values(failure.run()),
             failure.attempt.retried.is_some(),
         )
     }

@@ -180,7 +180,7 @@ impl SweepRuns {
             }
         }
 
-        let is_tried = !self.is_as_written(&failed.run);
+        let is_tried = !self.has_source_values(&failed.run);
         let has_side = self.side_of(failed).is_some();
         if let Some(finding) = self
             .blame_by_stored_control(failed)
@@ -341,7 +341,7 @@ impl SweepRuns {
 
     fn has_own_parameters(&self, run: &RunSpec) -> bool {
         let mut own = self
-            .written
+            .source_values
             .iter()
             .filter(|(name, _)| name != BATCH_TIMEOUT)
             .peekable();

@@ -22,7 +22,7 @@ impl SweepRuns {
     /// It is `Equal` if it lies between them.
     pub(crate) fn side_of(&self, failed: &RunRecord) -> Option<Ordering> {
         let timeout = failed.run.batch_timeout?;
-        let is_own = self.is_as_written(&failed.run);
+        let is_own = self.has_source_values(&failed.run);
         match Symptom::of(failed) {
             Symptom::Crash if is_own => return None,
             Symptom::Crash | Symptom::Loss | Symptom::Refusal => {}
@@ -31,7 +31,7 @@ impl SweepRuns {
         }
 
         let correct: Vec<&RunSpec> = self.correct_on_line(&failed.run).collect();
-        if let Some(own) = correct.iter().find(|run| self.is_as_written(run)) {
+        if let Some(own) = correct.iter().find(|run| self.has_source_values(run)) {
             return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
         }
         correct

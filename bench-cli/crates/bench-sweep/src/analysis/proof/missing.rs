@@ -51,7 +51,7 @@ pub(crate) fn reference(
     spec: &SweepSpec,
     doubts_luck: bool,
 ) -> anyhow::Result<Option<Wave>> {
-    let lucky = if doubts_luck && !sweep.written.is_empty() {
+    let lucky = if doubts_luck && !sweep.source_values.is_empty() {
         sweep.slower_than_partitions()
     } else {
         None
@@ -87,7 +87,7 @@ fn references_for(
     attempts.retain(|attempt| {
         attempt.variant == NodeVariant::ORIGINAL && attempt.purpose != Purpose::Control
     });
-    if sweep.written.is_empty() {
+    if sweep.source_values.is_empty() {
         attempts.retain(|attempt| attempt.record.is_ok() && !attempt.record.run.has_batcher());
     }
     // The parameters with the most messages are the likeliest to survive.
@@ -101,7 +101,7 @@ fn references_for(
         .iter()
         .map(|attempt| attempt.record.run.clone())
         .collect();
-    if sweep.as_written().is_empty() && !sweep.written.is_empty() {
+    if sweep.as_written().is_empty() && !sweep.source_values.is_empty() {
         healthy.extend(spec.runs()?);
     }
     let mut known = healthy
@@ -112,7 +112,7 @@ fn references_for(
     // All doubtful runs of a line share one reference, so that a failed reference does not ask for another.
     let shorter_ms = (sweep.longest_with_partitions_ms(doubtful) / MUCH_SHORTER).max(1);
     let mut references = Vec::new();
-    if sweep.written.is_empty() {
+    if sweep.source_values.is_empty() {
         let shorter = known.clone().filter(|run| {
             run.is_on_line_of(doubtful) && run.batch_timeout < doubtful.batch_timeout
         });
@@ -128,7 +128,7 @@ fn references_for(
             Some(Duration::from_millis(shorter_ms)),
         )?);
     } else {
-        references.extend(known.find(|run| sweep.is_as_written(run)));
+        references.extend(known.find(|run| sweep.has_source_values(run)));
     }
 
     for reference in &mut references {

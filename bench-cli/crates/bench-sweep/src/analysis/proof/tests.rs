@@ -51,7 +51,7 @@ pub(crate) fn proven() -> SweepRuns {
     let mut sweep = SweepRuns::from_rows(
         &[1, 2, 3].map(|number| own.clone().with(|record| record.run.repetition = number)),
     );
-    sweep.written = own.run.values();
+    sweep.source_values = own.run.values();
     sweep.spec = Some(SweepSpec {
         node: Node::Program("node".into()),
         limits: vec![LIMITS],
@@ -271,7 +271,7 @@ fn surviving_the_same_partitions_explains_a_loss_but_no_wrong_value() {
     ] {
         let mut sweep = proven();
         if !has_source {
-            sweep.written.clear();
+            sweep.source_values.clear();
         }
         sweep.add(Purpose::Partitions, [partitioned(Cuts::Long, failed)]);
         assert_eq!(sweep.failures()[0].blame, expected);

@@ -114,7 +114,7 @@ impl SweepRuns {
         let run = &attempt.record.run;
         if attempt.variant != self.variant || attempt.purpose == Purpose::Partitions {
             Chooser::Sweep
-        } else if attempt.purpose == Purpose::AsWritten || self.is_as_written(run) {
+        } else if attempt.purpose == Purpose::AsWritten || self.has_source_values(run) {
             Chooser::Source
         } else if run
             .batch_timeout_ms()

@@ -174,7 +174,7 @@ pub struct SweepRuns {
     /// Oldest first.
     pub confirmations: Vec<Confirmation>,
     /// The values of the varied constants in the node's source.
-    pub written: Vec<(String, Value)>,
+    pub source_values: Vec<(String, Value)>,
     /// The goal of `tune`, if the grid is its search. Only what it has confirmed is recommended for that goal.
     pub tuned: Option<Goal>,
     /// The goals for which the search after the grid has ended, or was not needed.
@@ -548,8 +548,8 @@ impl SweepRuns {
     }
 
     /// Returns whether `run` has the values that the node's source has.
-    pub fn is_as_written(&self, run: &RunSpec) -> bool {
-        !self.written.is_empty() && run.has_values(&self.written)
+    pub fn has_source_values(&self, run: &RunSpec) -> bool {
+        !self.source_values.is_empty() && run.has_values(&self.source_values)
     }
 
     /// Returns whether the user has asked for the topology `tree4`. Otherwise, runs on that topology are a forecast.
@@ -567,13 +567,13 @@ impl SweepRuns {
             .filter(|attempt| attempt.purpose == Purpose::AsWritten);
         let records = self.grid.iter().chain(beside.map(|attempt| attempt.record));
         records
-            .filter(|record| self.is_as_written(&record.run))
+            .filter(|record| self.has_source_values(&record.run))
             .collect()
     }
 
     /// Returns whether the sweep was to measure the source as it is written, but has no result of that.
     pub fn lacks_as_written(&self) -> bool {
-        let is_planned = self.patch_base.is_some() && !self.written.is_empty();
+        let is_planned = self.patch_base.is_some() && !self.source_values.is_empty();
         is_planned && !self.as_written().iter().any(|record| record.is_result())
     }
 }

@@ -50,9 +50,9 @@ impl SweepRuns {
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);
         self.has_only_record_of_partitions()
-            && !self.written.is_empty()
+            && !self.source_values.is_empty()
             && !self.keeps_controls
-            && !others.any(|run| self.is_as_written(run))
+            && !others.any(|run| self.has_source_values(run))
             && failure.has_lost_values()
     }
 
@@ -139,7 +139,7 @@ impl SweepRuns {
 
     /// Returns whether the node has no timeout of its own that could serve as a reference.
     pub(crate) fn compares_with_shorter_timeout(&self) -> bool {
-        self.variant == NodeVariant::ORIGINAL && self.written.is_empty()
+        self.variant == NodeVariant::ORIGINAL && self.source_values.is_empty()
             || self.is_too_slow_as_written()
     }
 
@@ -154,7 +154,9 @@ impl SweepRuns {
         healthy
             .iter()
             .map(|attempt| attempt.record)
-            .filter(|record| record.run.batch_timeout.is_some() && self.is_as_written(&record.run))
+            .filter(|record| {
+                record.run.batch_timeout.is_some() && self.has_source_values(&record.run)
+            })
             .any(|record| {
                 record.has_lost_values()
                     || self.batches != Some(false)
@@ -181,12 +183,12 @@ impl SweepRuns {
         if self.compares_with_shorter_timeout() {
             return Some(failed_ms / 2.0);
         }
-        let (_, written) = self
-            .written
+        let (_, source_timeout) = self
+            .source_values
             .iter()
             .find(|(name, _)| name == BATCH_TIMEOUT)?;
-        let written_ms = written.size()?.max(1.0);
-        (written_ms < failed_ms).then(|| (written_ms * failed_ms).sqrt())
+        let source_timeout_ms = source_timeout.size()?.max(1.0);
+        (source_timeout_ms < failed_ms).then(|| (source_timeout_ms * failed_ms).sqrt())
     }
 
     /// Lists the control runs and the correct runs with partitions, which can show that a failure was not due to the node.

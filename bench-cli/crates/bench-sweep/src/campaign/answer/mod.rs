@@ -84,7 +84,7 @@ pub fn request(
         is_listed: true,
         limits,
         planning,
-        written: options.kept_node.own_values(),
+        source_values: options.kept_node.source_values(),
         can_search: options.kept_node.source().is_some() || spec.has_batcher(),
         batched: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
@@ -113,7 +113,7 @@ pub fn attempts_so_far(options: &Options) -> SweepRuns {
         // The first wave says what is wrong with the folder.
         _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
     };
-    attempts.written = options.kept_node.own_values();
+    attempts.source_values = options.kept_node.source_values();
     attempts
 }
 

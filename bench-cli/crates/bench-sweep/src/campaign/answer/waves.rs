@@ -122,7 +122,8 @@ fn skip_unbuildable(
 
     for (batch, run) in wave.runs() {
         let is_listed = batch.purpose == Purpose::Grid && !batch.variant.tree4;
-        let is_chosen = !is_listed && !batch.variant.batcher && !run.has_values(&node.own_values());
+        let is_chosen =
+            !is_listed && !batch.variant.batcher && !run.has_values(&node.source_values());
         if is_chosen
             && let Some(ms) = run.batch_timeout_ms()
             && !unbuildable_ms.contains(&ms)

@@ -237,10 +237,10 @@ impl KeptNode {
     }
 
     /// Returns the values that the varied constants have in the node's source, or none if they are no configuration.
-    pub(crate) fn own_values(&self) -> Vec<(String, Value)> {
+    pub(crate) fn source_values(&self) -> Vec<(String, Value)> {
         self.build
             .as_ref()
-            .map(Build::own_values)
+            .map(Build::source_values)
             .unwrap_or_default()
     }
 

@@ -407,9 +407,9 @@ impl Prepared {
 
 /// Returns the timeout that the source had until now, if it has been patched since, and the `rows` have that timeout.
 fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Option<u64> {
-    let former = folder::build_in(directory).own_values();
+    let former = folder::build_in(directory).source_values();
     let row = rows.iter().find(|row| row.run.has_values(&former))?;
-    if former == build.own_values() {
+    if former == build.source_values() {
         None
     } else {
         row.batch_timeout_ms()

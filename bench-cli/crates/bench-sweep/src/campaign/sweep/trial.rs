@@ -32,7 +32,7 @@ pub(super) fn in_place_of(job: &Job, sweep: &Part) -> Option<Adopted> {
         && run.engine == EngineKind::Simulated
         && run.parameters.is_empty()
         && !run.has_batcher()
-        && (run.batch_timeout.is_none() || run.has_values(&node.own_values()));
+        && (run.batch_timeout.is_none() || run.has_values(&node.source_values()));
     if !is_look {
         return None;
     }

@@ -166,7 +166,7 @@ impl TuneSpec {
     }
 
     fn space(&self, options: &Options) -> Space {
-        Space::new(&self.search(), &options.kept_node.own_values())
+        Space::new(&self.search(), &options.kept_node.source_values())
     }
 
     /// Estimates the size and duration of the search, without running anything.

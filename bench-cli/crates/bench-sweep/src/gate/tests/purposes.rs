@@ -8,20 +8,20 @@ use crate::examples::failed;
 use crate::record::attempts::{Replaced, RetryReason};
 
 /// The timeout of the source, which the grid lacks.
-const WRITTEN_MS: u64 = 250;
+const SOURCE_TIMEOUT_MS: u64 = 250;
 
 /// Returns the runs of a source that is correct in the grid and as it is written.
 fn correct(sweep: &StoredSweep) -> SweepRuns {
     let mut runs = SweepRuns::from_rows(&sweep.records);
-    runs.written = vec![(
+    runs.source_values = vec![(
         "batch_timeout".to_owned(),
-        Value::Duration(Duration::from_millis(WRITTEN_MS)),
+        Value::Duration(Duration::from_millis(SOURCE_TIMEOUT_MS)),
     )];
     runs.patch_base = Some(PatchBase {
         source: ".".into(),
         sweep: "new".into(),
     });
-    runs.add(Purpose::AsWritten, [example(WRITTEN_MS, 1)]);
+    runs.add(Purpose::AsWritten, [example(SOURCE_TIMEOUT_MS, 1)]);
     runs
 }
 
@@ -106,7 +106,7 @@ fn a_failure_in_the_grid_fails_every_gate() {
 fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
     for purpose in [Purpose::AsWritten, Purpose::Search, Purpose::Check] {
         assert_all_say(
-            &with_last(purpose, lost(WRITTEN_MS)),
+            &with_last(purpose, lost(SOURCE_TIMEOUT_MS)),
             "Fail",
             "your unmodified code failed in 1 run",
         );
@@ -115,7 +115,10 @@ fn a_failure_of_the_source_as_written_fails_every_gate_whoever_found_it() {
 
 #[test]
 fn a_failure_that_did_not_repeat_leaves_every_gate_undecided() {
-    for (purpose, timeout) in [(Purpose::Grid, 200), (Purpose::AsWritten, WRITTEN_MS)] {
+    for (purpose, timeout) in [
+        (Purpose::Grid, 200),
+        (Purpose::AsWritten, SOURCE_TIMEOUT_MS),
+    ] {
         for reason in [
             RetryReason::FailedBesideOthers,
             RetryReason::Requested,
@@ -142,7 +145,7 @@ fn a_failure_of_the_search_or_with_partitions_stands_beside_a_pass_unless_the_pa
             searched,
         );
     }
-    let partitioned = with_last(Purpose::Partitions, lost(WRITTEN_MS));
+    let partitioned = with_last(Purpose::Partitions, lost(SOURCE_TIMEOUT_MS));
     let [threshold, unmet, regression, parity] =
         gates(&steady("new"), &partitioned).map(|gate| format!("{gate:?}"));
     for said in [threshold, unmet, parity] {
@@ -178,7 +181,7 @@ fn an_attempt_that_says_nothing_about_the_node_changes_no_gate() {
 fn runs_that_are_missing_or_unreadable_leave_every_gate_undecided() {
     let mut damaged = correct(&steady("new"));
     let mut unmeasured = SweepRuns::from_rows(damaged.grid());
-    unmeasured.written.clone_from(&damaged.written);
+    unmeasured.source_values.clone_from(&damaged.source_values);
     unmeasured.patch_base.clone_from(&damaged.patch_base);
     assert_all_say(
         &unmeasured,

@@ -538,9 +538,12 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
         sweep.request.spec.grid.give("fanout", "2,24,5").unwrap();
         sweep
             .request
-            .written
+            .source_values
             .extend(sweep.request.spec.first_run().unwrap().parameters);
-        sweep.attempts.written.clone_from(&sweep.request.written);
+        sweep
+            .attempts
+            .source_values
+            .clone_from(&sweep.request.source_values);
         sweep.attempts.spec = Some(sweep.request.spec.clone());
 
         let sweep = sweep.finished(&|run| match run.parameters[0].1.to_string().as_str() {

@@ -67,7 +67,7 @@ impl Sweep {
             )
         });
         let mut attempts = SweepRuns::default();
-        attempts.written = Vec::from_iter(written);
+        attempts.source_values = Vec::from_iter(written);
         attempts.spec = Some(spec.clone());
         attempts.patch_base = own_ms.map(|_| PatchBase {
             source: ".".into(),
@@ -88,7 +88,7 @@ impl Sweep {
                 may_choose_topology: false,
                 answer_only: false,
             },
-            written: attempts.written.clone(),
+            source_values: attempts.source_values.clone(),
             can_search: true,
             batched: Some(batched),
             ends_at_failure: true,

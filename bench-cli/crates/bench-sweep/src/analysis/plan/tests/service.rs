@@ -96,7 +96,10 @@ fn known_gains(own_ms: u64) -> Vec<bool> {
         attempts.step(0, &serving(|_| (1.0, 0.0)));
         let conclusions = conclude(&attempts.attempts, View::new(&sweep.request.limits));
         for answer in conclusions.answers() {
-            let patch = answer.outcome.passed().filter(|best| !best.is_as_written);
+            let patch = answer
+                .outcome
+                .passed()
+                .filter(|best| !best.has_source_values);
             gains.extend(patch.map(|best| best.has_known_gain()));
         }
     }
