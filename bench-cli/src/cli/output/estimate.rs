@@ -16,8 +16,8 @@ pub(super) struct Estimate {
     /// The length of the runs of the current wave.
     of_wave: Length,
     runs_after: usize,
-    /// Our own runner makes the runs with cuts, so they say nothing of how long Maelstrom takes.
-    wave_has_cuts: bool,
+    /// Our own runner makes the runs with partitions, so they say nothing of how long Maelstrom takes.
+    wave_has_partitions: bool,
     /// The lengths and the durations of the latest runs, and whether their time was simulated.
     recent: VecDeque<(Length, Duration, bool)>,
 }
@@ -28,7 +28,7 @@ impl Estimate {
             full,
             of_wave: full,
             runs_after: 0,
-            wave_has_cuts: false,
+            wave_has_partitions: false,
             recent: VecDeque::new(),
         }
     }
@@ -38,19 +38,20 @@ impl Estimate {
         let short = first.filter(|(batch, _)| batch.is_short());
         self.of_wave = short.map_or(self.full, |(_, run)| Length::of(&run.settings));
         self.runs_after = runs_after;
-        self.wave_has_cuts = first.is_some_and(|(batch, _)| batch.purpose == Purpose::Partitions);
+        self.wave_has_partitions =
+            first.is_some_and(|(batch, _)| batch.purpose == Purpose::Partitions);
     }
 
     pub fn runs_after(&self) -> usize {
         self.runs_after
     }
 
-    pub fn wave_has_cuts(&self) -> bool {
-        self.wave_has_cuts
+    pub fn wave_has_partitions(&self) -> bool {
+        self.wave_has_partitions
     }
 
     pub fn count(&mut self, record: &RunRecord) {
-        if self.wave_has_cuts {
+        if self.wave_has_partitions {
             return;
         }
         let length = if self.of_wave == self.full {
@@ -94,7 +95,7 @@ impl Estimate {
         jobs: usize,
         each: Option<Duration>,
     ) -> Option<Duration> {
-        let is_full = self.of_wave == self.full && !self.wave_has_cuts;
+        let is_full = self.of_wave == self.full && !self.wave_has_partitions;
         let each = self
             .duration_of(self.of_wave)
             .or(each.filter(|_| is_full))?;

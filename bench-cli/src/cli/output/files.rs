@@ -11,7 +11,7 @@ use bench_report::plot::{Figures, Selection};
 use bench_report::{Picture, Sweep, SweepReport, plot};
 use bench_runner::output::wrap;
 use bench_runner::{errln, out, text};
-use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, conclude};
 use bench_sweep::campaign::sweep::{CSV_FILE, StoredSweep};
 use bench_sweep::record::distribution::LATENCIES_FILE;
@@ -179,9 +179,9 @@ pub fn write_all(
     Ok(Written {
         csv: csv.clone(),
         has_partitions: csv == ALL_RUNS_FILE
-            && Cuts::ALL
+            && PartitionKind::ALL
                 .iter()
-                .any(|cuts| conclusions.runs().or_simulated().has_tried(*cuts)),
+                .any(|partition_kind| conclusions.runs().or_simulated().has_tried(*partition_kind)),
         main_picture: plot::main_picture(&pictures, conclusions)
             .map(|picture| format!("{}.png", picture.name)),
         folder: outputs.folder.clone(),

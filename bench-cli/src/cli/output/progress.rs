@@ -231,7 +231,12 @@ impl Screen {
             return;
         }
         let after = self.runs_after();
-        if after > 0 && self.whole.as_ref().is_some_and(Estimate::wave_has_cuts) {
+        if after > 0
+            && self
+                .whole
+                .as_ref()
+                .is_some_and(Estimate::wave_has_partitions)
+        {
             return self.progress(&format!(
                 "starting with {} under network partitions; saving to {directory}",
                 count(runs, "run")

@@ -2,7 +2,7 @@
 
 use bench_harness::plural::count;
 use bench_sweep::analysis::plan::Wave;
-use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::analysis::runs::{NodeVariant, Purpose};
 use bench_sweep::analysis::{Goal, MetricDef};
 use bench_sweep::record::RunRecord;
@@ -79,7 +79,10 @@ impl Group {
         let name = self.name(&first.run);
         match self.purpose {
             _ if correct.is_empty() => None,
-            Purpose::Partitions => Some(format!("{name}, with {}: ok", Cuts::describe(&first.run))),
+            Purpose::Partitions => Some(format!(
+                "{name}, with {}: ok",
+                PartitionKind::describe(&first.run)
+            )),
             // The figures of a short run are far from those of a full one.
             Purpose::Probe => None,
             _ => Some(format!(

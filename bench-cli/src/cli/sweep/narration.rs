@@ -147,7 +147,7 @@ impl<'a> Narration<'a> {
         for answer in conclusions.answers() {
             if let ChallengeOutcome::Incorrect {
                 failure,
-                cuts: Some(_),
+                partition_kind: Some(_),
                 ..
             } = answer.outcome
                 && self.request.has_source_values(&failure.run)

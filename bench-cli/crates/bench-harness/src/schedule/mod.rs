@@ -55,7 +55,7 @@
 //! | `delay the message by DURATION` | delays a message between two nodes, or a node and a service |
 //! | `drop the message`, `duplicate the message` | loses or repeats a message between two nodes |
 
-mod long_cut;
+mod long_partition;
 mod operations;
 mod read;
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use bench_sweep::analysis::Goal;
 use bench_sweep::analysis::conclusions::ChallengeResult;
 use bench_sweep::analysis::proof::Symptom;
-use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::record::{RunRecord, Validity};
 
 use super::figures::table;
@@ -13,11 +13,11 @@ use crate::sentences::failures::brief_reason;
 
 pub(super) fn describe(
     failure: &RunRecord,
-    cuts: Option<Cuts>,
+    partition_kind: Option<PartitionKind>,
     answer: &ChallengeResult<'_, '_>,
 ) -> (String, Vec<Part>) {
     let sweep = answer.conclusions.runs();
-    let circumstance = match cuts {
+    let circumstance = match partition_kind {
         Some(_) => " under network partitions".to_owned(),
         None if failure.run.has_batcher() => " behind a batcher".to_owned(),
         None if sweep.has_source_values(&failure.run) || failure.run.batch_timeout.is_none() => {
@@ -32,10 +32,10 @@ pub(super) fn describe(
     );
 
     let mut explanation = explain(failure);
-    if cuts == Some(Cuts::Long) {
+    if partition_kind == Some(PartitionKind::Long) {
         explanation = format!(
             "This happened with {}. {explanation}",
-            Cuts::describe(&failure.run)
+            PartitionKind::describe(&failure.run)
         );
     }
     if failure.causes().fatal().is_some()
@@ -58,7 +58,7 @@ pub(super) fn describe(
             .map(|command| Part::Step(Step::Replay(command))),
     );
 
-    if cuts.is_some() {
+    if partition_kind.is_some() {
         parts.extend(without_partitions(answer));
     }
     (reason, parts)

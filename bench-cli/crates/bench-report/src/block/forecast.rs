@@ -43,10 +43,14 @@ pub(super) fn describe(answer: &ChallengeResult<'_, '_>) -> Vec<Part> {
 
     parts.extend(rejections::near_misses(forecast).map(Part::Text));
 
-    if let ChallengeOutcome::Incorrect { failure, cuts, .. } = forecast.outcome()
+    if let ChallengeOutcome::Incorrect {
+        failure,
+        partition_kind,
+        ..
+    } = forecast.outcome()
         && !matches!(answer.outcome, ChallengeOutcome::Incorrect { .. })
     {
-        let circumstance = if cuts.is_some() {
+        let circumstance = if partition_kind.is_some() {
             " under network partitions"
         } else {
             ""

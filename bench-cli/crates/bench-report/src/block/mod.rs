@@ -35,7 +35,7 @@ use bench_sweep::analysis::Conclusions;
 use bench_sweep::analysis::conclusions::{
     Basis, ChallengeOutcome, ChallengeResult, Doubt, Miss, TuningHint,
 };
-use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Node;
 use bench_sweep::spec::names::first_names;
@@ -152,9 +152,11 @@ impl Block {
     pub fn new(answer: &ChallengeResult<'_, '_>) -> Block {
         let (reason, mut parts) = match &answer.outcome {
             ChallengeOutcome::Passed(pass) => passed::describe(pass.recommendation(), answer),
-            ChallengeOutcome::Incorrect { failure, cuts, .. } => {
-                failed::describe(failure, *cuts, answer)
-            }
+            ChallengeOutcome::Incorrect {
+                failure,
+                partition_kind,
+                ..
+            } => failed::describe(failure, *partition_kind, answer),
             ChallengeOutcome::Missed(Miss::Limits) => missed::describe(answer),
             ChallengeOutcome::Missed(Miss::Storm(storm)) => missed::describe_storm(storm, answer),
             ChallengeOutcome::Undecided(doubt) => undecided::describe(doubt, answer),
@@ -280,7 +282,7 @@ fn untested_partitions(conclusions: &Conclusions<'_>) -> Option<&'static str> {
     let attempts = sweep.attempts();
     let mut runs = attempts.iter().map(|attempt| &attempt.record.run);
     let is_untested = runs.all(|run| {
-        run.node != Node::Bundled && run.has_settings() && Cuts::Short.apply(run).is_some()
+        run.node != Node::Bundled && run.has_settings() && PartitionKind::Short.apply(run).is_some()
     });
     (is_untested && !attempts.is_empty() && sweep.simulated.is_none())
         .then_some("Network partitions were not tested; a sweep with --challenge 3e tests them.")

@@ -5,7 +5,7 @@ use bench_sweep::analysis::conclusions::{
     Candidate, ChallengeOutcome, ChallengeResult, Decision, Objection, Recommendation, Rejection,
 };
 use bench_sweep::analysis::passing::ConfigurationVerdict;
-use bench_sweep::analysis::runs::Cuts;
+use bench_sweep::analysis::runs::PartitionKind;
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::RunSpec;
 use bench_sweep::spec::names::distinct;
@@ -131,7 +131,7 @@ pub(super) fn failures(failed: &[&RunRecord], answer: &ChallengeResult<'_, '_>) 
         .into_iter()
         .all(|record| *record.settings() != answer.scenario.settings);
     let circumstance = if only_with_faults {
-        format!(" with {}", Cuts::describe(&first.run))
+        format!(" with {}", PartitionKind::describe(&first.run))
     } else {
         String::new()
     };

@@ -73,8 +73,10 @@ fn findings(
     if decision.as_it_is().is_some()
         || matches!(
             decision.outcome(),
-            ChallengeOutcome::Incorrect { cuts: Some(_), .. }
-                | ChallengeOutcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
+            ChallengeOutcome::Incorrect {
+                partition_kind: Some(_),
+                ..
+            } | ChallengeOutcome::Undecided(Doubt::NoPartitions(_) | Doubt::NoForecast(_))
         )
         || conclusions.runs().batches == Some(false) && decision.outcome().passed().is_none()
     {

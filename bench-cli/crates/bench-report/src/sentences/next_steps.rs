@@ -112,7 +112,10 @@ pub fn most_useful(
     let is_unfit = conclusions.decisions().any(|(_, decision)| {
         matches!(
             decision.outcome(),
-            ChallengeOutcome::Incorrect { cuts: Some(_), .. }
+            ChallengeOutcome::Incorrect {
+                partition_kind: Some(_),
+                ..
+            }
         )
     });
     let has_other_way = conclusions.with_batcher().is_some()

@@ -13,7 +13,7 @@ use crate::analysis::advice::{Assessed, Predicted};
 use crate::analysis::pareto::FrontLatency;
 use crate::analysis::parity::Tolerance;
 use crate::analysis::plan::{Missing, NextSteps};
-use crate::analysis::runs::Cuts;
+use crate::analysis::runs::PartitionKind;
 use crate::analysis::{Conclusions, FitRange, Goal, Metric, MetricDef, Series, SweepRuns, Warning};
 use crate::engine::in_process::SimulatedRun;
 use crate::record::{Distribution, Metrics, Outcome, RunRecord};
@@ -47,7 +47,8 @@ pub(crate) fn has_ended_by_its_own_rules(
         .is_some_and(|spec| spec.limits.iter().map(bounds).eq(limits.iter().map(bounds)));
     // A release that writes `freedom` into the manifest also marks an unfinished sweep.
     let has_ended = sweep.planning.is_some()
-        || next_steps.missing == [Missing::Partitions] && has_ended_without_long_cut(sweep, limits);
+        || next_steps.missing == [Missing::Partitions]
+            && has_ended_without_long_partition(sweep, limits);
     has_ended
         && has_same_limits
         && sweep.missing_data.unfinished_grid.is_none()
@@ -55,7 +56,7 @@ pub(crate) fn has_ended_by_its_own_rules(
 }
 
 /// Earlier releases made one run with partitions, and none of a node that missed its limits for want of batches.
-fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
+fn has_ended_without_long_partition(sweep: &SweepRuns, limits: &[Limits]) -> bool {
     let has_forecast = sweep
         .forecasts
         .iter()
@@ -63,9 +64,9 @@ fn has_ended_without_long_cut(sweep: &SweepRuns, limits: &[Limits]) -> bool {
     (sweep.has_run_with_partitions() || has_forecast) && limits.len() == 1
 }
 
-/// Returns whether `sweep` was finished by a release whose challenges required no run with a long cut.
-pub(crate) fn has_ended_before_long_cuts(sweep: &SweepRuns) -> bool {
-    sweep.missing_data.unfinished_search.is_none() && !sweep.has_tried(Cuts::Long)
+/// Returns whether `sweep` was finished by a release whose challenges required no run with a long partition.
+pub(crate) fn has_ended_before_long_partitions(sweep: &SweepRuns) -> bool {
+    sweep.missing_data.unfinished_search.is_none() && !sweep.has_tried(PartitionKind::Long)
 }
 
 impl Assessed {

@@ -8,7 +8,7 @@ use super::{Checks, Gate, GatedSweep, MAX_NAMED};
 use crate::analysis::proof::Blame;
 use crate::spec::RunSpec;
 
-use crate::analysis::runs::{Attempt, Chooser, Cuts, Failure, NodeVariant, Purpose};
+use crate::analysis::runs::{Attempt, Chooser, Failure, NodeVariant, PartitionKind, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::record::RunRecord;
 use crate::record::attempts::RetryReason;
@@ -166,15 +166,15 @@ impl<'a> GatedSweep<'a> {
 
     /// Returns whether the release that has made this sweep did not try such a node with the partitions of `run`.
     fn was_spared(&self, run: &RunSpec) -> bool {
-        let cuts = Cuts::of(run);
+        let partition_kind = PartitionKind::of(run);
         let gone = &self.runs.missing_data.deleted_files;
-        match cuts {
-            _ if self.runs.has_tried(cuts) => false,
-            Cuts::Long => !gone
+        match partition_kind {
+            _ if self.runs.has_tried(partition_kind) => false,
+            PartitionKind::Long => !gone
                 .iter()
-                .any(|file| file.starts_with(NodeVariant::LONG_CUT_FOLDER)),
+                .any(|file| file.starts_with(NodeVariant::LONG_PARTITION_FOLDER)),
             // These are a node that is too close to a limit to tell, and one that misses it for want of batches.
-            Cuts::Short => {
+            PartitionKind::Short => {
                 let limits = self
                     .runs
                     .spec

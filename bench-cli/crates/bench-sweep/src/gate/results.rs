@@ -18,8 +18,12 @@ impl GatedSweep<'_> {
     pub(super) fn check_results(&self, results: &[ChallengeResult<'_, '_>], checks: &mut Checks) {
         for result in results {
             match &result.outcome {
-                ChallengeOutcome::Incorrect { failure, cuts, .. } if checks.failures.is_empty() => {
-                    let circumstance = if cuts.is_some() {
+                ChallengeOutcome::Incorrect {
+                    failure,
+                    partition_kind,
+                    ..
+                } if checks.failures.is_empty() => {
+                    let circumstance = if partition_kind.is_some() {
                         " with partitions"
                     } else {
                         ""

@@ -14,8 +14,8 @@ const PARTS: [&str; 7] = [
     NodeVariant::PROBES_FOLDER,
     NodeVariant::SEARCH_FOLDER,
     NodeVariant::PARTITIONS_FOLDER,
-    NodeVariant::SHORT_CUTS_FOLDER,
-    NodeVariant::LONG_CUT_FOLDER,
+    NodeVariant::SHORT_PARTITIONS_FOLDER,
+    NodeVariant::LONG_PARTITION_FOLDER,
     NodeVariant::TREE_FOLDER,
 ];
 

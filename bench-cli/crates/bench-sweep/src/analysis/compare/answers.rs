@@ -9,7 +9,7 @@ use super::step::Step;
 
 use crate::analysis::conclusions::{Candidate, Decision, RowVerdict};
 use crate::analysis::plan::SkipReason;
-use crate::analysis::runs::Cuts;
+use crate::analysis::runs::PartitionKind;
 use crate::analysis::series::has_idle_timer;
 use crate::analysis::{Conclusions, Metric, SweepRuns, View, conclude};
 use crate::record::RunRecord;
@@ -234,9 +234,12 @@ pub fn pair<'a>(
     let failed = Vec::from_iter(
         after
             .failed_with_partitions()
-            .map(|failed| Cuts::of(&failed.record.run)),
+            .map(|failed| PartitionKind::of(&failed.record.run)),
     );
-    let has_harder_check = !failed.is_empty() && !failed.iter().any(|cuts| before.has_tried(*cuts));
+    let has_harder_check = !failed.is_empty()
+        && !failed
+            .iter()
+            .any(|partition_kind| before.has_tried(*partition_kind));
     let unpaired = match [&old, &new]
         .map(|conclusions| DesignAtBest::from_conclusions(conclusions, &limits))
     {

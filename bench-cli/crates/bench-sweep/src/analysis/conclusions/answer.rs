@@ -216,7 +216,13 @@ impl<'c, 'a> ChallengeResult<'c, 'a> {
         let has_ended = sweep.missing_data.unfinished_search.is_none() && !is_open;
 
         match (&self.outcome, simulated.value()) {
-            (ChallengeOutcome::Incorrect { cuts: None, .. }, _) => true,
+            (
+                ChallengeOutcome::Incorrect {
+                    partition_kind: None,
+                    ..
+                },
+                _,
+            ) => true,
             (_, Some((variant, best))) => {
                 has_ended || has_objection(sweep, variant, best.run(), &self.limits)
             }

@@ -102,7 +102,13 @@ impl<'a> Candidate<'a> {
 
     /// Returns whether its design fails with partitions, which no timeout mends.
     pub fn has_unfit_design(&self) -> bool {
-        matches!(self.proof, Proof::Faulty { cuts: Some(_), .. })
+        matches!(
+            self.proof,
+            Proof::Faulty {
+                partition_kind: Some(_),
+                ..
+            }
+        )
     }
 
     /// Lists the limits that any of its runs has missed.

@@ -94,10 +94,14 @@ impl RowVerdict {
         let mut verdict = RowVerdict::new(subject, decision);
         match decision.outcome() {
             ChallengeOutcome::Passed(_) => verdict.judgement = ConfigurationVerdict::Passed,
-            ChallengeOutcome::Incorrect { cuts: Some(_), .. } => verdict.has_unfit_design = true,
-            ChallengeOutcome::Incorrect { cuts: None, .. } => {
-                verdict.judgement = ConfigurationVerdict::Failed
-            }
+            ChallengeOutcome::Incorrect {
+                partition_kind: Some(_),
+                ..
+            } => verdict.has_unfit_design = true,
+            ChallengeOutcome::Incorrect {
+                partition_kind: None,
+                ..
+            } => verdict.judgement = ConfigurationVerdict::Failed,
             ChallengeOutcome::Missed(_) => verdict.judgement = ConfigurationVerdict::Missed,
             ChallengeOutcome::Undecided(_) => {
                 verdict.judgement = match verdict.judgement {

@@ -9,7 +9,7 @@ use crate::analysis::lateness::Trouble;
 use crate::analysis::passing::ConfigurationVerdict;
 use crate::analysis::plan::SkipReason;
 use crate::analysis::proof::Proof;
-use crate::analysis::runs::{Cuts, NodeVariant};
+use crate::analysis::runs::{NodeVariant, PartitionKind};
 use crate::record::RunRecord;
 use crate::spec::Limits;
 
@@ -20,7 +20,7 @@ pub enum ChallengeOutcome<'a> {
     Incorrect {
         failure: &'a RunRecord,
         /// The partitions of that run, if the sweep has added them because the challenge requires them.
-        cuts: Option<Cuts>,
+        partition_kind: Option<PartitionKind>,
         /// The configuration that meets the limits as long as there are no partitions.
         once_fixed: Option<Recommendation<'a>>,
     },
@@ -75,9 +75,15 @@ impl<'a> Pass<'a> {
             None
         };
         match (best.best.proof, stalled) {
-            (Proof::Faulty { failure, cuts }, _) => ChallengeOutcome::Incorrect {
+            (
+                Proof::Faulty {
+                    failure,
+                    partition_kind,
+                },
+                _,
+            ) => ChallengeOutcome::Incorrect {
                 failure,
-                cuts,
+                partition_kind,
                 once_fixed: Some(best.clone()),
             },
             (_, Some(cause)) => ChallengeOutcome::Undecided(Doubt::NoForecast(cause)),
@@ -107,10 +113,14 @@ impl<'a> ChallengeOutcome<'a> {
             return Pass::from_best(best);
         }
         for candidate in decision.candidates() {
-            if let Proof::Faulty { failure, cuts } = candidate.proof {
+            if let Proof::Faulty {
+                failure,
+                partition_kind,
+            } = candidate.proof
+            {
                 return ChallengeOutcome::Incorrect {
                     failure,
-                    cuts,
+                    partition_kind,
                     once_fixed: None,
                 };
             }
@@ -138,7 +148,7 @@ impl<'a> ChallengeOutcome<'a> {
         if let Some(fault) = sweep.node_failures().first() {
             return ChallengeOutcome::Incorrect {
                 failure: fault.attempt.record,
-                cuts: fault.cuts(),
+                partition_kind: fault.partition_kind(),
                 once_fixed: None,
             };
         }
@@ -159,7 +169,7 @@ impl<'a> ChallengeOutcome<'a> {
         }
         ChallengeOutcome::Incorrect {
             failure,
-            cuts: None,
+            partition_kind: None,
             once_fixed: None,
         }
     }

@@ -166,7 +166,7 @@ fn answer_entry<'a>(
     let failed = match candidate.proof {
         Proof::Faulty {
             failure,
-            cuts: Some(_),
+            partition_kind: Some(_),
         } => Some(failure),
         _ => None,
     };

@@ -6,7 +6,7 @@ use super::{Candidate, Choice, Decision};
 
 use crate::analysis::SweepRuns;
 use crate::analysis::passing::ConfigurationVerdict;
-use crate::analysis::runs::{Confirmation, Cuts};
+use crate::analysis::runs::{Confirmation, PartitionKind};
 use crate::record::RunRecord;
 use crate::spec::{Node, RunSpec, SweepSpec};
 
@@ -48,9 +48,9 @@ impl<'a> Recommendation<'a> {
             (None, Choice::Indifferent | Choice::Undecided(_) | Choice::None) => return None,
         };
         let has_source_values = sweep.has_source_values(best.run());
-        let mut partitioned: Vec<&RunRecord> = Cuts::ALL
+        let mut partitioned: Vec<&RunRecord> = PartitionKind::ALL
             .iter()
-            .filter_map(|cuts| sweep.partitioned(&cuts.apply(best.run())?))
+            .filter_map(|partition_kind| sweep.partitioned(&partition_kind.apply(best.run())?))
             .collect();
         partitioned.sort_by_key(|record| record.is_ok());
         Some(Recommendation {

@@ -6,7 +6,7 @@ use super::steps::Planner;
 use super::{Batch, NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::could_use_tree;
-use crate::analysis::runs::Cuts;
+use crate::analysis::runs::PartitionKind;
 use crate::analysis::runs::{NodeVariant, Purpose, RunCount, Searcher};
 use crate::compat::has_ended_by_its_own_rules;
 use crate::spec::Limits;
@@ -149,7 +149,7 @@ impl Planner<'_> {
             // The last runs are those with partitions, or stand for the probes.
             steps.push((
                 Missing::Search,
-                limits.len() * (FRESH_RUNS as usize + Cuts::ALL.len()),
+                limits.len() * (FRESH_RUNS as usize + PartitionKind::ALL.len()),
             ));
         }
         let postponed = self.postponed_partitions(wave);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
+use crate::analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 /// Runs that do not depend on each other's results.
@@ -31,7 +31,7 @@ pub struct Batch {
     /// For a check: the limits whose first miss makes its other runs, and those with partitions, pointless.
     pub ends_at_miss: Option<Limits>,
     /// The kind of network partitions in these runs, if they have any.
-    pub cuts: Option<Cuts>,
+    pub partition_kind: Option<PartitionKind>,
     /// Whether its runs are rows that were only made for the answer.
     pub is_for_answer: bool,
 }
@@ -70,7 +70,7 @@ impl Batch {
             runs,
             max_messages: None,
             ends_at_miss: None,
-            cuts: None,
+            partition_kind: None,
             is_for_answer: false,
         }
     }

@@ -6,7 +6,7 @@ use bench_runner::judge::has_healthy_network;
 use super::controls::Lacking;
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
-use crate::analysis::runs::{Attempt, Cuts, Failure, NodeVariant, Purpose};
+use crate::analysis::runs::{Attempt, Failure, NodeVariant, PartitionKind, Purpose};
 use crate::record::attempts::RetryReason;
 use crate::record::{RunRecord, Status, Validity};
 use crate::spec::{Node, RunSpec};
@@ -85,10 +85,13 @@ impl Failure<'_> {
     /// Returns whether the failure speaks against the configuration of `run`, which has no added partitions.
     pub(crate) fn concerns(&self, run: &RunSpec) -> bool {
         let failed = self.run();
-        let partitioned = self.cuts().and_then(|cuts| cuts.apply(run));
+        let partitioned = self
+            .partition_kind()
+            .and_then(|partition_kind| partition_kind.apply(run));
         let run = partitioned.as_ref().unwrap_or(run);
         // All values meet the same partitions, so other parameters can prove that they survive them.
-        let may_be_cured = self.cuts().is_some() && !is_never_excused(self.attempt.record);
+        let may_be_cured =
+            self.partition_kind().is_some() && !is_never_excused(self.attempt.record);
 
         match self.blame {
             Blame::Node | Blame::Unexplained if !may_be_cured => {
@@ -279,7 +282,7 @@ impl SweepRuns {
     /// Orders failures by how well they stand for the node.
     pub(super) fn precedence(&self, failure: &Failure<'_>) -> impl Ord + use<> {
         (
-            failure.cuts().is_some(),
+            failure.partition_kind().is_some(),
             !self.has_source_values(failure.run()),
             failure.attempt.retried.is_some(),
         )
@@ -289,7 +292,7 @@ impl SweepRuns {
     pub(crate) fn has_broken_line(&self, run: &RunSpec) -> bool {
         self.failures_and_hangs().iter().any(|failure| {
             matches!(failure.blame, Blame::Node | Blame::Parameters)
-                && failure.cuts().is_none()
+                && failure.partition_kind().is_none()
                 && failure.concerns(run)
         })
     }
@@ -299,7 +302,7 @@ impl SweepRuns {
         let healthy = self
             .node_failures()
             .into_iter()
-            .filter(|failure| failure.cuts().is_none());
+            .filter(|failure| failure.partition_kind().is_none());
         healthy.map(|failure| failure.attempt.record).collect()
     }
 
@@ -308,7 +311,7 @@ impl SweepRuns {
         self.failures()
             .into_iter()
             .filter(|failure| {
-                failure.cuts().is_some()
+                failure.partition_kind().is_some()
                     && matches!(failure.blame, Blame::Node | Blame::Unexplained)
             })
             .map(|failure| failure.attempt)
@@ -319,12 +322,12 @@ impl SweepRuns {
         self.failures()
             .into_iter()
             .filter(|failure| {
-                failure.cuts().is_some()
+                failure.partition_kind().is_some()
                     && failure.blame.is_value()
                     && failure.attempt.variant == self.variant
             })
             .map(|failure| failure.attempt.record)
-            .filter(|failed| Cuts::tries_line(&failed.run, run))
+            .filter(|failed| PartitionKind::tries_line(&failed.run, run))
             .collect()
     }
 }

@@ -44,7 +44,9 @@ impl SweepRuns {
             return Ok(None);
         }
         let mut failures = self.failures_and_hangs();
-        failures.retain(|failure| failure.cuts().is_none() && failure.attempt.retried.is_none());
+        failures.retain(|failure| {
+            failure.partition_kind().is_none() && failure.attempt.retried.is_none()
+        });
         failures.sort_by_key(|failure| {
             let timeout = failure.run().batch_timeout;
             let is_short = self.side_of(failure.attempt.record) == Some(Ordering::Less);
@@ -148,7 +150,7 @@ impl SweepRuns {
         self.failures()
             .into_iter()
             .filter(|failure| {
-                failure.cuts().is_some()
+                failure.partition_kind().is_some()
                     && failure.blame == Blame::Configuration
                     && failure.attempt.variant == self.variant
             })
@@ -271,7 +273,7 @@ impl SweepRuns {
         let mut examined: Vec<&RunSpec> = Vec::new();
         for fault in before
             .iter()
-            .filter(|fault| fault.blame == Blame::Node && fault.cuts().is_none())
+            .filter(|fault| fault.blame == Blame::Node && fault.partition_kind().is_none())
         {
             let run = fault.run();
             if run.parameters.is_empty() || examined.iter().any(|line| line.is_on_line_of(run)) {

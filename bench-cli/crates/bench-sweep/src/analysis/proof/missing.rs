@@ -10,7 +10,7 @@ use super::{Proof, prove};
 use crate::analysis::SweepRuns;
 use crate::analysis::conclusions::is_tried_with_partitions;
 use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
+use crate::analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
@@ -38,7 +38,7 @@ pub(crate) fn control(sweep: &SweepRuns, spec: &SweepSpec) -> anyhow::Result<Opt
     };
     let has_partitions = !run.settings.nemesis.faults.is_empty();
     let batch = Batch {
-        cuts: has_partitions.then(|| Cuts::of(&run)),
+        partition_kind: has_partitions.then(|| PartitionKind::of(&run)),
         ..Batch::like(NodeVariant::ORIGINAL, Purpose::Control, &spec, runs)?
     };
     Ok(Some(Wave::new(note, batch)))
@@ -60,7 +60,7 @@ pub(crate) fn reference(
         let mut has_failed = false;
         for run in references_for(&doubtful.record.run, sweep, spec)? {
             let Some(record) = sweep.partitioned(&run) else {
-                let note = format!("Testing your node with {}", Cuts::describe(&run));
+                let note = format!("Testing your node with {}", PartitionKind::describe(&run));
                 return wave(note, NodeVariant::ORIGINAL, spec, &[run]);
             };
             has_failed |= !record.is_ok();
@@ -106,7 +106,7 @@ fn references_for(
     }
     let mut known = healthy
         .iter()
-        .filter_map(|run| Cuts::of(doubtful).apply(run))
+        .filter_map(|run| PartitionKind::of(doubtful).apply(run))
         .filter(|run| run.settings == doubtful.settings);
 
     // All doubtful runs of a line share one reference, so that a failed reference does not ask for another.
@@ -195,7 +195,10 @@ pub(crate) fn partitions(
     let made = sweep.of_variant(variant);
 
     let mut missing = Vec::new();
-    for mut run in Cuts::ALL.iter().filter_map(|cuts| cuts.apply(run)) {
+    for mut run in PartitionKind::ALL
+        .iter()
+        .filter_map(|partition_kind| partition_kind.apply(run))
+    {
         let Some(repetition) = made.map_or(Some(1), |made| made.next_with_partitions(&run)) else {
             continue;
         };
@@ -204,7 +207,7 @@ pub(crate) fn partitions(
             run.engine = EngineKind::Simulated;
         }
         run.repetition = repetition;
-        // All values meet the same cuts.
+        // All values meet the same partitions.
         let of_any_value = RunSpec {
             batch_timeout: None,
             parameters: Vec::new(),
@@ -239,20 +242,22 @@ pub(crate) fn batches(
     runs: &[RunSpec],
 ) -> anyhow::Result<Vec<Batch>> {
     let mut batches = Vec::new();
-    // The long cut finds more losses, and so comes first.
-    for cuts in [Cuts::Long, Cuts::Short] {
+    // The long partition finds more losses, and so comes first.
+    for partition_kind in [PartitionKind::Long, PartitionKind::Short] {
         let runs: Vec<RunSpec> = runs
             .iter()
-            .filter(|run| Cuts::of(run) == cuts)
+            .filter(|run| PartitionKind::of(run) == partition_kind)
             .cloned()
             .collect();
         let Some(engine) = runs.first().map(|run| run.engine) else {
             continue;
         };
-        let folder = match cuts {
-            Cuts::Long => NodeVariant::LONG_CUT_FOLDER,
-            Cuts::Short if spec.engine == EngineKind::Maelstrom => NodeVariant::SHORT_CUTS_FOLDER,
-            Cuts::Short => NodeVariant::PARTITIONS_FOLDER,
+        let folder = match partition_kind {
+            PartitionKind::Long => NodeVariant::LONG_PARTITION_FOLDER,
+            PartitionKind::Short if spec.engine == EngineKind::Maelstrom => {
+                NodeVariant::SHORT_PARTITIONS_FOLDER
+            }
+            PartitionKind::Short => NodeVariant::PARTITIONS_FOLDER,
         };
         let batch = Batch::like(
             variant,
@@ -265,7 +270,7 @@ pub(crate) fn batches(
         )?;
         batches.push(Batch {
             folder: variant.folder().join(folder),
-            cuts: Some(cuts),
+            partition_kind: Some(partition_kind),
             ..batch
         });
     }

@@ -28,8 +28,8 @@ pub(crate) mod tests;
 
 pub use self::blame::{Blame, Symptom};
 use super::SweepRuns;
-use super::runs::{Cuts, Failure};
-use crate::compat::has_ended_before_long_cuts;
+use super::runs::{Failure, PartitionKind};
+use crate::compat::has_ended_before_long_partitions;
 use crate::record::RunRecord;
 use crate::spec::{Limits, RunSpec};
 
@@ -37,10 +37,10 @@ use crate::spec::{Limits, RunSpec};
 #[derive(Clone, Copy, Debug)]
 pub enum Proof<'a> {
     Proven,
-    /// This run has failed, and no timeout is shown to avoid that. `cuts` are its partitions, if it had any.
+    /// This run has failed, and no timeout is shown to avoid that. `partition_kind` is present if it had partitions.
     Faulty {
         failure: &'a RunRecord,
-        cuts: Option<Cuts>,
+        partition_kind: Option<PartitionKind>,
     },
     /// This run has failed because of the configuration's values.
     Rejected(&'a RunRecord),
@@ -52,7 +52,13 @@ pub enum Proof<'a> {
 impl Proof<'_> {
     /// Returns whether the node fails even on a healthy network.
     pub fn shows_bug(self) -> bool {
-        matches!(self, Proof::Faulty { cuts: None, .. })
+        matches!(
+            self,
+            Proof::Faulty {
+                partition_kind: None,
+                ..
+            }
+        )
     }
 }
 
@@ -76,16 +82,16 @@ pub(crate) fn prove_among<'a>(
 
     for failure in relevant {
         let record = failure.attempt.record;
-        let cuts = failure.cuts();
+        let partition_kind = failure.partition_kind();
         match failure.blame {
             Blame::Node => {
                 return Proof::Faulty {
                     failure: record,
-                    cuts,
+                    partition_kind,
                 };
             }
             // The `Judge` counts such a failure among the runs of its configuration.
-            Blame::Configuration if cuts.is_none() => {}
+            Blame::Configuration if partition_kind.is_none() => {}
             Blame::Configuration | Blame::Parameters => return Proof::Rejected(record),
             Blame::Unexplained => return Proof::Unexplained(record),
             Blame::Machine => {}
@@ -117,10 +123,13 @@ fn required_partitions(run: &RunSpec, limits: &Limits, sweep: &SweepRuns) -> Vec
         return Vec::new();
     }
 
-    let kinds: &[Cuts] = if has_ended_before_long_cuts(sweep) {
-        &[Cuts::Short]
+    let kinds: &[PartitionKind] = if has_ended_before_long_partitions(sweep) {
+        &[PartitionKind::Short]
     } else {
-        &Cuts::ALL
+        &PartitionKind::ALL
     };
-    kinds.iter().filter_map(|cuts| cuts.apply(run)).collect()
+    kinds
+        .iter()
+        .filter_map(|partition_kind| partition_kind.apply(run))
+        .collect()
 }

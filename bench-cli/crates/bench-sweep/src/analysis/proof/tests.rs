@@ -28,8 +28,8 @@ pub(crate) fn row(ms: u64, status: Status) -> RunRecord {
     with_fanout(OWN_FANOUT, ms, status)
 }
 
-fn partitioned(cuts: Cuts, mut record: RunRecord) -> RunRecord {
-    record.run = cuts.apply(&record.run).unwrap();
+fn partitioned(partition_kind: PartitionKind, mut record: RunRecord) -> RunRecord {
+    record.run = partition_kind.apply(&record.run).unwrap();
     record.run.seed = Some(1);
     record
 }
@@ -59,7 +59,7 @@ pub(crate) fn proven() -> SweepRuns {
     });
     sweep.add(
         Purpose::Partitions,
-        Cuts::ALL.map(|cuts| partitioned(cuts, own.clone())),
+        PartitionKind::ALL.map(|partition_kind| partitioned(partition_kind, own.clone())),
     );
     sweep
 }
@@ -87,9 +87,12 @@ fn blame(purpose: Purpose, failed: RunRecord, control: Option<RunRecord>) -> Bla
 fn a_proof_needs_both_kinds_of_partitions() {
     let mut sweep = proven();
     let other = row(500, Status::Ok);
-    for cuts in Cuts::ALL {
+    for partition_kind in PartitionKind::ALL {
         assert!(matches!(proof_at(&sweep, &other), Proof::LacksPartitions));
-        sweep.add(Purpose::Partitions, [partitioned(cuts, other.clone())]);
+        sweep.add(
+            Purpose::Partitions,
+            [partitioned(partition_kind, other.clone())],
+        );
     }
     assert!(matches!(proof_at(&sweep, &other), Proof::Proven));
 }
@@ -273,7 +276,10 @@ fn surviving_the_same_partitions_explains_a_loss_but_no_wrong_value() {
         if !has_source {
             sweep.source_values.clear();
         }
-        sweep.add(Purpose::Partitions, [partitioned(Cuts::Long, failed)]);
+        sweep.add(
+            Purpose::Partitions,
+            [partitioned(PartitionKind::Long, failed)],
+        );
         assert_eq!(sweep.failures()[0].blame, expected);
     }
 }
@@ -284,8 +290,8 @@ fn a_lucky_reference_does_not_explain_values_that_never_arrive() {
         (Status::Ok, Blame::Configuration),
         (Status::LostValues, Blame::Node),
     ] {
-        let failed = partitioned(Cuts::Long, row(900, Status::LostValues));
-        let control = with_long_recovery(partitioned(Cuts::Long, row(900, status)));
+        let failed = partitioned(PartitionKind::Long, row(900, Status::LostValues));
+        let control = with_long_recovery(partitioned(PartitionKind::Long, row(900, status)));
         assert_eq!(blame(Purpose::Partitions, failed, Some(control)), expected);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::{Attempt, Cuts, Purpose, SweepRuns};
+use super::{Attempt, PartitionKind, Purpose, SweepRuns};
 use crate::analysis::proof::Blame;
 use crate::spec::RunSpec;
 use crate::spec::run::ConfigurationId;
@@ -48,8 +48,8 @@ impl Failure<'_> {
     }
 
     /// Returns the partitions that the sweep has added to the run.
-    pub(crate) fn cuts(&self) -> Option<Cuts> {
-        (self.attempt.purpose == Purpose::Partitions).then(|| Cuts::of(self.run()))
+    pub(crate) fn partition_kind(&self) -> Option<PartitionKind> {
+        (self.attempt.purpose == Purpose::Partitions).then(|| PartitionKind::of(self.run()))
     }
 
     pub(crate) fn run(&self) -> &RunSpec {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Cuts, NodeVariant, Purpose};
+use super::{NodeVariant, PartitionKind, Purpose};
 use crate::spec::RunSpec;
 use crate::spec::names::plain_name;
 
@@ -31,14 +31,14 @@ impl Purpose {
     }
 }
 
-impl Cuts {
+impl PartitionKind {
     /// Tells which partitions the runs in a subfolder of a sweep had, if any.
-    pub(crate) fn of_folder(subfolder: &Path) -> Option<Cuts> {
+    pub(crate) fn of_folder(subfolder: &Path) -> Option<PartitionKind> {
         match Purpose::of_folder(subfolder) {
-            Purpose::Partitions if subfolder.ends_with(NodeVariant::LONG_CUT_FOLDER) => {
-                Some(Cuts::Long)
+            Purpose::Partitions if subfolder.ends_with(NodeVariant::LONG_PARTITION_FOLDER) => {
+                Some(PartitionKind::Long)
             }
-            Purpose::Partitions => Some(Cuts::Short),
+            Purpose::Partitions => Some(PartitionKind::Short),
             _ => None,
         }
     }
@@ -54,13 +54,13 @@ impl NodeVariant {
     pub(crate) const SEARCH_FOLDER: &str = "answer/search";
     pub(crate) const PARTITIONS_FOLDER: &str = "answer/partitions";
 
-    /// The short cuts of a sweep under Maelstrom. Earlier releases have stored Maelstrom's own in `partitions`.
-    pub(crate) const SHORT_CUTS_FOLDER: &str = "answer/short-cuts";
-    pub(crate) const LONG_CUT_FOLDER: &str = "answer/long-cut";
+    /// The short partitions of a sweep under Maelstrom. Earlier releases have stored Maelstrom's own in `partitions`.
+    pub(crate) const SHORT_PARTITIONS_FOLDER: &str = "answer/short-cuts";
+    pub(crate) const LONG_PARTITION_FOLDER: &str = "answer/long-cut";
     pub(crate) const FOLDERS_WITH_PARTITIONS: [&str; 3] = [
         NodeVariant::PARTITIONS_FOLDER,
-        NodeVariant::SHORT_CUTS_FOLDER,
-        NodeVariant::LONG_CUT_FOLDER,
+        NodeVariant::SHORT_PARTITIONS_FOLDER,
+        NodeVariant::LONG_PARTITION_FOLDER,
     ];
 
     /// Returns the folder that has the variant's `answer`, from the sweep's folder.

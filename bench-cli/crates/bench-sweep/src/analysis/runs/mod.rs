@@ -2,9 +2,9 @@
 //! [`conclude`](super::conclude).
 
 mod attempt;
-mod cuts;
 mod failure;
 mod folders;
+mod partition_kind;
 mod partitions;
 
 use std::collections::BTreeSet;
@@ -17,9 +17,9 @@ use bench_runner::options::value_list::ValueList;
 use serde::{Deserialize, Serialize};
 
 pub use self::attempt::{Attempt, Length, NodeVariant, Purpose, StoredAttempt};
-pub use self::cuts::Cuts;
 pub use self::failure::{Chooser, Failure};
 pub use self::folders::patch_file;
+pub use self::partition_kind::PartitionKind;
 use super::Goal;
 use super::conclusions::routes;
 use super::plan::{PlanningOptions, Revision, SkipReason};
@@ -513,7 +513,7 @@ impl SweepRuns {
         let passes_maelstrom = record
             .metrics()
             .is_some_and(|metrics| metrics.validity == Validity::Valid);
-        let plan = if self.has_long_cut(record) {
+        let plan = if self.has_long_partition(record) {
             Some(self.plan_of(record)?)
         } else {
             None

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bench_runner::causes::Defect;
 use bench_runner::runner::PLAN_FILE;
 
-use super::{Attempt, Cuts, NodeVariant, Purpose, SweepRuns};
+use super::{Attempt, NodeVariant, PartitionKind, Purpose, SweepRuns};
 use crate::analysis::plan::check::FRESH_RUNS;
 use crate::record::RunRecord;
 use crate::spec::parameter::BATCH_TIMEOUT;
@@ -27,10 +27,10 @@ impl SweepRuns {
         self.attempts_with_partitions().next().is_some()
     }
 
-    /// Returns whether any configuration has been tried with `cuts`.
-    pub fn has_tried(&self, cuts: Cuts) -> bool {
+    /// Returns whether any configuration has been tried with `partition_kind`.
+    pub fn has_tried(&self, partition_kind: PartitionKind) -> bool {
         self.attempts_with_partitions()
-            .any(|attempt| Cuts::of(&attempt.record.run) == cuts)
+            .any(|attempt| PartitionKind::of(&attempt.record.run) == partition_kind)
     }
 
     /// Returns whether the runs with partitions were all made, but only `sweep.toml` has their failures, as in a clone.
@@ -56,22 +56,22 @@ impl SweepRuns {
             && failure.has_lost_values()
     }
 
-    pub(super) fn has_long_cut(&self, record: &RunRecord) -> bool {
-        Cuts::of(&record.run) == Cuts::Long
+    pub(super) fn has_long_partition(&self, record: &RunRecord) -> bool {
+        PartitionKind::of(&record.run) == PartitionKind::Long
             && self
                 .attempts_with_partitions()
                 .any(|attempt| attempt.record.run == record.run)
     }
 
-    /// Returns the plan that a long cut has followed, from the node's directory. `--keep none` keeps none.
+    /// Returns the plan that a long partition has followed, from the node's directory. `--keep none` keeps none.
     pub(super) fn plan_of(&self, record: &RunRecord) -> Option<PathBuf> {
         let (_, log) = record
             .measured
             .log
-            .rsplit_once(NodeVariant::LONG_CUT_FOLDER)?;
+            .rsplit_once(NodeVariant::LONG_PARTITION_FOLDER)?;
         Some(
             self.folder
-                .join(format!("{}{log}", NodeVariant::LONG_CUT_FOLDER))
+                .join(format!("{}{log}", NodeVariant::LONG_PARTITION_FOLDER))
                 .with_file_name(PLAN_FILE),
         )
     }
@@ -103,7 +103,7 @@ impl SweepRuns {
             .grid()
             .iter()
             .any(|row| row.causes().of(Defect::ClientWaits).is_some());
-        let has_chance = Cuts::of(run) == Cuts::Short;
+        let has_chance = PartitionKind::of(run) == PartitionKind::Short;
         (record.is_ok() && clients_wait && has_chance && last < FRESH_RUNS).then_some(last + 1)
     }
 
@@ -121,8 +121,9 @@ impl SweepRuns {
 
     /// Returns whether the configuration that `run` measures without faults was correct with each kind of partitions.
     pub(crate) fn has_passed_partitions(&self, run: &RunSpec) -> bool {
-        Cuts::ALL.iter().all(|cuts| {
-            cuts.apply(run)
+        PartitionKind::ALL.iter().all(|partition_kind| {
+            partition_kind
+                .apply(run)
                 .and_then(|run| self.partitioned(&run))
                 .is_some_and(RunRecord::is_ok)
         })

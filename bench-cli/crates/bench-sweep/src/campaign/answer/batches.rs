@@ -6,7 +6,7 @@ use anyhow::Context as _;
 
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
-use crate::analysis::runs::{Cuts, NodeVariant, Purpose};
+use crate::analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use crate::campaign::sweep::Event;
 use crate::campaign::sweep::parts::{Part, Parts, Preflight, Role};
 use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
@@ -224,8 +224,8 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
 }
 
 fn role(batch: &Batch) -> Role {
-    match (batch.purpose, batch.cuts) {
-        (_, Some(cuts)) => Role::Partitions(cuts),
+    match (batch.purpose, batch.partition_kind) {
+        (_, Some(partition_kind)) => Role::Partitions(partition_kind),
         (Purpose::Probe, _) => Role::Short {
             max_messages: batch.max_messages,
         },
@@ -287,7 +287,7 @@ fn repetitions_in(
     };
     Ok(
         folder::spec_in(&directory.join(&subfolder))?.map(|spec| Batch {
-            cuts: Cuts::of_folder(&subfolder),
+            partition_kind: PartitionKind::of_folder(&subfolder),
             folder: subfolder,
             ..Batch::new(variant, purpose, spec, runs)
         }),

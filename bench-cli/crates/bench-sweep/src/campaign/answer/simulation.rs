@@ -184,10 +184,13 @@ fn store_progress(request: &SweepRequest, options: &Options) -> anyhow::Result<S
 /// Copies the runs with partitions into the folder of the `sweep`, which would only repeat them with the same seeds.
 fn take_over_partitions(simulated: &Path, sweep: &Path) -> anyhow::Result<()> {
     const FOLDERS: [(&str, &str); 2] = [
-        (NodeVariant::LONG_CUT_FOLDER, NodeVariant::LONG_CUT_FOLDER),
+        (
+            NodeVariant::LONG_PARTITION_FOLDER,
+            NodeVariant::LONG_PARTITION_FOLDER,
+        ),
         (
             NodeVariant::PARTITIONS_FOLDER,
-            NodeVariant::SHORT_CUTS_FOLDER,
+            NodeVariant::SHORT_PARTITIONS_FOLDER,
         ),
     ];
 

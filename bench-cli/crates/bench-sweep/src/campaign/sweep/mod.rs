@@ -349,7 +349,7 @@ fn list_jobs(spec: &SweepSpec, runs: Vec<RunSpec>, options: &Options) -> anyhow:
                 .join(RUNS_FOLDER)
                 .join(names.directory(&run)),
             max_messages: None,
-            has_long_cut: false,
+            has_long_partition: false,
             run,
         })
     };

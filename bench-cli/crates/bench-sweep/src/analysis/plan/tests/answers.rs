@@ -5,7 +5,7 @@ use bench_runner::runner::budget::MessageCount;
 use super::models::{LIMITS, Model, go_node, in_groups, measure, normal, spread};
 use super::rows::{Measure, Sweep};
 use crate::analysis::plan::wave::at_timeouts;
-use crate::analysis::runs::Cuts;
+use crate::analysis::runs::PartitionKind;
 use crate::record::Distribution;
 use crate::spec::RunSpec;
 
@@ -40,11 +40,11 @@ fn assert_answers_pass(seeds: u64, answer_only: bool) {
                 .map(|run| in_groups(run, noise, fast));
             passed += fresh.filter(|run| LIMITS.are_met_by(run)).count();
             let attempts = sweep.attempts.attempts();
-            let long_cuts = attempts
+            let long_partitions = attempts
                 .iter()
-                .filter(|attempt| Cuts::of(&attempt.record.run) == Cuts::Long)
+                .filter(|attempt| PartitionKind::of(&attempt.record.run) == PartitionKind::Long)
                 .count();
-            runs.push((sweep.run_count() - sweep.attempts.grid().len() - long_cuts) as f64);
+            runs.push((sweep.run_count() - sweep.attempts.grid().len() - long_partitions) as f64);
             regret.push((go_node(timeout as f64).0 / best - 1.0) * 100.0);
         }
         let rate = passed as f64 / f64::from(FRESH) / seeds as f64;

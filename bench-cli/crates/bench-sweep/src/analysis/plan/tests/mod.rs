@@ -20,7 +20,7 @@ fn quiet(model: Model) -> impl Fn(RunSpec) -> RunRecord {
     move |run| measure(run, model, 0.003)
 }
 
-const CUTS_AND_ROW: &str = "1 Partitions + 1 Partitions + 1 Grid";
+const PARTITIONS_AND_ROW: &str = "1 Partitions + 1 Partitions + 1 Grid";
 
 /// Forwards each value at once, unless it is behind a batcher.
 fn unbatched(run: RunSpec) -> RunRecord {
@@ -99,7 +99,7 @@ fn a_forecast_repeats_no_run_that_has_lost() {
         sweep.waves,
         [
             "1 Probe",
-            CUTS_AND_ROW,
+            PARTITIONS_AND_ROW,
             probe,
             probe,
             check,
@@ -131,7 +131,8 @@ fn a_defect_that_would_spoil_the_forecast_ends_the_sweep_with_the_rows_as_writte
         let mut waves = sweep.waves.iter().filter(|wave| *wave != "1 Partitions");
         assert!(
             waves
-                .all(|wave| ["1 Probe", CUTS_AND_ROW, "1 Grid", "2 Grid"].contains(&wave.as_str())),
+                .all(|wave| ["1 Probe", PARTITIONS_AND_ROW, "1 Grid", "2 Grid"]
+                    .contains(&wave.as_str())),
             "{defect:?}"
         );
         assert_eq!(sweep.attempts.grid().len(), 3);
@@ -273,7 +274,7 @@ fn a_timeout_that_fails_its_postponed_partitions_is_not_the_answer() {
 #[test]
 fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated).finished(&quiet(|_| (12.0, 300.0)));
-    assert_eq!(sweep.waves, ["1 Probe", CUTS_AND_ROW, "2 Grid"]);
+    assert_eq!(sweep.waves, ["1 Probe", PARTITIONS_AND_ROW, "2 Grid"]);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use bench_runner::options::engine::ClockKind;
 use bench_runner::runner::probe;
 
 use crate::analysis::plan::Wave;
-use crate::analysis::runs::Cuts;
+use crate::analysis::runs::PartitionKind;
 use crate::campaign::sweep::prepared::{Prepared, Work};
 use crate::campaign::sweep::scheduler::Job;
 use crate::campaign::sweep::{
@@ -39,7 +39,7 @@ pub(crate) enum Role {
     Check {
         ends_at_miss: Option<Limits>,
     },
-    Partitions(Cuts),
+    Partitions(PartitionKind),
     /// A variation of a failed run.
     Control,
 }
@@ -64,8 +64,8 @@ impl Role {
             Role::Measurement | Role::Check { .. } => "",
             Role::OnTree => ", on tree4",
             Role::Short { .. } => Wave::SHORT_RUN_REMARK,
-            Role::Partitions(Cuts::Short) => ", with partitions",
-            Role::Partitions(Cuts::Long) => ", with one node cut off",
+            Role::Partitions(PartitionKind::Short) => ", with partitions",
+            Role::Partitions(PartitionKind::Long) => ", with one node cut off",
             Role::Control => ", control run",
         }
     }
@@ -142,7 +142,7 @@ impl Part {
         )?;
         for job in &mut jobs {
             job.name += self.role.remark();
-            job.has_long_cut = self.role == Role::Partitions(Cuts::Long);
+            job.has_long_partition = self.role == Role::Partitions(PartitionKind::Long);
             if let Role::Short { max_messages } = self.role {
                 job.max_messages = max_messages;
             }

@@ -46,9 +46,9 @@ pub(super) fn prepare(
         fs::write(&file, messages.to_string())
             .with_context(|| format!("cannot write {}", file.display()))?;
     }
-    if job.has_long_cut {
+    if job.has_long_partition {
         let file = directory.join(PLAN_FILE);
-        let plan = Plan::long_cut(&run.settings, run.seed.unwrap_or_default());
+        let plan = Plan::long_partition(&run.settings, run.seed.unwrap_or_default());
         fs::write(&file, plan.to_text(&node_names(run.settings.node_count)))
             .with_context(|| format!("cannot write {}", file.display()))?;
     }

@@ -77,8 +77,8 @@ pub(super) struct Job {
     pub directory: PathBuf,
     /// The number of messages at which the run is cut short.
     pub max_messages: Option<u64>,
-    /// Whether the run follows a plan with a long cut, instead of drawing its operations and faults.
-    pub has_long_cut: bool,
+    /// Whether the run follows a plan with a long partition, instead of drawing its operations and faults.
+    pub has_long_partition: bool,
 }
 
 /// Callbacks from the scheduler. Jobs are identified by their index in the job list.

@@ -178,7 +178,7 @@ pub(super) fn run_at(ms: u64) -> RunSpec {
 pub(super) fn jobs(timeouts: &[u64], folder: &Path) -> Vec<Job> {
     let job = |(index, run): (usize, RunSpec)| Job {
         max_messages: None,
-        has_long_cut: false,
+        has_long_partition: false,
         node: NodeCommand {
             bin: "/bin/node".into(),
             args: Vec::new(),

@@ -22,7 +22,7 @@ const MAX_CUT_NODES: usize = 3;
 impl Plan {
     /// Returns operations of `broadcast` at the rate of `settings`, and cuts that all heal at its time limit.
     #[doc(hidden)]
-    pub fn long_cut(settings: &Settings, seed: u64) -> Plan {
+    pub fn long_partition(settings: &Settings, seed: u64) -> Plan {
         Plan {
             operations: operations(settings, seed),
             faults: cuts(settings, seed),
@@ -107,7 +107,7 @@ mod tests {
                 node_count,
                 ..Settings::default()
             };
-            let plan = Plan::long_cut(&settings, 7);
+            let plan = Plan::long_partition(&settings, 7);
             let mut starts = Vec::new();
             for fault in &plan.faults {
                 let (Trigger::At(start), FaultAction::Isolate { duration, .. }) =

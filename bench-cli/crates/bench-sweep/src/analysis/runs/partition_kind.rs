@@ -7,26 +7,26 @@ use bench_harness::settings::{Faults, Nemesis, WorkloadKind};
 use crate::spec::RunSpec;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cuts {
+pub enum PartitionKind {
     /// Random partitions, which heal while values flow.
     Short,
     /// A node is cut off from the first operation through the last.
     Long,
 }
 
-impl Cuts {
-    pub const ALL: [Cuts; 2] = [Cuts::Short, Cuts::Long];
+impl PartitionKind {
+    pub const ALL: [PartitionKind; 2] = [PartitionKind::Short, PartitionKind::Long];
 
-    /// Tells the kind of a run that [`Cuts::apply`] has returned.
-    pub fn of(run: &RunSpec) -> Cuts {
+    /// Tells the kind of a run that [`PartitionKind::apply`] has returned.
+    pub fn of(run: &RunSpec) -> PartitionKind {
         if run.settings.nemesis.interval == run.settings.time_limit {
-            Cuts::Long
+            PartitionKind::Long
         } else {
-            Cuts::Short
+            PartitionKind::Short
         }
     }
 
-    /// Returns the run that tries the configuration of `run` with these cuts, unless it has faults already.
+    /// Returns the run that tries the configuration of `run` with this kind of partitions, unless it has faults already.
     pub fn apply(self, run: &RunSpec) -> Option<RunSpec> {
         let mut settings = run.settings.clone();
         let applies = settings.nemesis.faults.is_empty()
@@ -35,12 +35,12 @@ impl Cuts {
         settings.nemesis.faults = Faults::partition();
         match self {
             // At the default interval, a run may end before its first partition heals.
-            Cuts::Short => {
+            PartitionKind::Short => {
                 settings.nemesis.interval =
                     Duration::from_millis(settings.time_limit.as_millis().div_ceil(5) as u64);
             }
             // Maelstrom's partitions last up to twice their default interval.
-            Cuts::Long => {
+            PartitionKind::Long => {
                 settings.time_limit = settings.time_limit.min(2 * Nemesis::default().interval);
                 settings.nemesis.interval = settings.time_limit;
             }
@@ -55,16 +55,16 @@ impl Cuts {
 
     /// Returns whether `partitioned` tries the line of `run`, at any timeout.
     pub(crate) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
-        Cuts::of(partitioned)
+        PartitionKind::of(partitioned)
             .apply(run)
             .is_some_and(|run| partitioned.is_on_line_of(&run))
     }
 
     /// Names the faults of `run`, after the word "with".
     pub fn describe(run: &RunSpec) -> String {
-        match Cuts::of(run) {
-            Cuts::Short => "network partitions".to_owned(),
-            Cuts::Long => format!(
+        match PartitionKind::of(run) {
+            PartitionKind::Short => "network partitions".to_owned(),
+            PartitionKind::Long => format!(
                 "one node cut off for {} s",
                 run.settings.time_limit.as_secs_f64()
             ),
