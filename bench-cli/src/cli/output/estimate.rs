@@ -155,15 +155,15 @@ mod tests {
     #[test]
     fn a_short_run_gives_the_time_of_the_whole_plan() {
         let left = |engine, took| {
-            let mut look = example(100, 1);
-            let mut estimate = Estimate::new(Length::of(look.settings()));
-            look.run.engine = engine;
-            look.run.settings.time_limit = Duration::from_secs(4);
-            look.measured.duration = Duration::from_secs(took);
-            estimate.of_wave = Length::of(look.settings());
+            let mut short_run = example(100, 1);
+            let mut estimate = Estimate::new(Length::of(short_run.settings()));
+            short_run.run.engine = engine;
+            short_run.run.settings.time_limit = Duration::from_secs(4);
+            short_run.measured.duration = Duration::from_secs(took);
+            estimate.of_wave = Length::of(short_run.settings());
             estimate.runs_after = 8;
             assert_eq!(estimate.time_left(&[], 1, 2, None), None);
-            estimate.count(&look);
+            estimate.count(&short_run);
             estimate.time_left(&[], 0, 2, None).unwrap().as_secs()
         };
         assert_eq!(

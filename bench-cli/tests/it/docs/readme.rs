@@ -48,7 +48,7 @@ const GIT_USER: [(&str, &str); 4] = [
     ("GIT_COMMITTER_EMAIL", "reader@example.org"),
 ];
 
-/// Gives a sweep a small cluster and short runs. It keeps its look, its probes and its listed timeouts.
+/// Gives a sweep a small cluster and short runs. It keeps its initial run, its probes and its listed timeouts.
 fn in_small(command: &str, limits: &[(&str, &str)]) -> String {
     let Some(flags) = command.strip_prefix("bench-cli sweep") else {
         return command.to_owned();

@@ -16,7 +16,7 @@ use test_family::{Bug, Content, Design, Replies, Sends};
 use self::checks::Examination;
 use self::subject::Size;
 
-/// The smallest runs whose look and probes are short.
+/// The smallest runs whose initial run and probes are short.
 const SMALL: Size = Size {
     settings: &[
         ("node_count", "4"),

@@ -102,8 +102,8 @@ impl<'a> Planner<'a> {
     /// Returns whether the node answers its clients only after its peers. Behind a batcher, they would hardly get an answer.
     fn makes_clients_wait(&self) -> bool {
         let first = self
-            .look
-            .map(|look| look.record)
+            .initial_run
+            .map(|initial_run| initial_run.record)
             .or(self.sweep.grid().first());
         first.is_some_and(|record| record.causes().of(Defect::ClientWaits).is_some())
             && self.sweep.of_variant(NodeVariant::BATCHER).is_none()
@@ -144,15 +144,15 @@ impl<'a> Planner<'a> {
 
     /// Returns whether a node without a timeout misses no limit but that on messages.
     fn lacks_batching(&self) -> bool {
-        match (self.conclude(NodeVariant::ORIGINAL), self.look) {
+        match (self.conclude(NodeVariant::ORIGINAL), self.initial_run) {
             (Some(conclusions), _) => conclusions
                 .decisions()
                 .any(|(_, decision)| decision.needs_batching()),
-            (None, Some(look)) => self
+            (None, Some(initial_run)) => self
                 .request
                 .limits
                 .iter()
-                .any(|limits| only_lacks_batching(&look, limits)),
+                .any(|limits| only_lacks_batching(&initial_run, limits)),
             (None, None) => false,
         }
     }
@@ -168,8 +168,8 @@ impl<'a> Planner<'a> {
             // Replies wait in the batcher too, so a short timer would retry even more.
             Aim::TooCostly(ms) if found.line.delays_nothing() => Some(ms),
             Aim::TooCostly(_) => self
-                .look
-                .filter(|look| only_lacks_batching(look, limits))?
+                .initial_run
+                .filter(|initial_run| only_lacks_batching(initial_run, limits))?
                 .record
                 .batch_timeout_ms(),
             Aim::Roomy(_) | Aim::Squeezed(_) | Aim::TooSlow => None,

@@ -38,7 +38,9 @@ impl<'a> Planner<'a> {
             .simulated
             .as_deref()
             .and_then(|simulated| simulated.storm());
-        let is_storm = self.look.is_some_and(|look| look.is_storm())
+        let is_storm = self
+            .initial_run
+            .is_some_and(|initial_run| initial_run.is_storm())
             || simulated.is_some_and(|storm| self.has_source_values(&storm.run));
         self.request.planning.may_choose_runs && is_storm
     }
@@ -99,7 +101,7 @@ impl<'a> Planner<'a> {
             return Ok(None);
         }
         let is_slow = self.is_storm_as_written()
-            || is_checking && self.skip_reason.is_none() && self.look_exceeds(2.0);
+            || is_checking && self.skip_reason.is_none() && self.initial_run_exceeds(2.0);
         let mut runs = self.request.spec.runs()?;
         runs.retain(|run| run.repetition == 1);
         let as_written = if is_slow {

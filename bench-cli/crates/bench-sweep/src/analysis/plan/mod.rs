@@ -1,19 +1,19 @@
 //! Chooses the runs of a sweep: one pure function from the request and the attempts so far to the next wave.
 //!
 //! ```text
-//! look ─► probes ─► fresh runs and partitions ─► the answer ─► the listed values, a forecast's line, tree4
+//! initial run ─► probes ─► fresh runs and partitions ─► the answer ─► the listed values, a forecast's line, tree4
 //!   └─► too many messages at any timeout: the same with a batcher
 //! ```
 //!
 //! [`plan`] walks through these steps from the start each time. A step whose runs exist returns what they show, and the
 //! first that lacks runs returns them as a [`Halt`]. So a sweep resumes wherever it was stopped, and `plot` can tell what
 //! is missing. Where the user has listed the timeouts, or several series without `--answer-only`, the grid comes first
-//! and takes the place of the look and the probes.
+//! and takes the place of the initial run and the probes.
 //!
 //! | module | what it decides |
 //! |---|---|
 //! | `steps` | the order of the steps, and which a node needs |
-//! | `look` | what the first run of the node as it is written makes needless |
+//! | `initial_run` | what the first run of the node as it is written makes needless |
 //! | `provisional` | what that first run says about the limits |
 //! | `lines` | which of several combinations `--answer-only` proves |
 //! | `listed` | the rows of `sweep.csv` |
@@ -23,16 +23,16 @@
 //! | `check` | whether fresh runs confirm a value |
 //! | `line` | which timeout the runs so far point to |
 //! | `loss` | whether a shorter timeout may end a loss |
-//! | `short_runs` | how long a look and a probe last |
+//! | `short_runs` | how long The initial run and a probe last |
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
 
 pub(crate) mod check;
 mod forecast;
+mod initial_run;
 mod line;
 mod lines;
 mod listed;
-mod look;
 mod loss;
 mod outlook;
 mod partitions;

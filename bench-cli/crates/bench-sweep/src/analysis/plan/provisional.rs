@@ -3,8 +3,8 @@
 use bench_runner::runner::estimate::Estimate;
 
 use super::SweepRequest;
+use super::initial_run::CLEAR_MISS;
 use super::line::Sample;
-use super::look::CLEAR_MISS;
 use crate::analysis::conclusions::routes;
 use crate::analysis::runs::NodeVariant;
 use crate::analysis::{Goal, MetricDef, SweepRuns};

@@ -1,5 +1,8 @@
-//! How long a look and a probe last. They have fewer operations but the whole recovery, so a missing value is lost.
-//! A trial has a shorter recovery, and so stands in for the look only if it was correct.
+//! The length of short runs: the initial run of a sweep, and the probes at other timeouts.
+//!
+//! A short run has fewer operations than a full run, but the same recovery period, so a value that is missing at its end
+//! is lost. The trials with which `--source` finds the batch timeout also shorten the recovery, so that a missing value
+//! may only be late. A trial therefore replaces the initial run only if it was correct.
 
 use std::time::Duration;
 
@@ -10,7 +13,7 @@ use crate::analysis::runs::Length;
 use crate::record::max_operations;
 use crate::spec::{Limits, RunSpec};
 
-/// A probe's share of the operations. A look has half of it, and no short run has more than twice.
+/// A probe's share of the operations. The initial run has half of it, and no short run has more than twice.
 const SHARE: f64 = 0.3;
 /// The fewest operations that give a median.
 const MIN_OPERATIONS: f64 = 150.0;
@@ -23,14 +26,14 @@ pub(super) const FAR_OFF: f64 = 10.0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ShortRun {
     /// The node as it is written.
-    Look,
+    Initial,
     Probe,
 }
 
 impl ShortRun {
     pub(super) fn of(self, run: &RunSpec, seed: u64) -> RunSpec {
         let whole = run.settings.time_limit.as_secs_f64();
-        let share = if self == ShortRun::Look {
+        let share = if self == ShortRun::Initial {
             SHARE / 2.0
         } else {
             SHARE

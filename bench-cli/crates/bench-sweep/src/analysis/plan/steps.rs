@@ -17,7 +17,7 @@ pub(super) struct Planner<'a> {
     pub request: &'a SweepRequest,
     pub sweep: &'a SweepRuns,
     /// The first run of the node as it is written.
-    pub look: Option<Sample<'a>>,
+    pub initial_run: Option<Sample<'a>>,
     /// How the searches along the node's own timeout have ended.
     pub found: Vec<Found>,
     pub is_answered: bool,
@@ -33,7 +33,7 @@ impl<'a> Planner<'a> {
         Planner {
             request,
             sweep,
-            look: None,
+            initial_run: None,
             found: Vec::new(),
             is_answered: false,
             is_blocked: false,
@@ -66,7 +66,7 @@ impl<'a> Planner<'a> {
         }
 
         if self.begins_with_answer() {
-            self.look_and_search()?;
+            self.search_from_initial_run()?;
         } else if self.searches_each_line() {
             self.search_each_line()?;
         } else {
@@ -106,7 +106,7 @@ impl<'a> Planner<'a> {
     /// Makes only the runs that the user has asked for, since no timeout cures the node.
     fn end_at_fault(&mut self) -> Result<(), Halt> {
         if self.begins_with_answer() && !self.missing_listed()?.is_empty() {
-            self.look = self.look()?;
+            self.initial_run = self.initial_run()?;
             if self.request.ends_at_failure || self.request.planning.answer_only {
                 self.skip_listed_runs(SkipReason::Fails);
             }
@@ -204,15 +204,15 @@ impl<'a> Planner<'a> {
     }
 
     /// Returns the timeout around which the first probes lie.
-    pub(super) fn center_ms(&self, look: Option<Sample<'_>>, limits: &Limits) -> f64 {
+    pub(super) fn center_ms(&self, initial_run: Option<Sample<'_>>, limits: &Limits) -> f64 {
         match self.earlier_answer_ms(limits) {
             Some(ms) => ms as f64,
-            None => first_guess(look, limits),
+            None => first_guess(initial_run, limits),
         }
     }
 
-    fn look_and_search(&mut self) -> Result<(), Halt> {
-        self.look = self.look()?;
+    fn search_from_initial_run(&mut self) -> Result<(), Halt> {
+        self.initial_run = self.initial_run()?;
         let start = self.start_of_search()?;
         match start {
             Some(start) if start.is_storm() => self.skip_listed_runs(SkipReason::Storm),
@@ -226,7 +226,7 @@ impl<'a> Planner<'a> {
         if self.skip_reason.is_some() {
             return Ok(());
         }
-        if self.looks_unbatched() && start.is_some_and(|start| start.record.is_ok()) {
+        if self.initial_run_is_unbatched() && start.is_some_and(|start| start.record.is_ok()) {
             self.partitions_as_written()?;
         }
         if !self.has_timeouts() {
@@ -248,18 +248,18 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Returns the look. If that is a storm, which a longer timeout may end, returns a probe at such a timeout.
+    /// Returns the initial run. If that is a storm, which a longer timeout may end, returns a probe at such a timeout.
     fn start_of_search(&self) -> Result<Option<Sample<'a>>, Halt> {
         let limits = self.request.limits[self.request.limits.len() - 1];
         let long_ms = limits.timeout_bound_ms().unwrap_or(0) / 2;
         if self.is_storm_as_written()
-            && self.look.is_some()
+            && self.initial_run.is_some()
             && !self.has_hopeless_bug()
             && self.source_timeout_ms().is_some_and(|ms| ms < long_ms)
         {
             return Ok(self.own_search(limits)?.probes_at(&[long_ms])?.pop());
         }
-        Ok(self.look)
+        Ok(self.initial_run)
     }
 
     /// Returns whether the timer delays no value, and none of its values reaches the limits.
@@ -276,9 +276,9 @@ impl<'a> Planner<'a> {
     pub(super) fn search_from_probes(
         &self,
         search: &Search<'a>,
-        look: Option<Sample<'a>>,
+        initial_run: Option<Sample<'a>>,
     ) -> Result<Option<Found>, Halt> {
-        let center_ms = self.center_ms(look, &search.limits);
+        let center_ms = self.center_ms(initial_run, &search.limits);
         let needs_probes = search.proposed_ms.is_none();
         let Some(runs) = self.sweep.of_variant(search.variant) else {
             let known = if needs_probes {
@@ -303,9 +303,9 @@ impl<'a> Planner<'a> {
         if has_grid {
             known.extend(search.samples(&[Purpose::Grid]));
         } else if search.checks().is_empty() && needs_probes {
-            known = search.probe(Vec::from_iter(look), center_ms)?;
+            known = search.probe(Vec::from_iter(initial_run), center_ms)?;
         } else {
-            known.extend(look.filter(|look| look.length.is_none()));
+            known.extend(initial_run.filter(|initial_run| initial_run.length.is_none()));
         }
         if !has_grid && needs_probes && !known.iter().any(Sample::spoils_forecast) {
             known.retain(|sample| {
@@ -453,12 +453,12 @@ impl<'a> Planner<'a> {
 }
 
 /// Returns the timeout around which to probe first.
-fn first_guess(look: Option<Sample<'_>>, limits: &Limits) -> f64 {
+fn first_guess(initial_run: Option<Sample<'_>>, limits: &Limits) -> f64 {
     /// On a tree or a grid, a value waits for about four timers. A network's own latency lowers that share a little.
     const SHARE_OF_BOUND: f64 = 0.11;
     let bound = limits.timeout_bound_ms().unwrap_or(0) as f64;
     let usual = SHARE_OF_BOUND * bound;
-    match Line::new(look.as_slice(), limits).points[..] {
+    match Line::new(initial_run.as_slice(), limits).points[..] {
         [point] if point.latency >= 1.0 => point.ms / point.latency,
         [point] => (point.ms / point.latency).clamp(usual, bound.max(usual) / 2.0),
         _ => usual,

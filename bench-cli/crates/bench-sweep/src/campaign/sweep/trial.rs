@@ -28,12 +28,12 @@ pub(super) struct Adopted {
 pub(super) fn in_place_of(job: &Job, sweep: &Part) -> Option<Adopted> {
     let node = &sweep.options.kept_node;
     let run = &job.run;
-    let is_look = job.max_messages.is_some()
+    let is_initial_run = job.max_messages.is_some()
         && run.engine == EngineKind::Simulated
         && run.parameters.is_empty()
         && !run.has_batcher()
         && (run.batch_timeout.is_none() || run.has_values(&node.source_values()));
-    if !is_look {
+    if !is_initial_run {
         return None;
     }
 

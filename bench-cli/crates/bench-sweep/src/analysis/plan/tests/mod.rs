@@ -278,7 +278,7 @@ fn a_node_that_passes_as_it_is_written_gets_no_forecast() {
 }
 
 #[test]
-fn a_look_that_fails_again_at_full_length_ends_the_sweep() {
+fn an_initial_run_that_fails_again_at_full_length_ends_the_sweep() {
     let sweep = Sweep::new(None, 1, EngineKind::Simulated)
         .finished(&|run| with_lost_values(unbatched(run)));
     assert_eq!(
@@ -329,9 +329,9 @@ fn a_failure_under_both_engines_is_fatal() {
 fn a_value_that_only_a_short_run_loses_is_a_failure() {
     let sweep = Sweep::with_timer(120, 1).finished(&|run| {
         assert!(run.settings.recovery.as_secs() >= 10);
-        let is_look = run.settings.time_limit.as_secs() == 3;
+        let is_initial_run = run.settings.time_limit.as_secs() == 3;
         let record = quiet(go_node)(run);
-        if is_look {
+        if is_initial_run {
             with_lost_values(record)
         } else {
             record

@@ -1,4 +1,4 @@
-//! The first run of the node as it is written, and the runs that it makes needless.
+//! The *initial run* measures the node as it is written, usually in a short run. Its result can make later runs needless.
 
 use bench_runner::causes::Defect;
 use bench_runner::options::engine::EngineKind;
@@ -18,9 +18,10 @@ use crate::record::RunRecord;
 pub(super) const CLEAR_MISS: f64 = 1.25;
 
 impl<'a> Planner<'a> {
-    /// Returns whether the look exceeds every limit on messages by `factor`.
-    pub(super) fn look_exceeds(&self, factor: f64) -> bool {
-        self.look.is_some_and(|look| self.exceeds(look, factor))
+    /// Returns whether the initial run exceeds every limit on messages by `factor`.
+    pub(super) fn initial_run_exceeds(&self, factor: f64) -> bool {
+        self.initial_run
+            .is_some_and(|initial_run| self.exceeds(initial_run, factor))
     }
 
     fn exceeds(&self, sample: Sample<'_>, factor: f64) -> bool {
@@ -33,11 +34,13 @@ impl<'a> Planner<'a> {
             })
     }
 
-    /// Returns whether the look has far too many messages because of a bug that its timer cannot mend.
+    /// Returns whether the initial run has far too many messages because of a bug that its timer cannot mend.
     pub(super) fn has_hopeless_bug(&self) -> bool {
-        let bug = self.look.and_then(|look| look.record.causes().bug());
+        let bug = self
+            .initial_run
+            .and_then(|initial_run| initial_run.record.causes().bug());
         bug.is_some_and(|bug| bug.defect != Defect::RepeatsEarly || !self.has_timeouts())
-            && self.look_exceeds(FAR_OFF)
+            && self.initial_run_exceeds(FAR_OFF)
     }
 
     /// Returns whether the node as it is written fails in a way that no timeout cures: it hangs or crashes, or it fails
@@ -47,33 +50,36 @@ impl<'a> Planner<'a> {
         let fails_in_simulation =
             simulated.is_some_and(|runs| runs.missing_data.skip_reason == Some(SkipReason::Fails));
 
-        let look = self.look.map(|look| look.record);
-        look.into_iter()
+        let initial_run = self.initial_run.map(|initial_run| initial_run.record);
+        initial_run
+            .into_iter()
             .chain(self.row_as_written())
             .any(|record| hangs_or_crashes(record) || fails_in_simulation && record.has_failed())
     }
 
     /// Returns whether the first run has so many messages that one with partitions would take minutes.
     pub(super) fn floods(&self) -> bool {
-        let first = self.look.or(self.row_as_written().map(Sample::whole));
+        let first = self
+            .initial_run
+            .or(self.row_as_written().map(Sample::whole));
         first.is_some_and(|first| self.exceeds(first, FAR_OFF))
     }
 
-    /// Returns whether the look shows that no value waits for the node's timer, if it has one.
-    pub(super) fn looks_unbatched(&self) -> bool {
+    /// Returns whether the initial run shows that no value waits for the node's timer, if it has one.
+    pub(super) fn initial_run_is_unbatched(&self) -> bool {
         !self.has_timeouts()
             || self
-                .look
-                .is_some_and(|look| routes_show_idle_timer(&[look.record]))
+                .initial_run
+                .is_some_and(|initial_run| routes_show_idle_timer(&[initial_run.record]))
     }
 
     /// Returns a short run of the node as it is written, or its first row where that costs little more.
-    pub(super) fn look(&self) -> Result<Option<Sample<'a>>, Halt> {
+    pub(super) fn initial_run(&self) -> Result<Option<Sample<'a>>, Halt> {
         let SweepRequest { spec, limits, .. } = self.request;
         let Some(whole) = self.run_as_written()? else {
             return Ok(None);
         };
-        let short = ShortRun::Look.of(&whole, spec.seed);
+        let short = ShortRun::Initial.of(&whole, spec.seed);
         let search = Search::new(self.sweep, NodeVariant::ORIGINAL, spec.clone(), limits[0])?;
         let stored_trial = search
             .samples(&[Purpose::Probe])
@@ -84,13 +90,13 @@ impl<'a> Planner<'a> {
                         .length
                         .is_some_and(|length| length.recovery < whole.settings.recovery)
             });
-        let look = stored_trial
+        let initial_run = stored_trial
             .or(search.short_sample(&short))
             .or(self.row_as_written().map(Sample::whole));
         // The first check then brings the row along.
         let has_proposal = self.has_timeouts() && search.proposed_ms.is_some();
-        if look.is_some() || has_proposal || !self.sweep.searched.is_empty() {
-            return Ok(look);
+        if initial_run.is_some() || has_proposal || !self.sweep.searched.is_empty() {
+            return Ok(initial_run);
         }
         // Maelstrom takes as long to start and to recover as a short run saves.
         let batch = if whole.engine == EngineKind::Maelstrom || !saves_time(&whole) {
@@ -124,10 +130,14 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Makes the listed runs of a node without a timeout, unless one shows a clear miss. Until then, the look stands in.
+    /// Makes the listed runs of a node without a timeout, unless one shows a clear miss. Until then, the initial run stands in.
     pub(super) fn measure_without_timeout(&mut self) -> Result<(), Halt> {
         let mut limits = self.request.limits.iter();
-        match self.row_as_written().map(Sample::whole).or(self.look) {
+        match self
+            .row_as_written()
+            .map(Sample::whole)
+            .or(self.initial_run)
+        {
             Some(first) if first.record.has_failed() => self.examine_failure()?,
             Some(first) if limits.all(|limits| !first.missed(limits, CLEAR_MISS).is_empty()) => {
                 self.skip_listed_runs(SkipReason::ClearMiss)
