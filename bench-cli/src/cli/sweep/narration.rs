@@ -498,7 +498,7 @@ impl Narrator for Narration<'_> {
         // A pipe has a line for each run, and a grid of several series would fill the screen.
         if let Some(wave) = &next_steps.wave
             && self.screen.hides_runs()
-            && self.request.is_one_line()
+            && self.request.is_one_series_of_users_node()
         {
             self.results = Results::new(wave, |run| self.request.is_unmodified(run));
         }

@@ -198,7 +198,7 @@ impl History {
 /// A design that loses values in partitions does so at any timeout.
 fn has_same_fate(failed: &RunSpec, run: &RunSpec) -> bool {
     Configuration::of(failed) == Configuration::of(run)
-        || Configuration::of(failed).has_partitions && failed.is_on_line_of(run)
+        || Configuration::of(failed).has_partitions && failed.differs_only_in_timeout(run)
 }
 
 /// Returns a correct run. Each hop takes 50 ms on the network, and half a timeout in a node.

@@ -124,7 +124,7 @@ fn with_place(
         .map(|attempt| attempt.record)
         .filter(|other| {
             other.is_ok()
-                && other.run.is_on_line_of(run)
+                && other.run.differs_only_in_timeout(run)
                 && other.run.batch_timeout > run.batch_timeout
         });
     let is_its_timer = cause.defect == Defect::RepeatsEarly

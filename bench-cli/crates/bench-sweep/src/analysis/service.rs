@@ -121,8 +121,11 @@ impl Baseline {
         runs.retain(|record| {
             record.run.engine == tried.engine && record.run.settings == tried.settings
         });
-        if runs.iter().any(|record| record.run.is_on_line_of(tried)) {
-            runs.retain(|record| record.run.is_on_line_of(tried));
+        if runs
+            .iter()
+            .any(|record| record.run.differs_only_in_timeout(tried))
+        {
+            runs.retain(|record| record.run.differs_only_in_timeout(tried));
         }
         runs
     }

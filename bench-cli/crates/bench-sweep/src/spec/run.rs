@@ -66,7 +66,7 @@ impl RunSpec {
 
     /// Returns whether the two configurations differ at most in their batch timeouts.
     #[doc(hidden)]
-    pub fn is_on_line_of(&self, other: &RunSpec) -> bool {
+    pub fn differs_only_in_timeout(&self, other: &RunSpec) -> bool {
         self.strategy == other.strategy
             && self.parameters == other.parameters
             && self.settings == other.settings

@@ -66,7 +66,7 @@ impl RowVerdict {
         let is_in_doubt = matches!(candidate.proof, Proof::LacksPartitions)
             && decision.candidates().iter().any(|other| {
                 matches!(other.proof, Proof::Rejected(_))
-                    && other.run().is_on_line_of(candidate.run())
+                    && other.run().differs_only_in_timeout(candidate.run())
             });
         let judgement = match decision.outcome() {
             // These doubts apply to every configuration.

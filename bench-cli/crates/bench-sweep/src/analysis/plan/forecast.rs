@@ -199,7 +199,7 @@ impl<'a> Planner<'a> {
         suitable
             .filter_map(|run| run.record.batch_timeout_ms())
             .min()
-            .filter(|_| self.request.is_one_line())
+            .filter(|_| self.request.is_one_series_of_users_node())
     }
 
     /// Measures the forecast at the timeouts of its line, after its answer is known.

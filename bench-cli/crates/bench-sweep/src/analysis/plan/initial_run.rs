@@ -153,7 +153,8 @@ impl<'a> Planner<'a> {
 
     /// Repeats a node without a timeout whose runs are within the limits, but too few to predict the next.
     pub(super) fn repeat_while_too_close(&self) -> Result<(), Halt> {
-        let may_add_runs = self.request.planning.may_choose_runs && self.request.is_one_line();
+        let may_add_runs =
+            self.request.planning.may_choose_runs && self.request.is_one_series_of_users_node();
         if self.has_timeouts() || self.skip_reason.is_some() || !may_add_runs {
             return Ok(());
         }

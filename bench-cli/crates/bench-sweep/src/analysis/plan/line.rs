@@ -28,7 +28,7 @@ const MAX_REACH: f64 = 5.0;
 /// A failure rules out the timeouts within this factor.
 const FAILURE_RADIUS: f64 = 1.04;
 
-/// A run on the line.
+/// A run in the series.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample<'a> {
     pub record: &'a RunRecord,

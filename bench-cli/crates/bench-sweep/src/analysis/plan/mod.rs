@@ -15,11 +15,11 @@
 //! | `steps` | the order of the steps, and which a node needs |
 //! | `initial_run` | what the first run of the node as it is written makes needless |
 //! | `provisional` | what that first run says about the limits |
-//! | `lines` | which of several combinations `--answer-only` proves |
+//! | `each_series` | which of several series `--answer-only` proves |
 //! | `listed` | the rows of `sweep.csv` |
 //! | `partitions` | when the runs of the proof are made |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
-//! | `search` | the probes and the checks along one line |
+//! | `search` | the probes and the checks within one series |
 //! | `check` | whether fresh runs confirm a value |
 //! | `line` | which timeout the runs so far point to |
 //! | `loss` | whether a shorter timeout may end a loss |
@@ -28,10 +28,10 @@
 //! | `outlook` | what is expected after the next wave |
 
 pub(crate) mod check;
+mod each_series;
 mod forecast;
 mod initial_run;
 mod line;
-mod lines;
 mod listed;
 mod loss;
 mod outlook;
@@ -240,7 +240,7 @@ pub fn varies_only_timeout(spec: &SweepSpec) -> bool {
 
 impl SweepRequest {
     /// Returns whether the runs are of a user's node, and differ at most in their timeouts.
-    pub fn is_one_line(&self) -> bool {
+    pub fn is_one_series_of_users_node(&self) -> bool {
         self.spec.node != Node::Bundled && varies_only_timeout(&self.spec)
     }
 
@@ -284,7 +284,7 @@ impl SweepRequest {
         let attempts = SweepRuns::default();
         let planner = Planner::new(self, &attempts);
         planner.begins_with_answer()
-            || planner.searches_each_line()
+            || planner.searches_each_series()
             || self.batched.is_some() && !planner.has_timeouts()
     }
 

@@ -18,7 +18,7 @@ pub enum Missing {
     /// The listed timeouts with a batcher.
     Forecast(RunCount),
     AsWritten,
-    /// The search along the line, and the fresh runs that confirm its result.
+    /// The search for the best timeout, and the fresh runs that confirm its result.
     Search,
     Partitions,
     Tree,

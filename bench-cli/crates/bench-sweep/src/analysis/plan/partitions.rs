@@ -92,7 +92,7 @@ impl Planner<'_> {
         let mut parts = [self.sweep]
             .into_iter()
             .chain(self.sweep.simulated.as_deref());
-        self.request.is_one_line() && parts.any(|part| !part.faults().is_empty())
+        self.request.is_one_series_of_users_node() && parts.any(|part| !part.faults().is_empty())
     }
 
     /// Gives the unmodified code its runs with partitions if it meets the limits, so that it can pass without a patch.
@@ -172,7 +172,7 @@ impl Planner<'_> {
             .sweep
             .failed_with_partitions()
             .map(|attempt| &attempt.record.run);
-        self.request.is_one_line()
+        self.request.is_one_series_of_users_node()
             && failed.any(|run| run.batch_timeout.is_none() || self.sweep.has_source_values(run))
     }
 

@@ -60,13 +60,17 @@ pub(super) fn first_timeout_ms(
     best_run(decision)?.batch_timeout_ms()
 }
 
-/// Returns the timeout of the simulated answer, if that lies on the line of `run`.
-pub(super) fn timeout_on_line_ms(sweep: &SweepRuns, run: &RunSpec, limits: Limits) -> Option<u64> {
+/// Returns the timeout of the simulated answer, if that lies in the series of `run`.
+pub(super) fn timeout_in_series_ms(
+    sweep: &SweepRuns,
+    run: &RunSpec,
+    limits: Limits,
+) -> Option<u64> {
     let conclusions = conclude(finished(sweep)?, View::new(&[limits]));
     let mut best = conclusions
         .decisions()
         .filter_map(|(_, decision)| best_run(decision));
-    best.find(|best| best.is_on_line_of(run))?
+    best.find(|best| best.differs_only_in_timeout(run))?
         .batch_timeout_ms()
 }
 

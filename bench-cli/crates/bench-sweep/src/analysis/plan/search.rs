@@ -1,4 +1,4 @@
-//! Searches one line for its best timeout: short runs find where it lies, and fresh runs of full length confirm it.
+//! Searches one series for its best timeout: short runs find where it lies, and fresh runs of full length confirm it.
 
 use std::cmp::Ordering;
 use std::path::{Path, PathBuf};
@@ -79,7 +79,7 @@ impl<'a> Search<'a> {
     }
 
     fn has(&self, run: &RunSpec) -> bool {
-        run.is_on_line_of(&self.run)
+        run.differs_only_in_timeout(&self.run)
     }
 
     fn buildable_runs(&self, spec: &SweepSpec) -> anyhow::Result<Vec<RunSpec>> {
@@ -102,7 +102,7 @@ impl<'a> Search<'a> {
         timeouts.iter().copied()
     }
 
-    /// Lists the last attempts on the line that have one of `purposes`.
+    /// Lists the last attempts in the series that have one of `purposes`.
     pub(super) fn samples(&self, purposes: &[Purpose]) -> Vec<Sample<'a>> {
         let mut attempts = self.sweep.attempts();
         attempts.retain(|attempt| attempt.retried.is_none() && attempt.variant == self.variant);
@@ -298,7 +298,7 @@ impl<'a> Search<'a> {
         )
     }
 
-    /// Lists the checks on this line within these limits, oldest first.
+    /// Lists the checks in this series within these limits, oldest first.
     pub(super) fn checks(&self) -> Vec<&'a Check> {
         let checks = self
             .sweep

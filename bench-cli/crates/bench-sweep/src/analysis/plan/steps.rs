@@ -67,12 +67,12 @@ impl<'a> Planner<'a> {
 
         if self.begins_with_answer() {
             self.search_from_initial_run()?;
-        } else if self.searches_each_line() {
-            self.search_each_line()?;
+        } else if self.searches_each_series() {
+            self.search_each_series()?;
         } else {
             if !self.has_timeouts()
                 && spec.has_source()
-                && self.request.is_one_line()
+                && self.request.is_one_series_of_users_node()
                 && self.request.is_listed
             {
                 self.first_row()?;
@@ -121,7 +121,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Returns whether short runs can stand in for the grid: it is one line, whose timeouts the user has not chosen.
+    /// Returns whether short runs can stand in for the grid: it is one series, whose timeouts the user has not chosen.
     pub(super) fn begins_with_answer(&self) -> bool {
         let SweepRequest {
             spec,
@@ -272,7 +272,7 @@ impl<'a> Planner<'a> {
                 .all(|found| matches!(found.aim, Aim::TooCostly(_)) && found.line.delays_nothing())
     }
 
-    /// Searches a line that the grid has yet to measure, or has measured since. Returns `None` if an earlier command has.
+    /// Searches a series that the grid has yet to measure, or has measured since. Returns `None` if an earlier command has.
     pub(super) fn search_from_probes(
         &self,
         search: &Search<'a>,
@@ -340,7 +340,7 @@ impl<'a> Planner<'a> {
             || candidates.any(|candidate| {
                 candidate.confirmation.is_some()
                     && candidate.judgement.is_within_limits()
-                    && candidate.run().is_on_line_of(&search.run)
+                    && candidate.run().differs_only_in_timeout(&search.run)
             })
     }
 
@@ -400,31 +400,35 @@ impl<'a> Planner<'a> {
         spec: &SweepSpec,
     ) -> anyhow::Result<Option<Search<'a>>> {
         let mut best: Option<(f64, Search<'a>)> = None;
-        let mut lines: Vec<&RunSpec> = Vec::new();
+        let mut examined: Vec<&RunSpec> = Vec::new();
         for run in decision
             .candidates()
             .iter()
             .map(Candidate::run)
             .filter(|run| run.batch_timeout.is_some())
         {
-            if lines.iter().any(|line| run.is_on_line_of(line)) {
+            if examined
+                .iter()
+                .any(|line| run.differs_only_in_timeout(line))
+            {
                 continue;
             }
-            lines.push(run);
-            if self.sweep.has_broken_line(run) {
+            examined.push(run);
+            if self.sweep.fails_at_every_timeout(run) {
                 continue;
             }
-            let Some(of_line) = SweepSpec::like(Some(spec), &[run]) else {
+            let Some(series_spec) = SweepSpec::like(Some(spec), &[run]) else {
                 continue;
             };
-            let mut search = Search::new(self.sweep, variant, of_line, *decision.limits())?;
+            let mut search = Search::new(self.sweep, variant, series_spec, *decision.limits())?;
             let line = Line::new(
                 &search.samples(&[Purpose::Grid, Purpose::AsWritten]),
                 &search.limits,
             );
             let mut candidates = decision.candidates().iter().map(Candidate::run);
-            let has_source_values = candidates
-                .any(|other| other.is_on_line_of(run) && self.request.has_source_values(other));
+            let has_source_values = candidates.any(|other| {
+                other.differs_only_in_timeout(run) && self.request.has_source_values(other)
+            });
             search.source_timeout_ms = self
                 .source_timeout_ms()
                 .filter(|_| has_source_values && !variant.batcher);

@@ -97,9 +97,11 @@ impl Failure<'_> {
             Blame::Node | Blame::Unexplained if !may_be_cured => {
                 failed.settings == run.settings && failed.has_batcher() == run.has_batcher()
             }
-            Blame::Node | Blame::Unexplained | Blame::Parameters => failed.is_on_line_of(run),
+            Blame::Node | Blame::Unexplained | Blame::Parameters => {
+                failed.differs_only_in_timeout(run)
+            }
             Blame::Configuration => {
-                failed.batch_timeout == run.batch_timeout && failed.is_on_line_of(run)
+                failed.batch_timeout == run.batch_timeout && failed.differs_only_in_timeout(run)
             }
             Blame::Machine => false,
         }
@@ -211,7 +213,7 @@ impl SweepRuns {
 
     /// Returns whether the node has worked at a longer timeout than that of `failed`, but at none that is as short.
     pub(super) fn is_overload(&self, failed: &RunRecord) -> bool {
-        let correct = self.correct_on_line(&failed.run);
+        let correct = self.correct_in_series(&failed.run);
         let shortest = correct.filter_map(|run| run.batch_timeout).min();
         shortest > failed.run.batch_timeout
     }
@@ -248,9 +250,9 @@ impl SweepRuns {
         } else {
             self.survivors_of(run)
         };
-        let has_shorter = survivors
-            .iter()
-            .any(|other| other.is_on_line_of(run) && other.batch_timeout < run.batch_timeout);
+        let has_shorter = survivors.iter().any(|other| {
+            other.differs_only_in_timeout(run) && other.batch_timeout < run.batch_timeout
+        });
 
         if survivors.iter().any(|other| self.has_source_values(other))
             || has_shorter && self.compares_with_shorter_timeout()
@@ -288,8 +290,8 @@ impl SweepRuns {
         )
     }
 
-    /// Returns whether the line of `run` fails on a healthy network in a way that no timeout cures.
-    pub(crate) fn has_broken_line(&self, run: &RunSpec) -> bool {
+    /// Returns whether the series of `run` fails on a healthy network in a way that no timeout cures.
+    pub(crate) fn fails_at_every_timeout(&self, run: &RunSpec) -> bool {
         self.failures_and_hangs().iter().any(|failure| {
             matches!(failure.blame, Blame::Node | Blame::Parameters)
                 && failure.partition_kind().is_none()
@@ -317,7 +319,7 @@ impl SweepRuns {
             .map(|failure| failure.attempt)
     }
 
-    /// Lists the failures with partitions on the line of `run` that are blamed on their values.
+    /// Lists the failures with partitions in the series of `run` that are blamed on their values.
     pub fn rejected_with_partitions(&self, run: &RunSpec) -> Vec<&RunRecord> {
         self.failures()
             .into_iter()
@@ -327,7 +329,7 @@ impl SweepRuns {
                     && failure.attempt.variant == self.variant
             })
             .map(|failure| failure.attempt.record)
-            .filter(|failed| PartitionKind::tries_line(&failed.run, run))
+            .filter(|failed| PartitionKind::tries_series(&failed.run, run))
             .collect()
     }
 }

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | the timeout, for a loss | a longer recovery | the values arrive |
 //! | a tried timeout | [more of it](super::extremes), with new seeds | two runs of two fail in the same way |
-//! | the values of `--param` | those of a correct line, with the same seed | the run is correct |
+//! | the values of `--param` | those of a correct series, with the same seed | the run is correct |
 
 use std::cmp::{Ordering, Reverse};
 use std::time::Duration;
@@ -94,12 +94,12 @@ impl SweepRuns {
 
         if self.blame(attempt, Some(attempt)) == Blame::Node {
             if self.parameter_control(failed, failures).is_none()
-                && let Some(reference) = self.correct_line(failed, failures)
+                && let Some(reference) = self.correct_series(failed, failures)
             {
                 let mut control =
                     repetition_with(at_timeout(spec, reference, failed.batch_timeout)?, attempt);
                 lengthen_recovery(&mut control);
-                // Several lines may be compared with the same configuration.
+                // Several series may be compared with the same configuration.
                 control.repetition = self.next_control_number();
                 return Ok(vec![control]);
             }
@@ -160,7 +160,7 @@ impl SweepRuns {
             })
             .find(|attempt| {
                 let failed = &attempt.record.run;
-                self.correct_on_line(failed)
+                self.correct_in_series(failed)
                     .any(|correct| correct.batch_timeout < failed.batch_timeout)
                     && self.blame_by_recovery(*attempt).is_none()
             })
@@ -267,7 +267,7 @@ impl SweepRuns {
         })
     }
 
-    /// Moves the blame from the node to the values of `--param`, on each line where these are shown to break it.
+    /// Moves the blame from the node to the values of `--param`, in each series where these are shown to break it.
     pub(crate) fn blame_parameters(&self, failures: &mut [Failure<'_>]) {
         let before = failures.to_vec();
         let mut examined: Vec<&RunSpec> = Vec::new();
@@ -276,7 +276,11 @@ impl SweepRuns {
             .filter(|fault| fault.blame == Blame::Node && fault.partition_kind().is_none())
         {
             let run = fault.run();
-            if run.parameters.is_empty() || examined.iter().any(|line| line.is_on_line_of(run)) {
+            if run.parameters.is_empty()
+                || examined
+                    .iter()
+                    .any(|line| line.differs_only_in_timeout(run))
+            {
                 continue;
             }
             examined.push(run);
@@ -288,14 +292,14 @@ impl SweepRuns {
                 Some(control) if control.is_ok() => Blame::Parameters,
                 Some(control) if control.is_result() => continue,
                 Some(_) => Blame::Unexplained,
-                None if self.correct_line(run, &before).is_none() => continue,
+                None if self.correct_series(run, &before).is_none() => continue,
                 None if self.missing_data.unfinished_search.is_some() => Blame::Unexplained,
-                // A finished sweep without such a control run has only the other line to go by.
+                // A finished sweep without such a control run has only the other series to go by.
                 None => Blame::Parameters,
             };
             for failure in failures
                 .iter_mut()
-                .filter(|failure| failure.run().is_on_line_of(run))
+                .filter(|failure| failure.run().differs_only_in_timeout(run))
             {
                 if matches!(failure.blame, Blame::Node | Blame::Unexplained) {
                     failure.blame = blame;
@@ -304,14 +308,14 @@ impl SweepRuns {
         }
     }
 
-    /// Finds the run that has repeated a failure on the line of `run` with other parameters.
+    /// Finds the run that has repeated a failure in the series of `run` with other parameters.
     fn parameter_control(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunRecord> {
-        let on_line = failures
+        let in_series = failures
             .iter()
             .map(Failure::run)
-            .filter(|failed| failed.is_on_line_of(run));
+            .filter(|failed| failed.differs_only_in_timeout(run));
         self.controls().find(|control| {
-            on_line
+            in_series
                 .clone()
                 .any(|failed| has_seed_of_other_line(&control.run, failed))
         })
@@ -325,8 +329,8 @@ impl SweepRuns {
         })
     }
 
-    /// Finds a correct run on a line with other parameters that is not under suspicion, the source's own if possible.
-    fn correct_line(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunSpec> {
+    /// Finds a correct run in a series with other parameters that is not under suspicion, the source's own if possible.
+    fn correct_series(&self, run: &RunSpec, failures: &[Failure<'_>]) -> Option<&RunSpec> {
         let suspects: Vec<&Failure<'_>> = failures
             .iter()
             .filter(|failure| self.blame(failure.attempt, Some(failure.attempt)) == Blame::Node)
@@ -336,7 +340,7 @@ impl SweepRuns {
             .filter(|other| {
                 !suspects
                     .iter()
-                    .any(|suspect| suspect.run().is_on_line_of(other))
+                    .any(|suspect| suspect.run().differs_only_in_timeout(other))
             })
             .min_by_key(|other| !self.has_own_parameters(other))
     }
@@ -350,11 +354,13 @@ impl SweepRuns {
         own.peek().is_some() && own.all(|value| run.parameters.contains(value))
     }
 
-    /// Returns whether the line of `run` fails so reliably that correct runs with other parameters are no luck.
+    /// Returns whether the series of `run` fails so reliably that correct runs with other parameters are no luck.
     fn fails_systematically(&self, run: &RunSpec, failures: &[Failure<'_>]) -> bool {
         let failed: Vec<&RunRecord> = failures
             .iter()
-            .filter(|failure| failure.attempt.retried.is_none() && failure.run().is_on_line_of(run))
+            .filter(|failure| {
+                failure.attempt.retried.is_none() && failure.run().differs_only_in_timeout(run)
+            })
             .map(|failure| failure.attempt.record)
             .collect();
         let loses_much = failed
@@ -367,7 +373,7 @@ impl SweepRuns {
                     .zip(metrics.attempt_count.known())
             })
             .any(|(lost, attempts)| lost as f64 > MIN_SYSTEMATIC_LOSS * attempts as f64);
-        self.correct_on_line(run).next().is_none()
+        self.correct_in_series(run).next().is_none()
             && (loses_much || failed.len() >= MIN_SYSTEMATIC_RUNS)
     }
 
@@ -382,8 +388,9 @@ impl SweepRuns {
             .map(|attempt| &attempt.record.run)
     }
 
-    pub(super) fn correct_on_line(&self, run: &RunSpec) -> impl Iterator<Item = &RunSpec> {
-        self.correct_runs().filter(|other| other.is_on_line_of(run))
+    pub(super) fn correct_in_series(&self, run: &RunSpec) -> impl Iterator<Item = &RunSpec> {
+        self.correct_runs()
+            .filter(|other| other.differs_only_in_timeout(run))
     }
 
     fn is_confirmed(&self, run: &RunSpec) -> bool {
@@ -442,7 +449,7 @@ pub(super) fn is_variation_of(control: &RunSpec, run: &RunSpec) -> bool {
     let mut of_full_length = control.clone();
     of_full_length.settings.time_limit = run.settings.time_limit;
     of_full_length.settings.recovery = run.settings.recovery;
-    of_full_length.is_on_line_of(run)
+    of_full_length.differs_only_in_timeout(run)
 }
 
 /// Returns whether the values that `failed` has lost were still on their way.

@@ -30,7 +30,7 @@ impl SweepRuns {
             _ => return None,
         }
 
-        let correct: Vec<&RunSpec> = self.correct_on_line(&failed.run).collect();
+        let correct: Vec<&RunSpec> = self.correct_in_series(&failed.run).collect();
         if let Some(own) = correct.iter().find(|run| self.has_source_values(run)) {
             return (!is_own).then(|| Some(timeout).cmp(&own.batch_timeout));
         }
@@ -110,7 +110,7 @@ impl SweepRuns {
         let records = self.attempts().into_iter().map(|attempt| attempt.record);
         records
             .filter(|other| fails_alike(other, failed))
-            .filter(|other| other.run.is_on_line_of(&failed.run))
+            .filter(|other| other.run.differs_only_in_timeout(&failed.run))
             .filter(|other| {
                 other.run.batch_timeout == failed.run.batch_timeout
                     || self.lies_beyond(&failed.run, other)
@@ -131,7 +131,9 @@ impl SweepRuns {
     /// Returns whether the timeout of `run` is even further from those that work than that of `failed`.
     fn lies_beyond(&self, run: &RunSpec, failed: &RunRecord) -> bool {
         let side = run.batch_timeout.cmp(&failed.run.batch_timeout);
-        side.is_ne() && run.is_on_line_of(&failed.run) && self.side_of(failed) == Some(side)
+        side.is_ne()
+            && run.differs_only_in_timeout(&failed.run)
+            && self.side_of(failed) == Some(side)
     }
 
     /// Returns whether `failure` shows that the timeout of `run` is unsafe, although its own runs may have been correct.

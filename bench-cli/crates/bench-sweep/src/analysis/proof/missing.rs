@@ -109,12 +109,12 @@ fn references_for(
         .filter_map(|run| PartitionKind::of(doubtful).apply(run))
         .filter(|run| run.settings == doubtful.settings);
 
-    // All doubtful runs of a line share one reference, so that a failed reference does not ask for another.
+    // All doubtful runs of a series share one reference, so that a failed reference does not ask for another.
     let shorter_ms = (sweep.longest_with_partitions_ms(doubtful) / MUCH_SHORTER).max(1);
     let mut references = Vec::new();
     if sweep.source_values.is_empty() {
         let shorter = known.clone().filter(|run| {
-            run.is_on_line_of(doubtful) && run.batch_timeout < doubtful.batch_timeout
+            run.differs_only_in_timeout(doubtful) && run.batch_timeout < doubtful.batch_timeout
         });
         references.extend(shorter.min_by_key(|run| {
             run.batch_timeout_ms()
@@ -138,7 +138,7 @@ fn references_for(
     Ok(references)
 }
 
-/// Returns the first run of `spec` on the line of `run`, at `timeout`. The node's arguments may depend on that.
+/// Returns the first run of `spec` in the series of `run`, at `timeout`. The node's arguments may depend on that.
 pub(super) fn at_timeout(
     spec: &SweepSpec,
     run: &RunSpec,

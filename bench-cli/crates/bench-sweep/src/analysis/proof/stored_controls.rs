@@ -25,7 +25,7 @@ impl SweepRuns {
                 let idle = controls.find(|control| is_idle_repetition(control, failed))?;
                 // It had the seed of the crash. A node that refuses a timeout does so with every seed.
                 let has_worked = self
-                    .correct_on_line(&failed.run)
+                    .correct_in_series(&failed.run)
                     .any(|run| run.batch_timeout == failed.run.batch_timeout);
                 Symptom::of(idle) == Symptom::Crash && !has_worked
             }

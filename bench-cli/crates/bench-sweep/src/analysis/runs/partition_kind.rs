@@ -53,11 +53,11 @@ impl PartitionKind {
         })
     }
 
-    /// Returns whether `partitioned` tries the line of `run`, at any timeout.
-    pub(crate) fn tries_line(partitioned: &RunSpec, run: &RunSpec) -> bool {
+    /// Returns whether `partitioned` tries the series of `run`, at any timeout.
+    pub(crate) fn tries_series(partitioned: &RunSpec, run: &RunSpec) -> bool {
         PartitionKind::of(partitioned)
             .apply(run)
-            .is_some_and(|run| partitioned.is_on_line_of(&run))
+            .is_some_and(|run| partitioned.differs_only_in_timeout(&run))
     }
 
     /// Names the faults of `run`, after the word "with".

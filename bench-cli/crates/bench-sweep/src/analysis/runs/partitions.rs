@@ -165,13 +165,13 @@ impl SweepRuns {
             })
     }
 
-    /// Returns the longest timeout that has met the same kind of partitions as `run`, on its line.
+    /// Returns the longest timeout that has met the same kind of partitions as `run`, in its series.
     pub(crate) fn longest_with_partitions_ms(&self, run: &RunSpec) -> u64 {
         let tried = self
             .attempts_with_partitions()
             .map(|attempt| &attempt.record.run);
         tried
-            .filter(|other| other.is_on_line_of(run))
+            .filter(|other| other.differs_only_in_timeout(run))
             .filter_map(RunSpec::batch_timeout_ms)
             .max()
             .unwrap_or(0)

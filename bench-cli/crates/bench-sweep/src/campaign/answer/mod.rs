@@ -221,7 +221,7 @@ fn store(
 
     if let Some(source) = options.kept_node.source()
         && let [timer] = &source.varied()[..]
-        && request.is_one_line()
+        && request.is_one_series_of_users_node()
     {
         attempts.timer = Some(timer.to_string());
         attempts.set_batching(attempts.measure_batching().or(attempts.batches));

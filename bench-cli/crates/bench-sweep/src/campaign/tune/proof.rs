@@ -30,7 +30,7 @@ impl Tuner<'_> {
         let ms = run.batch_timeout_ms().unwrap_or(0) as f64;
         let timeouts_ms = match prove(&self.attempts, &run, &self.spec.limits) {
             Proof::Proven => return Ok(Checked::Confirmed),
-            Proof::Rejected(_) if self.attempts.has_broken_line(&run) => 0.0..=f64::INFINITY,
+            Proof::Rejected(_) if self.attempts.fails_at_every_timeout(&run) => 0.0..=f64::INFINITY,
             Proof::Rejected(_) => self
                 .attempts
                 .ceiling_below_ms(&run)
@@ -56,7 +56,7 @@ impl Tuner<'_> {
                 .race
                 .records()
                 .next()
-                .is_some_and(|record| self.attempts.has_broken_line(&record.run))
+                .is_some_and(|record| self.attempts.fails_at_every_timeout(&record.run))
     }
 
     /// Takes the candidates out of the race that a proof has ruled out.
@@ -66,10 +66,9 @@ impl Tuner<'_> {
                 continue;
             };
             let ms = record.batch_timeout_ms().unwrap_or(0) as f64;
-            candidate.is_refuted |= self
-                .ruled_out
-                .iter()
-                .any(|out| record.run.is_on_line_of(&out.run) && out.timeouts_ms.contains(&ms));
+            candidate.is_refuted |= self.ruled_out.iter().any(|out| {
+                record.run.differs_only_in_timeout(&out.run) && out.timeouts_ms.contains(&ms)
+            });
         }
     }
 

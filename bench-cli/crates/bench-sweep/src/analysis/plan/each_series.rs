@@ -18,8 +18,8 @@ struct Contender<'a> {
 }
 
 impl<'a> Planner<'a> {
-    /// Returns whether each line gets a search in place of its listed runs.
-    pub(super) fn searches_each_line(&self) -> bool {
+    /// Returns whether each series gets a search in place of its listed runs.
+    pub(super) fn searches_each_series(&self) -> bool {
         let SweepRequest {
             spec,
             planning,
@@ -33,7 +33,7 @@ impl<'a> Planner<'a> {
             && self.one_run_of_each_line().is_ok_and(|runs| runs.iter().all(|run| self.can_probe(&self.line_of(run))))
     }
 
-    pub(super) fn search_each_line(&mut self) -> Result<(), Halt> {
+    pub(super) fn search_each_series(&mut self) -> Result<(), Halt> {
         self.skip_listed_runs(SkipReason::OnRequest);
         let mut runs = self.one_run_of_each_line()?;
         let mut missing = missing_rows(self.sweep, &self.request.spec)?;
@@ -47,7 +47,7 @@ impl<'a> Planner<'a> {
             .into_iter()
             .chain(self.sweep.simulated.as_deref())
         {
-            runs.retain(|run| !part.has_broken_line(run));
+            runs.retain(|run| !part.fails_at_every_timeout(run));
         }
         // Other settings, such as another topology, are another question. Only the node's parameters compete.
         while let Some(settings) = runs.first().map(|run| run.settings.clone()) {
@@ -62,7 +62,7 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Returns the first listed run of each line at the source's own timeout, or else at a middle one.
+    /// Returns the first listed run of each series at the source's own timeout, or else at a middle one.
     fn one_run_of_each_line(&self) -> anyhow::Result<Vec<RunSpec>> {
         let mut runs = self.request.spec.runs()?;
         let mut timeouts: Vec<u64> = runs.iter().filter_map(RunSpec::batch_timeout_ms).collect();
@@ -91,7 +91,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Confirms the most promising line, and further ones only while they may be clearly better.
+    /// Confirms the most promising series, and further ones only while they may be clearly better.
     fn choose_among(&self, rivals: &[RunSpec], limits: Limits) -> Result<(), Halt> {
         let mut contenders = Vec::new();
         for run in rivals {
@@ -146,7 +146,7 @@ impl<'a> Planner<'a> {
             source_timeout_ms: self
                 .source_timeout_ms()
                 .filter(|_| self.request.has_source_values(run)),
-            proposed_ms: proposal::timeout_on_line_ms(self.sweep, run, limits),
+            proposed_ms: proposal::timeout_in_series_ms(self.sweep, run, limits),
             ..Search::new(self.sweep, NodeVariant::ORIGINAL, self.line_of(run), limits)?
         };
         let row = search
@@ -160,7 +160,7 @@ impl<'a> Planner<'a> {
         })
     }
 
-    /// Searches the line to its end, and returns the msgs/op of the timeout that is confirmed.
+    /// Searches the series to its end, and returns the msgs/op of the timeout that is confirmed.
     fn confirmed_messages(
         &self,
         Contender { search, row, .. }: &Contender<'a>,
@@ -181,7 +181,7 @@ impl<'a> Planner<'a> {
             .filter_map(|confirmation| Some((&confirmation.runs.first()?.run, &confirmation.check)))
             .filter(|(run, _)| run.settings == winner.run.settings)
             .enumerate();
-        match newest_first.find(|(_, (run, _))| run.is_on_line_of(&winner.run)) {
+        match newest_first.find(|(_, (run, _))| run.differs_only_in_timeout(&winner.run)) {
             Some((1.., (_, check))) => Err(Halt::Revise(Revision {
                 variant: NodeVariant::ORIGINAL,
                 limits: winner.limits,
