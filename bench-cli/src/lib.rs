@@ -52,6 +52,7 @@
 //! - A *short run* has a few seconds of operations. It guides what to measure, but is never recorded as a row
 //!   or counted as a pass.
 //! - A *wave* is the runs that the planner chooses together, since none depends on another's result.
+//! - A *launch group* is the runs of a wave that the scheduler starts at the same time.
 
 #![cfg_attr(not(test), deny(clippy::print_stdout, clippy::print_stderr))]
 #![warn(missing_docs)]

@@ -180,7 +180,7 @@ fn a_run_that_the_runner_cuts_short_has_its_own_status() {
     assert!(row["reason"].contains("128 MiB"), "{row:?}");
 }
 
-/// Sweeps a cheap node and one that keeps a core busy. Returns for each the cores of a run, and the size of a wave.
+/// Sweeps a cheap node and one that keeps a core busy. Returns for each the cores of a run, and the size of a launch group.
 fn paces(size: &str) -> [(f64, usize); 2] {
     let batching = fixtures().join("nodes/batching.py");
     let busy = format!(

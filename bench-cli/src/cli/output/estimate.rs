@@ -117,14 +117,14 @@ pub(super) fn time_left(
     unfinished: usize,
     jobs: usize,
 ) -> Duration {
-    let waves = unfinished
+    let groups = unfinished
         .saturating_sub(running.len())
         .div_ceil(jobs.max(1));
     let of_running: Duration = running
         .iter()
         .map(|elapsed| each.saturating_sub(*elapsed))
         .sum();
-    each.mul_f64(waves as f64) + of_running.div_f64(running.len().max(1) as f64)
+    each.mul_f64(groups as f64) + of_running.div_f64(running.len().max(1) as f64)
 }
 
 #[cfg(test)]
@@ -135,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_wave_takes_as_long_as_a_full_one() {
+    fn the_last_launch_group_takes_as_long_as_a_full_one() {
         let seconds = Duration::from_secs;
         let left = |running: &[u64], unfinished, jobs| {
             let running: Vec<Duration> = running.iter().copied().map(seconds).collect();

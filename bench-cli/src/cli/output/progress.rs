@@ -52,7 +52,7 @@ pub struct Screen {
     wave_size: usize,
     /// When the last run is expected to end.
     end: Arc<Mutex<Option<Instant>>>,
-    /// Whether the cost of a run has been printed. Later waves follow the costs of their own runs without a word.
+    /// Whether the cost of a run has been printed. Later launch groups adapt their size silently.
     has_shown_cost: bool,
 }
 
@@ -267,7 +267,7 @@ impl Screen {
         ));
     }
 
-    /// Notes that the next wave begins, if the operations of all active runs are over. They then hold up no other run.
+    /// Notes that the next launch group begins, if the operations of all active runs are over. They then hold up no other run.
     fn note_overlap(&mut self) {
         if self.measuring.is_empty() {
             for (index, bar) in &self.runs {
@@ -317,11 +317,11 @@ impl Screen {
         let (done, all) = (self.finished.len(), self.wave_size);
         let seconds = record.measured.duration.as_secs_f64();
         self.needs_measurement = false;
-        let of_this_wave = self
+        let of_this_group = self
             .runs
             .iter()
             .filter(|(index, _)| !self.overlapped.contains_key(index));
-        let running: Vec<Duration> = of_this_wave.map(|(_, bar)| bar.elapsed()).collect();
+        let running: Vec<Duration> = of_this_group.map(|(_, bar)| bar.elapsed()).collect();
         let each = self.spent.div_f64(done.max(1) as f64);
         let unfinished = all.saturating_sub(done + self.overlapped.len());
         let left = match &mut self.whole {
@@ -332,7 +332,7 @@ impl Screen {
                     .unwrap_or_default()
             }
             None if unfinished == 0 => Duration::ZERO,
-            // No later wave overlaps the end of the last.
+            // No later launch group overlaps the end of the last.
             None => time_left(each, &running, unfinished, self.jobs) + overlap,
         };
         self.set_time_left(Some(left));

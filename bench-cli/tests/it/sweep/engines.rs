@@ -258,8 +258,8 @@ exec '{maelstrom}' "$@"
         "{log}"
     );
     for line in [
-        "wave 1 has size 1: the cost of this run is not known yet",
-        "wave 2 has size 2: no more runs are waiting",
+        "launch group 1 has size 1: the cost of this run is not known yet",
+        "launch group 2 has size 2: no more runs are waiting",
     ] {
         assert!(log.contains(line), "{log}");
     }

@@ -2,7 +2,7 @@
 //!
 //! Launching a cluster takes all of two cores. Beside the operations of other runs, nodes start up to 45 ms further
 //! apart. Their timers keep these offsets, which can add a whole period to a hop although no message is late. So a
-//! sweep launches all clusters of a wave before any of them begins.
+//! sweep launches all clusters of a launch group before any of them begins.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -24,7 +24,7 @@ const MAX_WAIT: Duration = Duration::from_secs(60);
 #[doc(hidden)]
 pub fn patience(settings: &Settings) -> Duration {
     const MAX_SHARE: f64 = 1.0 / 30.0;
-    // A shorter run is a trial, whose waves should be no smaller for that.
+    // A shorter run is a trial, whose launch groups should be no smaller for that.
     (settings.time_limit + settings.recovery)
         .mul_f64(MAX_SHARE)
         .max(Duration::from_secs(1))

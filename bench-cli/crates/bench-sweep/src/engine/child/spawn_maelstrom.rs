@@ -195,7 +195,7 @@ impl Engine {
             max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
         };
 
-        // Poll more often in real time, where the next run of a wave waits for this run's set-up.
+        // Poll more often in real time, where the next run of a launch group waits for this run's set-up.
         let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
         let tick = if is_real { TICK / 10 } else { TICK };
         let from_spawn = if is_maelstrom {

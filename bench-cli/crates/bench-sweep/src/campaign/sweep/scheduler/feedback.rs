@@ -49,10 +49,10 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let operations = Operations::new(outcome.metrics()?.operations, &job.run.settings)?;
 
-        // The next wave starts only after the operations of this one.
-        let is_whole_wave =
-            self.pacing.start == Start::Together && self.waves.runs(run.active.wave).len() == 1;
-        if is_whole_wave || !run.was_beside_others {
+        // The next group starts only after the operations of this one.
+        let is_whole_group =
+            self.pacing.start == Start::Together && self.groups.runs(run.active.group).len() == 1;
+        if is_whole_group || !run.was_beside_others {
             self.pacing.operations_alone.count(operations);
             return None;
         }
@@ -62,21 +62,21 @@ impl<E: Execute> Scheduler<'_, E> {
             .then_some(operations)
     }
 
-    /// Counts a run of `wave` that has ended. If it was the last, and none was disturbed, the pace may rise again.
-    pub(super) fn count_for_wave(&mut self, wave: usize, disturbance: Option<Disturbance>) {
+    /// Counts a run of `group` that has ended. If it was the last, and none was disturbed, the pace may rise again.
+    pub(super) fn count_for_group(&mut self, group: usize, disturbance: Option<Disturbance>) {
         if disturbance.is_some() {
-            self.waves.disturb(wave);
+            self.groups.disturb(group);
         }
-        let has_ended = self.running.values().all(|run| run.active.wave != wave);
+        let has_ended = self.running.values().all(|run| run.active.group != group);
         // A run gets only one repetition, which must not meet the pace that has spoiled it.
         let awaits_repetition = self.pacing.start == Start::Together
             && self.queue.iter().any(|(_, repeats)| repeats.is_some());
         if has_ended
             && !awaits_repetition
-            && self.waves.is_punctual(wave)
-            && self.waves.has_present_pace(wave)
+            && self.groups.is_punctual(group)
+            && self.groups.has_present_pace(group)
         {
-            self.pacing.count_punctual_wave();
+            self.pacing.count_punctual_group();
         }
     }
 
@@ -182,9 +182,9 @@ impl<E: Execute> Scheduler<'_, E> {
                 .is_none()
                 .then_some((run.index, Some(disturbance))),
         );
-        let wave = run.active.wave;
-        if self.waves.has_present_pace(wave) && self.pacing.step_back(self.waves.runs(wave)) {
-            self.waves.slow_down();
+        let group = run.active.group;
+        if self.groups.has_present_pace(group) && self.pacing.step_back(self.groups.runs(group)) {
+            self.groups.slow_down();
             let repeated = self
                 .queue
                 .iter()

@@ -1,4 +1,4 @@
-//! Prepares the directory of a run, and holds the run until its wave begins.
+//! Prepares the directory of a run, and holds the run until its group begins.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

@@ -4,15 +4,15 @@
 //! results.
 
 mod feedback;
+mod group_size;
 mod jobs;
 mod launch;
-mod launches;
+mod launch_groups;
 mod memory;
 mod operations;
 mod overlap;
 mod pacing;
 mod usage;
-mod wave_size;
 
 use std::collections::{HashMap, VecDeque};
 use std::path::PathBuf;
@@ -26,14 +26,14 @@ use tokio::sync::mpsc;
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::{sleep_until, timeout};
 
+use self::group_size::NextGroup;
 pub use self::jobs::{Jobs, Pace};
 use self::launch::{Hold, prepare};
-use self::launches::Waves;
+use self::launch_groups::LaunchGroups;
 pub(crate) use self::memory::Memory;
 pub(crate) use self::overlap::Overlap;
 use self::pacing::{Active, Disturbance};
 pub(crate) use self::pacing::{Pacing, Start};
-use self::wave_size::NextWave;
 use super::Event;
 use crate::analysis::lateness::is_late;
 use crate::engine::child::footprint::Footprint;
@@ -162,7 +162,7 @@ pub(super) async fn execute<E: Execute>(
         running: HashMap::new(),
         pacing: schedule.pacing.clone(),
         jobs,
-        waves: Waves::new(),
+        groups: LaunchGroups::new(),
         queue: (0..jobs.len()).map(|index| (index, None)).collect(),
         attempts: vec![0; jobs.len()],
         cpu_before: children_cpu(),
@@ -207,7 +207,7 @@ struct Scheduler<'a, E> {
     tasks: JoinSet<Result<EngineResult, Interrupted>>,
     running: HashMap<Id, Started>,
     pacing: Pacing,
-    waves: Waves<'a>,
+    groups: LaunchGroups<'a>,
     jobs: &'a [Job],
     /// Each run, with its disturbance if it has a result already.
     queue: VecDeque<(usize, Option<Disturbance>)>,
@@ -248,18 +248,18 @@ impl<E: Execute> Scheduler<'_, E> {
                 .is_none_or(|latest| Instant::now() <= latest)
             && (self.running.is_empty() || !self.doubts_a_failure());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
-        let latest = self.waves.latest();
-        let wave = self.pacing.admit(&active, latest, self.waves.runs(latest));
-        let Some(wave) = wave.filter(|_| is_open) else {
+        let latest = self.groups.latest();
+        let group = self.pacing.admit(&active, latest, self.groups.runs(latest));
+        let Some(group) = group.filter(|_| is_open) else {
             return Ok(None);
         };
-        if wave != latest {
-            self.size_next_wave(wave, events)?;
+        if group != latest {
+            self.size_next_group(group, events)?;
         }
         Ok(self
             .queue
             .pop_front()
-            .inspect(|(index, _)| self.waves.join(wave, &self.jobs[*index].run)))
+            .inspect(|(index, _)| self.groups.join(group, &self.jobs[*index].run)))
     }
 
     /// Returns when the nodes of another run will have come to rest.
@@ -278,8 +278,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
-    /// Moves the runs of the next wave to the front of the queue.
-    fn size_next_wave(&mut self, wave: usize, events: &mut impl Events) -> anyhow::Result<()> {
+    /// Moves the runs of the next group to the front of the queue.
+    fn size_next_group(&mut self, group: usize, events: &mut impl Events) -> anyhow::Result<()> {
         /// A run may overtake only this many others, so that each value is still measured at many times.
         const LOOKAHEAD: usize = 8;
         let next = self
@@ -289,9 +289,9 @@ impl<E: Execute> Scheduler<'_, E> {
         let next: Vec<&RunSpec> = next.map(|(index, _)| &self.jobs[*index].run).collect();
 
         let before = self.pacing.jobs.now;
-        let NextWave { positions, limit } = self.pacing.fill_wave(&next, self.running.len());
+        let NextGroup { positions, limit } = self.pacing.fill_group(&next, self.running.len());
         if self.pacing.start != Start::Rolling {
-            log::debug!("wave {wave} has size {}: {limit}", positions.len());
+            log::debug!("launch group {group} has size {}: {limit}", positions.len());
         }
         for (place, position) in positions.into_iter().enumerate() {
             if position != place {
@@ -307,7 +307,7 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
-    /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of waves.
+    /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of groups.
     fn entered(
         &mut self,
         index: usize,
@@ -341,7 +341,7 @@ impl<E: Execute> Scheduler<'_, E> {
         })
     }
 
-    /// Lets the runs of a wave begin, once all of them are set up.
+    /// Lets the runs of a group begin, once all of them are set up.
     fn release(&mut self) {
         if self
             .running
@@ -376,7 +376,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let mut stop = self.stop.clone();
         let delay = self
             .pacing
-            .delay(self.waves.runs(self.waves.latest()).len() - 1);
+            .delay(self.groups.runs(self.groups.latest()).len() - 1);
         let progress = Progress::new(index, self.phases.clone());
         let own = progress.clone();
         let task = self.tasks.spawn(async move {
@@ -387,7 +387,7 @@ impl<E: Execute> Scheduler<'_, E> {
         });
         for other in self.running.values_mut() {
             other.was_beside_others = true;
-            if self.pacing.overlap != Overlap::Never && other.active.wave < self.waves.latest() {
+            if self.pacing.overlap != Overlap::Never && other.active.group < self.groups.latest() {
                 other.progress.give_way();
             }
         }
@@ -396,7 +396,7 @@ impl<E: Execute> Scheduler<'_, E> {
             at: jiff::Timestamp::now() + delay,
             clock: tokio::time::Instant::now() + delay,
             active: Active {
-                wave: self.waves.latest(),
+                group: self.groups.latest(),
                 phase: Phase::Starting,
                 is_quiet: false,
             },
@@ -468,7 +468,7 @@ impl<E: Execute> Scheduler<'_, E> {
             _ if is_transient => None,
             _ => Some(Disturbance::Failed),
         };
-        self.count_for_wave(started.active.wave, disturbance);
+        self.count_for_group(started.active.group, disturbance);
         let completed = Completed {
             finished,
             started_at: started.at,
@@ -507,7 +507,7 @@ struct Started {
     at: jiff::Timestamp,
     clock: tokio::time::Instant,
     active: Active,
-    /// When the next wave may be launched beside this run.
+    /// When the next group may be launched beside this run.
     quiet_at: Option<tokio::time::Instant>,
     was_beside_others: bool,
     has_told_footprint: bool,

@@ -1,4 +1,4 @@
-//! When the next wave may start while the one before waits for its final reads.
+//! When the next launch group may start while the one before waits for its final reads.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub(crate) enum Overlap {
 }
 
 impl Overlap {
-    /// Returns how long after a run has entered `phase` the next wave may start, if that phase allows it.
+    /// Returns how long after a run has entered `phase` the next group may start, if that phase allows it.
     pub(super) fn wait_after(self, phase: Phase, settings: &Settings) -> Option<Duration> {
         // After faults, the nodes have work to do until the run ends.
         if !settings.nemesis.faults.is_empty() {
@@ -37,7 +37,7 @@ impl Overlap {
         }
     }
 
-    /// Returns how much of a run the next wave can share.
+    /// Returns how much of a run the next group can share.
     pub(crate) fn saving(self, settings: &Settings) -> Duration {
         let wait = self
             .wait_after(Phase::Recovery, settings)

@@ -1,10 +1,10 @@
 //! The one rule for runs that can disturb each other: when the next may start, and what a finished one teaches.
 //!
-//! - Runs start in *waves*, since a launch beside busy nodes shifts timers ([`Start`]).
-//! - A run of unknown cost, such as the first, is alone. Any other wave is as large as the processor time of its own
+//! - Runs start in *launch groups*, since a launch beside busy nodes shifts timers ([`Start`]).
+//! - A run of unknown cost, such as the first, is alone. Any other group is as large as the processor time of its own
 //!   runs allows, and the time that they take to launch, and the memory.
-//! - It may start while the wave before waits for its final reads ([`Overlap`]).
-//! - A run that was late, failed or lost operations beside others is repeated in a smaller wave, unless that happens
+//! - It may start while the group before waits for its final reads ([`Overlap`]).
+//! - A run that was late, failed or lost operations beside others is repeated in a smaller group, unless that happens
 //!   alone too.
 
 use std::num::NonZeroUsize;
@@ -12,12 +12,12 @@ use std::time::Duration;
 
 use bench_runner::parallel::cores;
 
+use super::group_size::{Limit, NextGroup};
 use super::jobs::Jobs;
 use super::memory::Memory;
 use super::operations::{Operations, OperationsAlone};
 use super::overlap::Overlap;
 use super::usage::Usage;
-use super::wave_size::{Limit, NextWave};
 use crate::engine::Phase;
 use crate::engine::child::footprint::Footprint;
 use crate::record::attempts::RetryReason;
@@ -28,10 +28,10 @@ use crate::spec::RunSpec;
 const MAX_CPU_SHARE: f64 = 0.75;
 
 /// The cores that the analysis of a run of Maelstrom takes during the operations of the next: 6 processor seconds in 20 s.
-/// It has a low priority and yields to bursts, so a wave of Maelstrom needs no further reserve.
+/// It has a low priority and yields to bursts, so a group of Maelstrom needs no further reserve.
 const ANALYSIS_CORES: f64 = 0.3;
 
-/// How far apart the JVMs of a wave are spawned, as a share of the time that one takes to start. Start times differ
+/// How far apart the JVMs of a group are spawned, as a share of the time that one takes to start. Start times differ
 /// by less than this share.
 const STAGGER: f64 = 0.15;
 const MAX_LAUNCH: Duration = Duration::from_secs(30);
@@ -41,9 +41,9 @@ const MAX_LAUNCH: Duration = Duration::from_secs(30);
 pub(crate) enum Start {
     /// Each as soon as another has ended.
     Rolling,
-    /// In waves whose clusters are launched in turn, and [held](bench_runner::runner::hold) until all are ready.
+    /// In groups whose clusters are launched in turn, and [held](bench_runner::runner::hold) until all are ready.
     InTurn,
-    /// In waves whose runs start side by side. Maelstrom cannot be held, so a [small delay](Pacing::delay) keeps the
+    /// In groups whose runs start side by side. Maelstrom cannot be held, so a [small delay](Pacing::delay) keeps the
     /// launches of their nodes apart.
     Together,
 }
@@ -51,9 +51,9 @@ pub(crate) enum Start {
 /// A run in progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Active {
-    pub wave: usize,
+    pub group: usize,
     pub phase: Phase,
-    /// Whether the next wave may be launched beside it.
+    /// Whether the next group may be launched beside it.
     pub is_quiet: bool,
 }
 
@@ -86,7 +86,7 @@ pub(crate) struct Pacing {
     pub overlap: Overlap,
     /// Whether running beside others is our choice, and not that of `--jobs`, and so must not fail it.
     pub excuses_failures: bool,
-    /// `None` if the size of a wave is fixed.
+    /// `None` if the size of a group is fixed.
     usage: Option<Usage>,
     /// The highest lateness of a late run that had the machine to itself.
     lateness_alone: Duration,
@@ -138,8 +138,8 @@ impl Pacing {
         }
     }
 
-    /// Returns the size of a wave of such `runs`, if no other wave takes memory.
-    fn wave_like(&self, runs: &[&RunSpec]) -> usize {
+    /// Returns the size of a group of such `runs`, if no other group takes memory.
+    fn group_like(&self, runs: &[&RunSpec]) -> usize {
         let most = self.jobs.most.get().min(self.room_beside(0));
         let runs = runs.iter().copied().cycle().take(most);
         self.usage
@@ -163,7 +163,7 @@ impl Pacing {
         self.jobs.now.unwrap_or(NonZeroUsize::MIN)
     }
 
-    /// Returns the wave in which a run may start now. The `latest` wave has started these `runs`.
+    /// Returns the group in which a run may start now. The `latest` group has started these `runs`.
     pub(super) fn admit(
         &self,
         active: &[Active],
@@ -172,7 +172,7 @@ impl Pacing {
     ) -> Option<usize> {
         let started = runs.len();
         let is_over = |run: &Active| matches!(run.phase, Phase::Recovery | Phase::Checking);
-        let own = || active.iter().filter(|run| run.wave == latest);
+        let own = || active.iter().filter(|run| run.group == latest);
         if self.start == Start::Rolling {
             return (active.len() < self.size().get())
                 .then_some(latest + usize::from(started >= self.size().get()));
@@ -191,21 +191,21 @@ impl Pacing {
             return may_join.then_some(latest);
         }
 
-        // The size of the next wave depends on the cost of a run, which our own runner tells only once it has ended.
+        // The size of the next group depends on the cost of a run, which our own runner tells only once it has ended.
         let knows_cost = self.start == Start::Together
             || self
                 .usage
                 .as_ref()
                 .is_none_or(|usage| runs.iter().all(|run| usage.has_measured(run)));
-        // A whole wave gains more than a part of one that starts early.
-        let has_room = self.room_beside(active.len()) >= self.wave_like(runs);
+        // A whole group gains more than a part of one that starts early.
+        let has_room = self.room_beside(active.len()) >= self.group_like(runs);
         let may_overlap = self.overlap != Overlap::Never && knows_cost && has_room;
-        // Only one wave may linger, which bounds the memory.
-        let may_linger = |run: &Active| may_overlap && run.wave == latest && run.is_quiet;
+        // Only one group may linger, which bounds the memory.
+        let may_linger = |run: &Active| may_overlap && run.group == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
     }
 
-    /// Returns how long the run at this `position` of its wave waits before it is spawned. If too many are launched at
+    /// Returns how long the run at this `position` of its group waits before it is spawned. If too many are launched at
     /// once, nodes start so far apart that their timers add latency.
     pub(super) fn delay(&self, position: usize) -> Duration {
         match self.start {
@@ -230,7 +230,7 @@ impl Pacing {
         }
     }
 
-    /// Keeps waves so small that the first cluster waits no longer than `patience` for the others, each of which takes
+    /// Keeps groups so small that the first cluster waits no longer than `patience` for the others, each of which takes
     /// `launch`. Returns whether that lowers the limit.
     pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration) -> bool {
         // A longer launch is that of a suspended sweep.
@@ -250,10 +250,10 @@ impl Pacing {
         self.usage.as_ref()?.cores_of(run)
     }
 
-    /// Chooses the runs of the next wave among the `next` ones, of which there is at least one, and sets its size.
-    pub(super) fn fill_wave(&mut self, next: &[&RunSpec], active: usize) -> NextWave {
+    /// Chooses the runs of the next group among the `next` ones, of which there is at least one, and sets its size.
+    pub(super) fn fill_group(&mut self, next: &[&RunSpec], active: usize) -> NextGroup {
         let Some(usage) = &self.usage else {
-            return NextWave {
+            return NextGroup {
                 positions: (0..next.len().min(self.size().get())).collect(),
                 limit: Limit::Fixed,
             };
@@ -262,7 +262,7 @@ impl Pacing {
             if self.size().get() > 1 {
                 self.jobs.now = None;
             }
-            return NextWave {
+            return NextGroup {
                 positions: vec![0],
                 limit: Limit::UnknownCost,
             };
@@ -289,12 +289,12 @@ impl Pacing {
             }
         };
         self.jobs.now = NonZeroUsize::new(size);
-        NextWave { positions, limit }
+        NextGroup { positions, limit }
     }
 
-    pub(super) fn count_punctual_wave(&mut self) {
+    pub(super) fn count_punctual_group(&mut self) {
         if let Some(usage) = &mut self.usage {
-            usage.count_punctual_wave();
+            usage.count_punctual_group();
         }
     }
 
@@ -316,26 +316,26 @@ impl Pacing {
         }
     }
 
-    /// Makes waves smaller after a disturbed `wave`, or ends their overlap if they have only one run. Returns false if runs are strictly
+    /// Makes groups smaller after a disturbed `group`, or ends their overlap if they have only one run. Returns false if runs are strictly
     /// apart already.
-    pub(super) fn step_back(&mut self, wave: &[&RunSpec]) -> bool {
+    pub(super) fn step_back(&mut self, group: &[&RunSpec]) -> bool {
         let size = match self.start {
-            // On a large machine, a sweep has too few waves to find its pace one run at a time.
-            Start::Together => wave.len() * 2 / 3,
-            Start::Rolling | Start::InTurn => wave.len().min(self.size().get()).saturating_sub(1),
+            // On a large machine, a sweep has too few groups to find its pace one run at a time.
+            Start::Together => group.len() * 2 / 3,
+            Start::Rolling | Start::InTurn => group.len().min(self.size().get()).saturating_sub(1),
         };
         let Some(fewer) = NonZeroUsize::new(size) else {
             return std::mem::replace(&mut self.overlap, Overlap::Never) != Overlap::Never;
         };
         match &mut self.usage {
-            Some(usage) => usage.step_back(wave, size),
+            Some(usage) => usage.step_back(group, size),
             None => self.jobs.most = self.jobs.most.min(fewer),
         }
         self.jobs.now = Some(fewer.min(self.size()));
         true
     }
 
-    /// Returns whether the measured cost of the runs still sets the size of a wave.
+    /// Returns whether the measured cost of the runs still sets the size of a group.
     pub(super) fn is_adaptive(&self) -> bool {
         self.usage.is_some()
     }

@@ -198,27 +198,27 @@ async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
 }
 
 #[tokio::test(start_paused = true)]
-async fn waves_grow_with_the_cores() {
-    for (cores, largest_waves) in [
+async fn groups_grow_with_the_cores() {
+    for (cores, largest_groups) in [
         (1, [1, 1, 1]),
         (2, [2, 2, 2]),
         (8, [7, 8, 8]),
         (32, [7, 17, 32]),
     ] {
-        for (runs, wave) in [8, 18, 60].into_iter().zip(largest_waves) {
+        for (runs, group) in [8, 18, 60].into_iter().zip(largest_groups) {
             let swept = sweep(Machine::new(cores), runs).await;
             println!(
                 "{runs} runs on {cores} cores: {} simulated seconds",
                 swept.seconds
             );
-            assert_eq!(swept.most_measuring, wave);
+            assert_eq!(swept.most_measuring, group);
             assert_eq!(swept.attempts, runs);
         }
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_memory_limits_the_runs_of_both_overlapping_waves() {
+async fn the_memory_limits_the_runs_of_both_overlapping_groups() {
     for (free_gigabytes, runs) in [(0, 1), (2, 2), (8, 8)] {
         let swept = sweep(
             Machine {
@@ -250,7 +250,7 @@ async fn a_node_that_needs_a_core_measures_alone_and_still_overlaps() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn small_runs_do_not_size_the_waves_of_large_ones() {
+async fn small_runs_do_not_size_the_groups_of_large_ones() {
     let folder = tempfile::tempdir().unwrap();
     let mut jobs = tests::jobs(&[10; 12], folder.path());
     for job in &mut jobs[..3] {

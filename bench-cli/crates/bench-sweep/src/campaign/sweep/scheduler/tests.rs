@@ -9,7 +9,7 @@ use bench_runner::parallel::cores;
 use node::StrategyKind;
 use tokio::sync::watch;
 
-use super::wave_size::Limit;
+use super::group_size::Limit;
 use super::*;
 use crate::engine::RunRequest;
 use crate::spec::SweepSpec;
@@ -110,7 +110,7 @@ struct Log {
     attempts: Vec<u32>,
     late: usize,
     overlap: Option<Overlap>,
-    has_waves: bool,
+    has_groups: bool,
     excuses_failures: bool,
     fail_at: Option<usize>,
     /// The index of the run during which the node is rebuilt.
@@ -212,7 +212,7 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     let folder = tempfile::tempdir().unwrap();
     let mut pacing = Pacing::new(at_once);
     pacing.overlap = log.overlap.unwrap_or(Overlap::Never);
-    if log.overlap.is_some() || log.has_waves {
+    if log.overlap.is_some() || log.has_groups {
         pacing.start = Start::InTurn;
     }
     pacing.excuses_failures = log.excuses_failures;
@@ -256,7 +256,7 @@ async fn one_run_may_start_during_the_recovery_of_another() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wave_of_known_cost_is_overlapped_once_its_nodes_are_quiet() {
+async fn a_group_of_known_cost_is_overlapped_once_its_nodes_are_quiet() {
     let two = Jobs {
         most: NonZeroUsize::new(2).unwrap(),
         now: None,
@@ -354,12 +354,12 @@ async fn the_first_run_of_unknown_nodes_is_alone_and_says_how_many_follow() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_wave_starts_only_when_the_one_before_has_ended() {
+async fn a_group_starts_only_when_the_one_before_has_ended() {
     let log = bench(
         &[10, 20, 30],
         2,
         Log {
-            has_waves: true,
+            has_groups: true,
             ..Log::default()
         },
     )
@@ -378,13 +378,13 @@ async fn a_wave_starts_only_when_the_one_before_has_ended() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_runs_of_a_wave_begin_together_although_they_are_launched_in_turn() {
+async fn the_runs_of_a_group_begin_together_although_they_are_launched_in_turn() {
     let (begin, runs) = (tokio::time::Instant::now(), cores().get() + 1);
     let bench = bench(
         &vec![42; runs],
         runs,
         Log {
-            has_waves: true,
+            has_groups: true,
             ..Log::default()
         },
     )
@@ -400,7 +400,7 @@ async fn the_runs_of_a_wave_begin_together_although_they_are_launched_in_turn() 
 #[tokio::test(start_paused = true)]
 async fn a_run_that_fails_beside_others_is_tried_alone() {
     let ours = || Log {
-        has_waves: true,
+        has_groups: true,
         excuses_failures: true,
         ..Log::default()
     };
@@ -424,11 +424,11 @@ async fn a_run_that_fails_beside_others_is_tried_alone() {
 
 #[tokio::test(start_paused = true)]
 async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_late_alone_too() {
-    let (eight, waves) = (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log {
-        has_waves: true,
+    let (eight, groups) = (Jobs::fixed(NonZeroUsize::new(8).unwrap()), || Log {
+        has_groups: true,
         ..Log::default()
     });
-    let log = bench(&[99; 8], 4, waves()).await.log;
+    let log = bench(&[99; 8], 4, groups()).await.log;
     assert_eq!(
         (log.late, &log.attempts[..]),
         (3, &[1, 1, 1, 1, 1, 1, 1, 1, 2, 2, 2][..]),
@@ -442,7 +442,7 @@ async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_l
             .collect::<Vec<_>>(),
         ["3 at a time", "2 at a time"]
     );
-    let always_late = bench(&[89; 8], 2, waves()).await.log;
+    let always_late = bench(&[89; 8], 2, groups()).await.log;
     assert_eq!((always_late.late, always_late.attempts), (8, vec![1; 8]));
     // A late run is not retried if it ran alone.
     let alone = bench(&[89], 1, Log::default()).await.log;
@@ -457,16 +457,16 @@ async fn late_runs_are_saved_and_then_repeated_at_a_lower_pace_unless_they_are_l
 }
 
 #[test]
-fn the_first_run_and_the_last_wave_take_time() {
+fn the_first_run_and_the_last_group_take_time() {
     let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
-    let waves = |jobs: Jobs, runs| jobs.duration(runs, Duration::from_secs(1)).as_secs();
+    let groups = |jobs: Jobs, runs| jobs.duration(runs, Duration::from_secs(1)).as_secs();
     assert_eq!(
-        [0, 1, 8, 9, 18].map(|runs| waves(eight, runs)),
+        [0, 1, 8, 9, 18].map(|runs| groups(eight, runs)),
         [0, 1, 1, 2, 3]
     );
     let unknown = Jobs { now: None, ..eight };
     assert_eq!(
-        [0, 1, 8, 9, 18].map(|runs| waves(unknown, runs)),
+        [0, 1, 8, 9, 18].map(|runs| groups(unknown, runs)),
         [0, 1, 2, 2, 4]
     );
 }
@@ -600,34 +600,34 @@ async fn a_result_that_cannot_be_kept_ends_the_sweep() {
 }
 
 #[test]
-fn a_wave_names_what_limits_its_size() {
+fn a_group_names_what_limits_its_size() {
     let run = run_at(10);
-    let wave = |cores_of_run: Option<f64>, free_gigabytes: u64, waiting: usize| {
+    let group = |cores_of_run: Option<f64>, free_gigabytes: u64, waiting: usize| {
         let cores = NonZeroUsize::new(4).unwrap();
         let mut pacing = Pacing::for_maelstrom(cores, Memory::new(free_gigabytes << 30));
         if let Some(used) = cores_of_run {
             pacing.count_usage(&run, used);
         }
         let active = 1;
-        let wave = pacing.fill_wave(&vec![&run; waiting], active);
-        (wave.positions.len(), wave.limit)
+        let group = pacing.fill_group(&vec![&run; waiting], active);
+        (group.positions.len(), group.limit)
     };
 
-    assert_eq!(wave(None, 16, 9), (1, Limit::UnknownCost));
-    assert_eq!(wave(Some(0.5), 16, 3), (3, Limit::NoMoreRuns));
-    assert_eq!(wave(Some(0.5), 4, 9), (3, Limit::Memory));
-    // The last run waits for a wave of its own, like any other.
-    assert_eq!(wave(Some(0.5), 16, 5), (4, Limit::Launches));
+    assert_eq!(group(None, 16, 9), (1, Limit::UnknownCost));
+    assert_eq!(group(Some(0.5), 16, 3), (3, Limit::NoMoreRuns));
+    assert_eq!(group(Some(0.5), 4, 9), (3, Limit::Memory));
+    // The last run waits for a group of its own, like any other.
+    assert_eq!(group(Some(0.5), 16, 5), (4, Limit::Launches));
 
     let cores = Limit::Cores {
         needed: 3.0,
         budget: 4.0,
     };
-    assert_eq!(wave(Some(1.5), 16, 9), (2, cores));
+    assert_eq!(group(Some(1.5), 16, 9), (2, cores));
 }
 
 #[test]
-fn a_slow_launch_limits_a_wave_unless_its_size_is_given() {
+fn a_slow_launch_limits_a_group_unless_its_size_is_given() {
     let eight = Jobs::fixed(NonZeroUsize::new(8).unwrap());
     let most = |jobs: Jobs, launch_ms: u64| {
         let mut pacing = Pacing::new(jobs);

@@ -1,4 +1,4 @@
-//! How many cores the runs of a sweep take, and so how many of them fit into a wave.
+//! How many cores the runs of a sweep take, and so how many of them fit into a launch group.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -7,7 +7,7 @@ use bench_harness::settings::Settings;
 
 use crate::spec::RunSpec;
 
-/// No run is free, so that a smaller budget always ends in smaller waves.
+/// No run is free, so that a smaller budget always ends in smaller groups.
 const MIN_CORES: f64 = 0.01;
 
 /// The cores that runs with the same settings have used, by their batch timeout.
@@ -26,20 +26,20 @@ impl CoresByTimeout {
 #[derive(Clone, Debug)]
 pub(super) struct Usage {
     measured: HashMap<Settings, CoresByTimeout>,
-    /// The cores that a wave may use.
+    /// The cores that a group may use.
     budget: f64,
-    /// The budgets that late waves have given up, the latest last.
+    /// The budgets that late groups have given up, the latest last.
     earlier: Vec<f64>,
-    /// The number of punctual waves since the budget last changed.
+    /// The number of punctual groups since the budget last changed.
     punctual: u32,
-    /// The number of punctual waves after which the budget rises again.
+    /// The number of punctual groups after which the budget rises again.
     needed: u32,
     /// Whether the last change has raised the budget.
     has_returned: bool,
 }
 
 impl Usage {
-    /// Creates the account of waves that may use `budget` cores.
+    /// Creates the account of groups that may use `budget` cores.
     pub fn new(budget: f64) -> Usage {
         Usage {
             measured: HashMap::new(),
@@ -81,8 +81,8 @@ impl Usage {
         self.budget
     }
 
-    /// Fills a wave with those of the `next` runs that fit, and returns their positions. The first is always among
-    /// them, or an expensive run would wait for ever. A run of unknown cost shares a wave with no other.
+    /// Fills a group with those of the `next` runs that fit, and returns their positions. The first is always among
+    /// them, or an expensive run would wait for ever. A run of unknown cost shares a group with no other.
     pub fn pack<'a>(&self, next: impl Iterator<Item = &'a RunSpec>) -> Vec<usize> {
         let mut left = self.budget;
         let mut chosen = Vec::new();
@@ -96,11 +96,11 @@ impl Usage {
         chosen
     }
 
-    /// Lowers the budget to that of `fewer` runs of a `wave` that was too much.
-    pub fn step_back(&mut self, wave: &[&RunSpec], fewer: usize) {
-        let cores: f64 = wave.iter().filter_map(|run| self.cores_of(run)).sum();
+    /// Lowers the budget to that of `fewer` runs of a `group` that was too much.
+    pub fn step_back(&mut self, group: &[&RunSpec], fewer: usize) {
+        let cores: f64 = group.iter().filter_map(|run| self.cores_of(run)).sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
-        let share = (fewer as f64 + 0.5) / wave.len() as f64;
+        let share = (fewer as f64 + 0.5) / group.len() as f64;
         self.earlier.push(self.budget);
         self.budget = cores.min(self.budget) * share;
         self.punctual = 0;
@@ -109,9 +109,9 @@ impl Usage {
         }
     }
 
-    /// Takes back the last step after enough punctual waves, since other programs come and go. Each return that ends in
-    /// a late wave makes the next one rarer.
-    pub fn count_punctual_wave(&mut self) {
+    /// Takes back the last step after enough punctual groups, since other programs come and go. Each return that ends in
+    /// a late group makes the next one rarer.
+    pub fn count_punctual_group(&mut self) {
         self.punctual += 1;
         if self.punctual >= self.needed
             && let Some(budget) = self.earlier.pop()
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wave_is_sized_by_its_own_runs_and_steps_back_by_one() {
+    fn a_group_is_sized_by_its_own_runs_and_steps_back_by_one() {
         let mut usage = Usage::new(1.5);
         let fitting = |usage: &Usage, ms| usage.pack(repeat_n(&run_at(ms), 8)).len();
         assert_eq!(fitting(&usage, 50), 1);
@@ -161,8 +161,8 @@ mod tests {
 
         usage.step_back(&[&run_at(300); 6], 5);
         assert_eq!(fitting(&usage, 300), 5);
-        for (punctual_waves, size) in [(1, 6), (3, 5)] {
-            (0..punctual_waves).for_each(|_| usage.count_punctual_wave());
+        for (punctual_groups, size) in [(1, 6), (3, 5)] {
+            (0..punctual_groups).for_each(|_| usage.count_punctual_group());
             assert_eq!(fitting(&usage, 300), size);
             usage.step_back(&[&run_at(300); 6], 5);
         }

@@ -1,15 +1,15 @@
-//! Which runs form the next wave, and why there are no more of them.
+//! Which runs form the next launch group, and why there are no more of them.
 
 use std::fmt;
 
 #[derive(Debug, PartialEq)]
-pub(super) struct NextWave {
+pub(super) struct NextGroup {
     /// The positions of its runs in the queue.
     pub positions: Vec<usize>,
     pub limit: Limit,
 }
 
-/// What keeps a wave from being larger.
+/// What keeps a group from being larger.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Limit {
     Fixed,
