@@ -87,22 +87,23 @@ pub(crate) fn of_other_node(spec: &SweepSpec, stored_at: &Path) {
     let Node::Program(program) = &spec.node else {
         return;
     };
-    let (Ok(here), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize()) else {
+    let (Ok(current_program), Ok(stored_at)) = (program.canonicalize(), stored_at.canonicalize())
+    else {
         return;
     };
-    let there = stored_at
+    let stored_program = stored_at
         .ancestors()
         .map(|folder| folder.join(program))
         .find(|file| file.is_file());
-    if let Some(there) = there
+    if let Some(stored_program) = stored_program
         .and_then(|file| file.canonicalize().ok())
-        .filter(|there| *there != here)
+        .filter(|stored_program| *stored_program != current_program)
     {
         errln!(
             "warning: the sweep's node {} is taken from the current folder; for the one next to the sweep, run \
              this command there, or pass --bin {} to sweep",
             program.display(),
-            shell::path(&there)
+            shell::path(&stored_program)
         );
     }
 }

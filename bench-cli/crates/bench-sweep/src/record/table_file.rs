@@ -158,7 +158,7 @@ impl TableFile {
     pub(super) fn is_at_path(&self) -> bool {
         let identity = |of: fs::Metadata| (of.dev(), of.ino());
         match (self.file.metadata(), fs::metadata(&self.path)) {
-            (Ok(own), Ok(there)) => identity(own) == identity(there),
+            (Ok(opened), Ok(at_path)) => identity(opened) == identity(at_path),
             (_, Err(error)) => error.kind() != io::ErrorKind::NotFound,
             (Err(_), _) => true,
         }

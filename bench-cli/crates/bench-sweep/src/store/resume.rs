@@ -87,7 +87,7 @@ pub(crate) fn remaining(
     records: &[RunRecord],
     retry_failed: bool,
 ) -> Remaining {
-    let there = recorded(records);
+    let stored = recorded(records);
     let mut done = ended_runs(records, retry_failed);
 
     done.retain(|_, record| !record.awaits_idle_machine());
@@ -97,7 +97,7 @@ pub(crate) fn remaining(
         .filter(|run| !done.contains_key(&run.identity()))
         .collect();
     let tried = |run: &RunSpec| {
-        there
+        stored
             .get(&run.identity())
             .map_or(0, |record| record.measured.attempts)
     };
@@ -117,16 +117,16 @@ pub(crate) fn ensure_records_match(
     let Some(first) = runs().next() else {
         return Ok(());
     };
-    let mut there = SweepSpec {
+    let mut stored = SweepSpec {
         engine: first.engine,
         node: first.node.clone(),
         ..wanted.clone()
     };
-    there.grid = there.grid.among(&runs().collect::<Vec<_>>());
-    ensure_extends(&there, wanted)?;
+    stored.grid = stored.grid.among(&runs().collect::<Vec<_>>());
+    ensure_extends(&stored, wanted)?;
     // Timeouts, strategies and repetitions may differ, but the node's arguments must match.
     let mut all = wanted.clone();
-    all.grid.include(&there.grid);
+    all.grid.include(&stored.grid);
     all.grid.repetitions = runs()
         .map(|run| run.repetition)
         .max()
@@ -180,8 +180,8 @@ pub(crate) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
 /// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
 fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()> {
     let differing = differences(existing, wanted, true);
-    let line = |(name, there, now): &(&str, String, String)| {
-        format!("  {name}: {there} there, {now} now\n")
+    let line = |(name, stored, now): &(&str, String, String)| {
+        format!("  {name}: {stored} there, {now} now\n")
     };
     let lines: String = differing.iter().map(line).collect();
     ensure!(
@@ -196,11 +196,11 @@ fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()
 /// If `may_extend` is set, `now` may add values to a parameter. It may also change the batch timeouts and
 /// repetitions, or drop strategies.
 pub(crate) fn differences<'a>(
-    there: &'a SweepSpec,
+    stored: &'a SweepSpec,
     now: &'a SweepSpec,
     may_extend: bool,
 ) -> Vec<(&'a str, String, String)> {
-    let both = |name, of: &dyn Fn(&SweepSpec) -> String| (name, of(there), of(now));
+    let both = |name, of: &dyn Fn(&SweepSpec) -> String| (name, of(stored), of(now));
     let mut all = vec![
         both("engine", &|spec| spec.engine.to_string()),
         both("node_bin", &|spec| spec.node.shown()),
@@ -246,9 +246,9 @@ pub(crate) fn differences<'a>(
         .grid
         .axes
         .iter()
-        .filter(|(parameter, _)| there.grid.values(parameter).is_empty());
-    for (parameter, _) in there.grid.axes.iter().chain(new) {
-        let (before, after) = (there.grid.values(parameter), now.grid.values(parameter));
+        .filter(|(parameter, _)| stored.grid.values(parameter).is_empty());
+    for (parameter, _) in stored.grid.axes.iter().chain(new) {
+        let (before, after) = (stored.grid.values(parameter), now.grid.values(parameter));
         let gone: Vec<&Choice> = before.iter().filter(|one| !after.contains(one)).collect();
         let is_same = match parameter {
             _ if !may_extend => before == after,
@@ -260,9 +260,9 @@ pub(crate) fn differences<'a>(
             all.push((parameter.name(), shown(before), shown(after)));
         }
     }
-    all.retain(|(_, there, now)| there != now);
-    for (_, there, now) in &mut all {
-        [there, now]
+    all.retain(|(_, stored, now)| stored != now);
+    for (_, stored, now) in &mut all {
+        [stored, now]
             .into_iter()
             .filter(|text| text.is_empty())
             .for_each(|text| text.push_str("none"));
@@ -488,11 +488,11 @@ mod tests {
 
     #[test]
     fn other_settings_are_refused_by_name() {
-        let there = spec(&[50, 100], 1);
+        let stored = spec(&[50, 100], 1);
         let other = |change: &dyn Fn(&mut SweepSpec)| {
-            let mut now = there.clone();
+            let mut now = stored.clone();
             change(&mut now);
-            extended(&there, &now)
+            extended(&stored, &now)
                 .map(|_| ())
                 .map_err(|error| error.to_string())
         };
@@ -515,10 +515,10 @@ mod tests {
             "{both}"
         );
         assert_eq!(other(&set("strategy", "tree,hub")), Ok(()));
-        let mut two = there.clone();
+        let mut two = stored.clone();
         set("strategy", "tree,hub")(&mut two);
         assert!(
-            extended(&two, &there).is_ok(),
+            extended(&two, &stored).is_ok(),
             "runs that are no longer asked for stay"
         );
         let args = other(&|spec| spec.args = "-x".parse().unwrap()).unwrap_err();

@@ -264,7 +264,8 @@ fn count_states<'a>(tasks: impl Iterator<Item = &'a Task>) -> String {
 
 /// Fails if `folder` holds a sweep that is unsharded or has a different shard count.
 fn ensure_shard_count(folder: &Path, shards: u32) -> anyhow::Result<()> {
-    if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|there| there.is_whole) {
+    if folder.join(CSV_FILE).exists() && Origin::read(folder)?.is_none_or(|stored| stored.is_whole)
+    {
         bail!(
             "{} has a sweep that was not made in shards; give another --out or --name",
             folder.display()

@@ -270,8 +270,8 @@ pub fn commands(
 /// Returns [`CannotResume`] if the existing sweep is incompatible.
 pub fn extended(spec: &SweepSpec, directory: &Path) -> anyhow::Result<SweepSpec> {
     match folder::spec_in(directory)? {
-        Some(there) => {
-            resume::extended(&there, spec).with_context(|| CannotResume(directory.to_owned()))
+        Some(stored) => {
+            resume::extended(&stored, spec).with_context(|| CannotResume(directory.to_owned()))
         }
         None => Ok(spec.clone()),
     }

@@ -148,10 +148,10 @@ impl Work {
             existing,
             ..
         } = options;
-        let there = folder::spec_in(directory)
-            .map(|there| there.filter(|_| *existing != Existing::Replace));
+        let stored = folder::spec_in(directory)
+            .map(|stored| stored.filter(|_| *existing != Existing::Replace));
         let work = || {
-            let before = there?;
+            let before = stored?;
             if *existing != Existing::Replace
                 && let Some(flaw) = Flaw::find_replaced(directory)
             {
@@ -198,11 +198,11 @@ impl Work {
                 Node::Program(_) => Some(Origin::of_node(&program, script.as_deref())?),
                 Node::Bundled => None,
             };
-            let there = Origin::claimed(directory)?;
+            let stored = Origin::claimed(directory)?;
             let mut upgraded = None;
-            match (&users, &there) {
+            match (&users, &stored) {
                 _ if source.is_some() => {}
-                (Some(now), Some(there)) if there.has_same_node(now) == Some(true) => {}
+                (Some(now), Some(stored)) if stored.has_same_node(now) == Some(true) => {}
                 (Some(_), _) => {
                     resume::ensure_not_rebuilt(
                         script.as_deref().unwrap_or(&program),
@@ -220,7 +220,7 @@ impl Work {
             let origin = origin(
                 options,
                 (node, users),
-                there,
+                stored,
                 !has_measured(directory, records),
             )?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
@@ -508,8 +508,8 @@ fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<RunRecord> {
         return Vec::new();
     }
     let records = siblings(options).filter_map(|folder| {
-        let there = folder::spec_in(&folder).ok()??;
-        resume::extended(&there, spec).ok()?;
+        let stored = folder::spec_in(&folder).ok()??;
+        resume::extended(&stored, spec).ok()?;
         csv_file::read(&folder.join(CSV_FILE)).ok()
     });
     records.flat_map(|rows| rows.records).collect()
@@ -522,7 +522,7 @@ fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> 
     let other = siblings(options)
         .filter_map(|other| Some((Origin::read(&other).ok()??, other)))
         .next();
-    if let Some((_, other)) = other.filter(|(there, _)| there.has_same_node(now) == Some(false)) {
+    if let Some((_, other)) = other.filter(|(stored, _)| stored.has_same_node(now) == Some(false)) {
         bail!(
             "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \
              --out or --name",

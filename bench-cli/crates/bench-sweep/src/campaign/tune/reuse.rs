@@ -115,12 +115,12 @@ impl Tuner<'_> {
         let (mut csv, rows) =
             CsvFile::open(&directory.join(CSV_FILE), parameters.clone(), false, false)?;
         let wanted: HashSet<RunSpec> = records.iter().map(|record| record.run.identity()).collect();
-        let there: HashSet<RunSpec> = rows
+        let stored: HashSet<RunSpec> = rows
             .records
             .iter()
             .map(|record| record.run.identity())
             .collect();
-        records.retain(|record| !there.contains(&record.run.identity()));
+        records.retain(|record| !stored.contains(&record.run.identity()));
         records.iter().try_for_each(|record| csv.append(record))?;
         csv.sync()?;
         LatencyFile::open(directory, parameters, false)?.append(&records)?;
