@@ -7,9 +7,9 @@
 
 mod checks;
 mod kept_node;
+mod open_folder;
 mod options;
 pub(crate) mod parts;
-mod prepared;
 mod recorder;
 mod scheduler;
 mod space;
@@ -28,9 +28,9 @@ use bench_runner::options::engine::EngineKind;
 pub use self::checks::ensure_runnable;
 pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
+pub use self::open_folder::pending_runs;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
 use self::parts::{Part, Parts, Preflight, Role};
-pub use self::prepared::pending_runs;
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};

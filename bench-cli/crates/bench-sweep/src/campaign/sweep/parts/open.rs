@@ -9,7 +9,7 @@ use bench_runner::options::engine::ClockKind;
 
 use super::recorders::{Owner, PartRecorder, Recorders, Shared};
 use super::{Part, Parts};
-use crate::campaign::sweep::prepared::Prepared;
+use crate::campaign::sweep::open_folder::OpenFolder;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
 use crate::campaign::sweep::stopping::StoppingRule;
@@ -31,7 +31,7 @@ pub(super) struct OpenParts<'p> {
 
 struct OpenPart<'p> {
     part: &'p Part,
-    folder: Prepared,
+    folder: OpenFolder,
 }
 
 /// The jobs of all parts, in the order in which they are to start.
@@ -72,7 +72,7 @@ impl<'p> OpenParts<'p> {
         } = self.queue()?;
 
         let observer: RefCell<&mut dyn Observer> = RefCell::new(observer);
-        let spec = self.main.folder.work.spec.clone();
+        let spec = self.main.folder.pending.spec.clone();
         let mut recorders = Recorders {
             main: self.main.recorder(engine, &tried, Shared(&observer)),
             others: self
@@ -101,7 +101,7 @@ impl<'p> OpenParts<'p> {
         scheduled.map(|()| ended)
     }
 
-    fn folders(&self) -> impl Iterator<Item = &Prepared> {
+    fn folders(&self) -> impl Iterator<Item = &OpenFolder> {
         std::iter::once(&self.main)
             .chain(&self.others)
             .map(|open| &open.folder)
@@ -112,7 +112,7 @@ impl<'p> OpenParts<'p> {
         let Part { spec, options, .. } = self.main.part;
         let runs: Vec<RunSpec> = self
             .folders()
-            .flat_map(|folder| folder.work.remaining.runs.clone())
+            .flat_map(|folder| folder.pending.remaining.runs.clone())
             .collect();
 
         let too_large = disk_warning(&runs, options);
@@ -128,7 +128,7 @@ impl<'p> OpenParts<'p> {
         observer.on(Event::Planned(&Plan {
             directory: &options.directory,
             runs: runs.len(),
-            done: self.main.folder.work.remaining.done,
+            done: self.main.folder.pending.remaining.done,
             jobs: options.jobs_of(engine, &spec.node),
             expected: options.interval(engine, &runs, each),
             replaced: options.existing == Existing::Replace,
@@ -161,12 +161,12 @@ impl<'p> OpenParts<'p> {
         } else {
             early_stop.map_or(End::Finished, End::StoppedEarly)
         };
-        let work = self.main.folder.work;
+        let pending = self.main.folder.pending;
         Ok(Ended {
             sweep: SweepResult {
-                spec: work.spec,
+                spec: pending.spec,
                 records,
-                planned: work.planned,
+                planned: pending.planned,
                 stopped,
             },
             end,
@@ -186,9 +186,9 @@ impl<'p> OpenPart<'p> {
     fn add_to(&mut self, queue: &mut Queue, owner: Owner) -> anyhow::Result<()> {
         queue
             .jobs
-            .extend(self.part.take_jobs(&mut self.folder.work)?);
+            .extend(self.part.take_jobs(&mut self.folder.pending)?);
         queue.owners.resize(queue.jobs.len(), owner);
-        queue.tried.append(&mut self.folder.work.remaining.tried);
+        queue.tried.append(&mut self.folder.pending.remaining.tried);
         Ok(())
     }
 

@@ -6,7 +6,7 @@ use bench_runner::runner::probe;
 
 use crate::analysis::plan::Wave;
 use crate::analysis::runs::PartitionKind;
-use crate::campaign::sweep::prepared::{Prepared, Work};
+use crate::campaign::sweep::open_folder::{OpenFolder, PendingRuns};
 use crate::campaign::sweep::scheduler::Job;
 use crate::campaign::sweep::{
     End, Ended, Existing, Options, Runs, SweepResult, list_jobs, validate_node,
@@ -117,27 +117,27 @@ impl Part {
         Ok(())
     }
 
-    pub(super) fn open(&self) -> anyhow::Result<Prepared> {
+    pub(super) fn open(&self) -> anyhow::Result<OpenFolder> {
         let chosen = if let Runs::Chosen(runs) = &self.runs {
             Some(runs.clone())
         } else {
             None
         };
-        let mut prepared = Prepared::open(&self.spec, chosen, &self.options)?;
+        let mut open_folder = OpenFolder::open(&self.spec, chosen, &self.options)?;
         if let Runs::Among(wanted) = &self.runs {
-            prepared
-                .work
+            open_folder
+                .pending
                 .remaining
                 .retain(&wanted.iter().map(RunSpec::slot).collect());
         }
-        Ok(prepared)
+        Ok(open_folder)
     }
 
-    /// Turns the runs that remain of `work` into jobs.
-    pub(super) fn take_jobs(&self, work: &mut Work) -> anyhow::Result<Vec<Job>> {
+    /// Turns the runs that remain of `pending` into jobs.
+    pub(super) fn take_jobs(&self, pending: &mut PendingRuns) -> anyhow::Result<Vec<Job>> {
         let mut jobs = list_jobs(
-            &work.spec,
-            std::mem::take(&mut work.remaining.runs),
+            &pending.spec,
+            std::mem::take(&mut pending.remaining.runs),
             &self.options,
         )?;
         for job in &mut jobs {

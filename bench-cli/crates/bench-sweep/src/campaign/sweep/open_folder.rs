@@ -24,8 +24,8 @@ use crate::store::resume::{self, Remaining};
 use crate::store::{extension, hide_from_git, receipts, removal, replaced, series_names};
 
 /// A sweep whose folder is prepared, and locked against other writers.
-pub(super) struct Prepared {
-    pub work: Work,
+pub(super) struct OpenFolder {
+    pub pending: PendingRuns,
     pub csv: CsvFile,
     pub latencies: Option<LatencyFile>,
     pub records: Vec<RunRecord>,
@@ -34,7 +34,7 @@ pub(super) struct Prepared {
 }
 
 /// The part of a sweep that remains to be executed.
-pub(super) struct Work {
+pub(super) struct PendingRuns {
     /// The spec, extended to cover the runs already in the folder.
     pub spec: SweepSpec,
     /// The part of `spec` that was asked for, unless all of it was.
@@ -66,7 +66,7 @@ pub fn pending_runs(spec: &SweepSpec, options: &Options) -> anyhow::Result<Optio
     } else {
         Rows::default()
     };
-    Work::new(spec, None, &rows.records, options).map(|work| Some(work.remaining.runs))
+    PendingRuns::new(spec, None, &rows.records, options).map(|pending| Some(pending.remaining.runs))
 }
 
 /// Fails if the output folder has files that the sweep can neither resume from nor safely replace.
@@ -134,7 +134,7 @@ fn ensure_no_namesakes(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-impl Work {
+impl PendingRuns {
     /// Determines which runs are still pending, given the existing `records`. The planned runs are `chosen`
     /// if it is given, and otherwise all runs of the spec.
     fn new(
@@ -142,7 +142,7 @@ impl Work {
         chosen: Option<Vec<RunSpec>>,
         records: &[RunRecord],
         options: &Options,
-    ) -> anyhow::Result<Work> {
+    ) -> anyhow::Result<PendingRuns> {
         let Options {
             directory,
             existing,
@@ -150,7 +150,7 @@ impl Work {
         } = options;
         let stored = folder::spec_in(directory)
             .map(|stored| stored.filter(|_| *existing != Existing::Replace));
-        let work = || {
+        let pending = || {
             let before = stored?;
             if *existing != Existing::Replace
                 && let Some(flaw) = Flaw::find_replaced(directory)
@@ -224,7 +224,7 @@ impl Work {
                 !has_measured(directory, records),
             )?;
             let (planned, remaining) = (grid.len(), resume::remaining(grid, records, retry));
-            anyhow::Ok(Work {
+            anyhow::Ok(PendingRuns {
                 spec,
                 extension,
                 remaining,
@@ -233,17 +233,17 @@ impl Work {
                 upgraded,
             })
         };
-        work().with_context(|| CannotResume(directory.join(CSV_FILE)))
+        pending().with_context(|| CannotResume(directory.join(CSV_FILE)))
     }
 }
 
-impl Prepared {
+impl OpenFolder {
     /// Creates the sweep's directory and files, or opens the existing ones to resume.
     pub fn open(
         spec: &SweepSpec,
         chosen: Option<Vec<RunSpec>>,
         options: &Options,
-    ) -> anyhow::Result<Prepared> {
+    ) -> anyhow::Result<OpenFolder> {
         let Options {
             directory,
             existing,
@@ -300,8 +300,8 @@ impl Prepared {
             _ => Ok(()),
         };
         let is_whole = chosen.is_none();
-        let work = kept.and_then(|()| Work::new(spec, chosen, &records, options));
-        let work = work.inspect_err(|_| {
+        let pending = kept.and_then(|()| PendingRuns::new(spec, chosen, &records, options));
+        let pending = pending.inspect_err(|_| {
             if is_new {
                 // Remove the CSV that was just created.
                 let _ = fs::remove_file(&path);
@@ -324,11 +324,11 @@ impl Prepared {
             |file| file.warnings().into(),
         );
         warnings.extend(of_files.iter().map(|warning| format!("warning: {warning}")));
-        if let Some(replaced) = series_names::apply(&mut records, &work.spec) {
+        if let Some(replaced) = series_names::apply(&mut records, &pending.spec) {
             // With two names in its column, one series would look like two.
             csv.rewrite(&records)?;
-            let has_same_label =
-                folder::spec_in(directory)?.is_some_and(|stored| stored.label == work.spec.label);
+            let has_same_label = folder::spec_in(directory)?
+                .is_some_and(|stored| stored.label == pending.spec.label);
             if has_same_label {
                 warnings.push(format!("warning: {}", replaced.warning(&path)));
             }
@@ -355,20 +355,20 @@ impl Prepared {
                 .insert(ms);
         }
 
-        let node_digest = match &work.origin {
+        let node_digest = match &pending.origin {
             Some(origin) => origin.node_digest(),
             None if spec.node == Node::Bundled => None,
             None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),
         };
         folder::write_spec(
             directory,
-            &work.spec,
+            &pending.spec,
             &build,
             is_whole,
             attempts_table.as_ref(),
             node_digest.as_deref(),
         )?;
-        if let Some(origin) = &work.origin {
+        if let Some(origin) = &pending.origin {
             origin.write(directory)?;
         }
         // A folder of an earlier release gets its receipts here.
@@ -386,17 +386,18 @@ impl Prepared {
         if spec.backend().spawns_process() {
             hide_from_git(directory);
         }
-        if let Some(asked) = &work.extension {
+        if let Some(asked) = &pending.extension {
             extension::write(directory, asked)?;
         }
 
         warnings.extend(
-            work.upgraded
+            pending
+                .upgraded
                 .iter()
                 .map(|warning| format!("warning: {warning}")),
         );
-        Ok(Prepared {
-            work,
+        Ok(OpenFolder {
+            pending,
             csv,
             latencies: latencies.ok(),
             records,
