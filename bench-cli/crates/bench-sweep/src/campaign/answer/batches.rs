@@ -1,4 +1,4 @@
-//! Turns a planned wave into the parts that the scheduler executes: one for each folder.
+//! Divides the runs of a planned wave among the folders that store them.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +8,7 @@ use crate::analysis::SweepRuns;
 use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{NodeVariant, PartitionKind, Purpose};
 use crate::campaign::sweep::Event;
-use crate::campaign::sweep::parts::{Part, Parts, Preflight, Role};
+use crate::campaign::sweep::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::campaign::sweep::{Ended, Existing, Keep, Observer, Options, Runs};
 use crate::spec::{RunSpec, SweepSpec};
 use crate::store::resume::runs_to_repeat;
@@ -100,15 +100,16 @@ impl<'a> SweepWave<'a> {
     ) -> anyhow::Result<Ended> {
         // Runs that only our own runner can make come first, since they take seconds where Maelstrom takes minutes.
         if let Some(simulated) = self.split_off_other_engine() {
-            let ended =
-                simulated
-                    .parts()?
-                    .execute(&self.options.directory, Preflight::Skip, observer)?;
+            let ended = simulated.wave_folders()?.execute(
+                &self.options.directory,
+                Preflight::Skip,
+                observer,
+            )?;
             if ended.sweep.stopped || preflight == Preflight::Skip && !self.has_runs() {
                 return Ok(ended);
             }
         }
-        self.parts()?
+        self.wave_folders()?
             .execute(&self.options.directory, preflight, observer)
     }
 
@@ -122,8 +123,8 @@ impl<'a> SweepWave<'a> {
         (!other.in_subfolders.is_empty()).then_some(other)
     }
 
-    fn parts(&self) -> anyhow::Result<Parts> {
-        parts(&self.grid, &self.in_subfolders, self.options)
+    fn wave_folders(&self) -> anyhow::Result<WaveFolders> {
+        wave_folders(&self.grid, &self.in_subfolders, self.options)
     }
 }
 
@@ -156,15 +157,15 @@ pub(crate) fn execute_for_tune(
     observer: &mut dyn Observer,
 ) -> anyhow::Result<Ended> {
     let (main, others) = wave.batches.split_first().context("a wave has no batch")?;
-    parts(main, others, options)?.execute(&options.directory, preflight, observer)
+    wave_folders(main, others, options)?.execute(&options.directory, preflight, observer)
 }
 
-fn parts(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Result<Parts> {
-    Ok(Parts {
-        main: part(main, options)?,
+fn wave_folders(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Result<WaveFolders> {
+    Ok(WaveFolders {
+        main: folder_runs(main, options)?,
         others: others
             .iter()
-            .map(|batch| part(batch, options))
+            .map(|batch| folder_runs(batch, options))
             .collect::<anyhow::Result<_>>()?,
     })
 }
@@ -192,7 +193,7 @@ impl Place {
     }
 }
 
-fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
+fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> {
     let place = Place::of(batch);
     let options = options_for(batch, place, of_sweep);
     let is_whole_grid =
@@ -210,7 +211,7 @@ fn part(batch: &Batch, of_sweep: &Options) -> anyhow::Result<Part> {
 
     let runs = batch.runs.clone();
     let is_for_answer = batch.is_for_answer || place == Place::Answer;
-    Ok(Part {
+    Ok(FolderRuns {
         spec,
         runs: if is_whole_grid {
             Runs::Among(runs)

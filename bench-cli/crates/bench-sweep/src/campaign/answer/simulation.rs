@@ -14,7 +14,7 @@ use crate::analysis::plan::{NextSteps, PlanningOptions, SkipReason, SweepRequest
 use crate::analysis::runs::{NodeVariant, Purpose};
 use crate::analysis::{SweepRuns, View, conclude};
 use crate::campaign::sweep::PreflightError;
-use crate::campaign::sweep::parts::Preflight;
+use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{End, Ended, Existing, MeasuredJobs, Options, expected_duration};
 use crate::engine::Engine;
 use crate::spec::{Node, SweepSpec};

@@ -5,7 +5,7 @@ use super::{Narrator, attempts_so_far, read, store};
 use crate::analysis::SweepRuns;
 use crate::analysis::plan::{NextSteps, SweepRequest, Wave, plan};
 use crate::analysis::runs::{IgnoredFinding, Purpose};
-use crate::campaign::sweep::parts::Preflight;
+use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
 

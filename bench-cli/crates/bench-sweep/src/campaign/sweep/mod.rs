@@ -9,7 +9,6 @@ mod checks;
 mod kept_node;
 mod open_folder;
 mod options;
-pub(crate) mod parts;
 mod recorder;
 mod scheduler;
 mod space;
@@ -17,6 +16,7 @@ mod stopping;
 #[doc(hidden)]
 pub mod succession;
 mod trial;
+pub(crate) mod wave_folders;
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -30,11 +30,11 @@ pub(crate) use self::checks::{PreflightError, ensure_maelstrom_works};
 pub use self::kept_node::KeptNode;
 pub use self::open_folder::pending_runs;
 pub use self::options::{Existing, Keep, MeasuredJobs, Options};
-use self::parts::{Part, Parts, Preflight, Role};
 use self::scheduler::Job;
 pub use self::scheduler::{Jobs, Pace};
 pub use self::space::{disk_warning, size_note};
 pub use self::stopping::{EarlyStop, IgnoredParameter, Watch};
+use self::wave_folders::{FolderRuns, Preflight, Role, WaveFolders};
 use crate::analysis::SweepRuns;
 use crate::engine::{Engine, Execute as _, Phase};
 use crate::record::RunRecord;
@@ -298,19 +298,19 @@ pub fn run_chosen(
     options: &Options,
     observer: &mut impl Observer,
 ) -> anyhow::Result<SweepResult> {
-    let part = Part {
+    let folder_runs = FolderRuns {
         spec: spec.clone(),
         runs: chosen.map_or(Runs::All, Runs::Chosen),
         options: options.clone(),
         role: Role::Measurement,
         keeps_node_logs: true,
     };
-    let is_whole = matches!(part.runs, Runs::All);
-    let parts = Parts {
-        main: part,
+    let is_whole = matches!(folder_runs.runs, Runs::All);
+    let wave_folders = WaveFolders {
+        main: folder_runs,
         others: Vec::new(),
     };
-    let sweep = parts
+    let sweep = wave_folders
         .execute(
             &options.directory,
             Preflight::from_options(options),

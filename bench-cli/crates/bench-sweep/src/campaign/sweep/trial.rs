@@ -8,8 +8,8 @@ use bench_runner::runner::budget::Ending;
 use bench_source::{CorrectTrial, StoppedTrial};
 
 use super::Event;
-use super::parts::Part;
 use super::scheduler::{Completed, Events, Job};
+use super::wave_folders::FolderRuns;
 use crate::engine::EngineResult;
 use crate::engine::child::LOG_FILE;
 use crate::record::{Outcome, Status, max_operations, results};
@@ -25,8 +25,8 @@ pub(super) struct Adopted {
 }
 
 /// Returns the trial that makes `job` needless.
-pub(super) fn in_place_of(job: &Job, sweep: &Part) -> Option<Adopted> {
-    let node = &sweep.options.kept_node;
+pub(super) fn in_place_of(job: &Job, folder_runs: &FolderRuns) -> Option<Adopted> {
+    let node = &folder_runs.options.kept_node;
     let run = &job.run;
     let is_initial_run = job.max_messages.is_some()
         && run.engine == EngineKind::Simulated
@@ -40,7 +40,7 @@ pub(super) fn in_place_of(job: &Job, sweep: &Part) -> Option<Adopted> {
     let source = node.source()?;
     match source.correct_trial() {
         Some(trial) => from_correct(trial, job),
-        None => from_stopped(source.stopped_trial()?, job, sweep),
+        None => from_stopped(source.stopped_trial()?, job, folder_runs),
     }
 }
 
@@ -67,15 +67,15 @@ fn from_correct(trial: &CorrectTrial, job: &Job) -> Option<Adopted> {
 }
 
 /// Returns `None` unless `job` is sure to be stopped too, and would prove nothing more.
-fn from_stopped(trial: &StoppedTrial, job: &Job, sweep: &Part) -> Option<Adopted> {
+fn from_stopped(trial: &StoppedTrial, job: &Job, folder_runs: &FolderRuns) -> Option<Adopted> {
     let run = &job.run;
     let messages = trial.message_count.messages as f64;
     let projected = messages * run.settings.time_limit.as_millis() as f64
         / trial.message_count.elapsed_ms.max(1) as f64;
     let would_be_stopped = projected >= MARGIN * job.max_messages? as f64;
 
-    let operations = max_operations(&sweep.spec.first_run().ok()?.settings);
-    let limits = &sweep.spec.limits;
+    let operations = max_operations(&folder_runs.spec.first_run().ok()?.settings);
+    let limits = &folder_runs.spec.limits;
     let proves_miss = !limits.is_empty()
         && limits.iter().all(|limits| {
             limits

@@ -66,7 +66,7 @@ use crate::analysis::plan::{Batch, Wave};
 use crate::analysis::runs::{Check, Purpose, Searcher};
 use crate::analysis::{Metric, SweepRuns};
 use crate::campaign::sweep::in_session;
-use crate::campaign::sweep::parts::Preflight;
+use crate::campaign::sweep::wave_folders::Preflight;
 use crate::engine::{Backend, Engine};
 use crate::record::RunRecord;
 use crate::spec::{Grid, Limits, Node, RunSpec, SweepSpec};

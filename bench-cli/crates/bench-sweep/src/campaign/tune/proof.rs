@@ -9,7 +9,7 @@ use crate::analysis::plan::{Wave, varies_only_timeout};
 use crate::analysis::proof::{Proof, missing, prove};
 use crate::analysis::runs::NodeVariant;
 use crate::campaign::answer::batches;
-use crate::campaign::sweep::parts::Preflight;
+use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{Event, Existing, Options};
 use crate::spec::{RunSpec, SweepSpec};
 

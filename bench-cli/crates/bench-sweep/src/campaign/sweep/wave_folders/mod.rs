@@ -1,11 +1,11 @@
-//! Executes the runs of several folders together. A plain sweep is a wave with one part.
+//! Executes the runs of several folders together. A plain sweep is one wave, and has one folder.
 //!
 //! ```text
 //! find the engine ─► build the nodes ─► preflight checks ─► open the folders ─► schedule the jobs ─► close the folders
 //! ```
 
+mod folder_runs;
 mod open;
-mod part;
 mod recorders;
 
 use std::path::Path;
@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
-use self::open::OpenParts;
-pub(crate) use self::part::{Part, Role};
+pub(crate) use self::folder_runs::{FolderRuns, Role};
+use self::open::OpenWave;
 use super::checks::Passed;
 use super::{Ended, Event, Observer, Options, checks};
 use crate::engine::{Backend, Engine};
@@ -24,11 +24,11 @@ use crate::store::folder;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::Stop;
 
-/// The parts of one wave. All that have runs have the same engine.
-pub(crate) struct Parts {
-    /// The part whose rows the caller gets, and whose options set the pace. In a sweep, it has the sweep's own folder.
-    pub main: Part,
-    pub others: Vec<Part>,
+/// The folders in which one wave stores its runs. All of these runs have the same engine.
+pub(crate) struct WaveFolders {
+    /// The folder whose rows the caller gets, and whose options set the pace. In a sweep, this is the folder with `sweep.csv`.
+    pub main: FolderRuns,
+    pub others: Vec<FolderRuns>,
 }
 
 /// Whether a wave begins with the checks for problems that would make every run fail.
@@ -48,14 +48,14 @@ impl Preflight {
     }
 }
 
-/// A part with the runs that it has yet to make.
-struct Pending<'a> {
-    part: &'a Part,
+/// A folder with the runs that it still lacks.
+struct PendingFolder<'a> {
+    folder_runs: &'a FolderRuns,
     runs: Vec<RunSpec>,
 }
 
-impl Parts {
-    /// Executes the runs that are not done yet, and returns how the main part has ended. `directory` is the folder that
+impl WaveFolders {
+    /// Executes the runs that are not done yet, and returns how the main folder has ended. `directory` is the folder that
     /// the user has named.
     pub fn execute(
         &self,
@@ -67,7 +67,7 @@ impl Parts {
         let needs_engine = !pending.is_empty() || preflight == Preflight::Check;
         let kind = pending
             .first()
-            .map_or(&self.main, |first| first.part)
+            .map_or(&self.main, |first| first.folder_runs)
             .spec
             .engine;
         let engine = if needs_engine {
@@ -90,24 +90,24 @@ impl Parts {
             observer.on(Event::Noted(&note.to_string()))?;
         }
 
-        let open = OpenParts::open(self, directory)?;
+        let open = OpenWave::open(self, directory)?;
         if needs_engine || !folder::has_rows(directory) {
             self.remember_maelstrom()?;
         }
         runtime.block_on(open.run(&Arc::new(engine), unfinished, observer))
     }
 
-    fn iter(&self) -> impl Iterator<Item = &Part> {
+    fn iter(&self) -> impl Iterator<Item = &FolderRuns> {
         std::iter::once(&self.main).chain(&self.others)
     }
 
-    /// Validates all parts, and lists those that have runs to make.
-    fn pending(&self) -> anyhow::Result<Vec<Pending<'_>>> {
+    /// Validates all folders, and lists those that have runs to make.
+    fn pending(&self) -> anyhow::Result<Vec<PendingFolder<'_>>> {
         let mut pending = Vec::new();
-        for part in self.iter() {
-            let runs = part.pending()?;
+        for folder_runs in self.iter() {
+            let runs = folder_runs.pending()?;
             if !runs.is_empty() {
-                pending.push(Pending { part, runs });
+                pending.push(PendingFolder { folder_runs, runs });
             }
         }
         Ok(pending)
@@ -126,27 +126,32 @@ impl Parts {
     /// Builds all nodes now, so that no build disturbs a measurement. Then runs the preflight checks.
     fn build_and_check(
         &self,
-        pending: &[Pending<'_>],
+        pending: &[PendingFolder<'_>],
         preflight: Preflight,
         engine: &Engine,
         runtime: &Runtime,
     ) -> anyhow::Result<Passed> {
-        for Pending { part, runs } in pending {
-            part.build(runs)?;
+        for PendingFolder { folder_runs, runs } in pending {
+            folder_runs.build(runs)?;
         }
         if preflight == Preflight::Skip {
             return Ok(Passed::default());
         }
 
-        let without_runs = Pending {
-            part: &self.main,
+        let without_runs = PendingFolder {
+            folder_runs: &self.main,
             runs: Vec::new(),
         };
-        let Pending { part, runs } = pending.first().unwrap_or(&without_runs);
+        let PendingFolder { folder_runs, runs } = pending.first().unwrap_or(&without_runs);
         let cpu_before = children_cpu();
-        let passed = runtime.block_on(checks::check(&part.spec, runs, engine, &part.options))?;
+        let passed = runtime.block_on(checks::check(
+            &folder_runs.spec,
+            runs,
+            engine,
+            &folder_runs.options,
+        ))?;
         // On the embedded engine, the checks start exactly one node. Their CPU time is therefore the cost of a start.
-        if part.spec.backend() != Backend::Maelstrom {
+        if folder_runs.spec.backend() != Backend::Maelstrom {
             self.main
                 .options
                 .measured_jobs
@@ -157,7 +162,7 @@ impl Parts {
 
     /// Stores the path of `--maelstrom`, so that later commands on these folders find it.
     fn remember_maelstrom(&self) -> anyhow::Result<()> {
-        for Part { spec, options, .. } in self.iter() {
+        for FolderRuns { spec, options, .. } in self.iter() {
             if let Some(maelstrom) = &options.programs.maelstrom
                 && spec.backend() == Backend::Maelstrom
             {

@@ -15,7 +15,7 @@ use crate::campaign::sweep::{
 use crate::spec::{Limits, RunSpec, SweepSpec};
 use crate::store::{folder, resume};
 
-pub(crate) struct Part {
+pub(crate) struct FolderRuns {
     pub spec: SweepSpec,
     pub runs: Runs,
     pub role: Role,
@@ -24,7 +24,7 @@ pub(crate) struct Part {
     pub keeps_node_logs: bool,
 }
 
-/// What the runs of a part are for.
+/// What the runs in a folder are for.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Role {
     /// Whole runs of a grid or of a search.
@@ -58,7 +58,7 @@ impl Role {
         matches!(self, Role::Check { .. } | Role::Partitions(_))
     }
 
-    /// Returns the end of a run's name, which tells it from the runs of other parts.
+    /// Returns the end of a run's name, which tells it from the runs of other folders.
     fn remark(self) -> &'static str {
         match self {
             Role::Measurement | Role::Check { .. } => "",
@@ -71,10 +71,10 @@ impl Role {
     }
 }
 
-impl Part {
-    /// Validates the part, and returns the runs that it asks for.
+impl FolderRuns {
+    /// Validates the spec, and returns the runs that are asked for.
     fn planned(&self) -> anyhow::Result<Vec<RunSpec>> {
-        let Part { spec, options, .. } = self;
+        let FolderRuns { spec, options, .. } = self;
         match &self.runs {
             Runs::Chosen(runs) => validate_node(spec, options).map(|()| runs.clone()),
             Runs::Among(runs) => validate_without_engine(spec, options).map(|()| runs.clone()),
@@ -150,7 +150,7 @@ impl Part {
         Ok(jobs)
     }
 
-    /// Returns whether the part may end early because more runs would tell nothing new.
+    /// Returns whether these runs may end early because more runs would tell nothing new.
     pub(super) fn may_stop_early(&self) -> bool {
         matches!(self.runs, Runs::Among(_)) && self.role.ends_at_miss().is_none()
     }

@@ -1,4 +1,4 @@
-//! Hands each job's events to the recorder of its part.
+//! Hands each job's events to the recorder of its folder.
 
 use std::cell::RefCell;
 
@@ -23,28 +23,28 @@ impl Observer for Shared<'_, '_> {
     }
 }
 
-/// The part that a job belongs to.
+/// The folder that a job belongs to.
 #[derive(Clone, Copy)]
 pub(super) enum Owner {
     Main,
     Other(usize),
 }
 
-pub(super) struct PartRecorder<'a, O> {
+pub(super) struct FolderRecorder<'a, O> {
     pub role: Role,
     pub recorder: Recorder<'a, O>,
 }
 
 pub(super) struct Recorders<'a, O> {
-    pub main: PartRecorder<'a, O>,
-    pub others: Vec<PartRecorder<'a, O>>,
+    pub main: FolderRecorder<'a, O>,
+    pub others: Vec<FolderRecorder<'a, O>>,
     pub owners: Vec<Owner>,
     /// The check of Maelstrom's start, until the first run has ended.
     pub unfinished_check: Option<StartCheck>,
 }
 
 impl<'a, O> Recorders<'a, O> {
-    /// Returns the rows of the main part, and why it has ended early, if it has.
+    /// Returns the rows of the main folder, and why it has ended early, if it has.
     pub fn into_main_result(self) -> (Vec<RunRecord>, Option<EarlyStop>) {
         (self.main.recorder.records, self.main.recorder.early_stop)
     }
@@ -74,11 +74,14 @@ impl<'a, O> Recorders<'a, O> {
     }
 
     fn has_check_missed(&self) -> bool {
-        std::iter::once(&self.main).chain(&self.others).any(|part| {
-            part.role
-                .ends_at_miss()
-                .is_some_and(|limits| has_lost(&part.recorder.records, &limits))
-        })
+        std::iter::once(&self.main)
+            .chain(&self.others)
+            .any(|folder_runs| {
+                folder_runs
+                    .role
+                    .ends_at_miss()
+                    .is_some_and(|limits| has_lost(&folder_runs.recorder.records, &limits))
+            })
     }
 }
 

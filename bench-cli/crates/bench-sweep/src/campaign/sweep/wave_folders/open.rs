@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use bench_runner::options::engine::ClockKind;
 
-use super::recorders::{Owner, PartRecorder, Recorders, Shared};
-use super::{Part, Parts};
+use super::recorders::{FolderRecorder, Owner, Recorders, Shared};
+use super::{FolderRuns, WaveFolders};
 use crate::campaign::sweep::open_folder::OpenFolder;
 use crate::campaign::sweep::recorder::Recorder;
 use crate::campaign::sweep::scheduler::{self, Events, Job, Schedule};
@@ -24,17 +24,17 @@ use crate::spec::RunSpec;
 use crate::store::manifest;
 use crate::supervise::stop::Stop;
 
-pub(super) struct OpenParts<'p> {
-    main: OpenPart<'p>,
-    others: Vec<OpenPart<'p>>,
+pub(super) struct OpenWave<'p> {
+    main: OpenFolderRuns<'p>,
+    others: Vec<OpenFolderRuns<'p>>,
 }
 
-struct OpenPart<'p> {
-    part: &'p Part,
+struct OpenFolderRuns<'p> {
+    folder_runs: &'p FolderRuns,
     folder: OpenFolder,
 }
 
-/// The jobs of all parts, in the order in which they are to start.
+/// The jobs of all folders, in the order in which they are to start.
 #[derive(Default)]
 struct Queue {
     jobs: Vec<Job>,
@@ -43,15 +43,15 @@ struct Queue {
     tried: Vec<u32>,
 }
 
-impl<'p> OpenParts<'p> {
-    pub fn open(parts: &'p Parts, directory: &Path) -> anyhow::Result<OpenParts<'p>> {
-        // The main part comes first, since `--force` removes the subfolders when it is opened.
-        let main = OpenPart::open(&parts.main, directory)?;
-        let others = parts
+impl<'p> OpenWave<'p> {
+    pub fn open(wave_folders: &'p WaveFolders, directory: &Path) -> anyhow::Result<OpenWave<'p>> {
+        // The main folder comes first, since `--force` removes the subfolders when it is opened.
+        let main = OpenFolderRuns::open(&wave_folders.main, directory)?;
+        let others = wave_folders
             .others
             .iter()
-            .map(|part| OpenPart::open(part, directory));
-        Ok(OpenParts {
+            .map(|folder_runs| OpenFolderRuns::open(folder_runs, directory));
+        Ok(OpenWave {
             main,
             others: others.collect::<anyhow::Result<_>>()?,
         })
@@ -63,7 +63,7 @@ impl<'p> OpenParts<'p> {
         unfinished_check: Option<StartCheck>,
         observer: &mut dyn Observer,
     ) -> anyhow::Result<Ended> {
-        let main = self.main.part;
+        let main = self.main.folder_runs;
         let has_warned_of_disk = self.announce(engine, observer)?;
         let Queue {
             jobs,
@@ -109,7 +109,7 @@ impl<'p> OpenParts<'p> {
 
     /// Tells the observer of the warnings and of the wave. Returns whether it has warned that the disk is too small.
     fn announce(&self, engine: &Engine, observer: &mut dyn Observer) -> anyhow::Result<bool> {
-        let Part { spec, options, .. } = self.main.part;
+        let FolderRuns { spec, options, .. } = self.main.folder_runs;
         let runs: Vec<RunSpec> = self
             .folders()
             .flat_map(|folder| folder.pending.remaining.runs.clone())
@@ -136,7 +136,7 @@ impl<'p> OpenParts<'p> {
         Ok(too_large.is_some())
     }
 
-    /// Queues the runs that lead to the result before those of the main part, which only the plots need.
+    /// Queues the runs that lead to the result before those of the main folder, which only the plots need.
     fn queue(&mut self) -> anyhow::Result<Queue> {
         let mut queue = Queue::default();
         for (index, other) in self.others.iter_mut().enumerate() {
@@ -155,7 +155,7 @@ impl<'p> OpenParts<'p> {
             open.folder.csv.sync()?;
         }
 
-        let stopped = self.main.part.options.stop.current() != Stop::No;
+        let stopped = self.main.folder_runs.options.stop.current() != Stop::No;
         let end = if stopped {
             End::Interrupted
         } else {
@@ -174,19 +174,19 @@ impl<'p> OpenParts<'p> {
     }
 }
 
-impl<'p> OpenPart<'p> {
-    fn open(part: &'p Part, directory: &Path) -> anyhow::Result<OpenPart<'p>> {
-        manifest::claim_folders(directory, &part.options.directory)?;
-        Ok(OpenPart {
-            part,
-            folder: part.open()?,
+impl<'p> OpenFolderRuns<'p> {
+    fn open(folder_runs: &'p FolderRuns, directory: &Path) -> anyhow::Result<OpenFolderRuns<'p>> {
+        manifest::claim_folders(directory, &folder_runs.options.directory)?;
+        Ok(OpenFolderRuns {
+            folder_runs,
+            folder: folder_runs.open()?,
         })
     }
 
     fn add_to(&mut self, queue: &mut Queue, owner: Owner) -> anyhow::Result<()> {
         queue
             .jobs
-            .extend(self.part.take_jobs(&mut self.folder.pending)?);
+            .extend(self.folder_runs.take_jobs(&mut self.folder.pending)?);
         queue.owners.resize(queue.jobs.len(), owner);
         queue.tried.append(&mut self.folder.pending.remaining.tried);
         Ok(())
@@ -197,13 +197,13 @@ impl<'p> OpenPart<'p> {
         engine: &Engine,
         tried: &'a [u32],
         observer: O,
-    ) -> PartRecorder<'a, O> {
+    ) -> FolderRecorder<'a, O> {
         let recorder = Recorder {
-            engine_version: engine.version_of(&self.part.spec),
+            engine_version: engine.version_of(&self.folder_runs.spec),
             latencies: self.folder.latencies.take(),
             csv: &mut self.folder.csv,
-            options: &self.part.options,
-            keeps_node_logs: self.part.keeps_node_logs,
+            options: &self.folder_runs.options,
+            keeps_node_logs: self.folder_runs.keeps_node_logs,
             tried,
             unsized_runs: 0,
             records: std::mem::take(&mut self.folder.records),
@@ -212,8 +212,8 @@ impl<'p> OpenPart<'p> {
             saved: HashSet::new(),
             observer,
         };
-        PartRecorder {
-            role: self.part.role,
+        FolderRecorder {
+            role: self.folder_runs.role,
             recorder,
         }
     }
@@ -222,7 +222,7 @@ impl<'p> OpenPart<'p> {
 /// Executes `jobs`, and leaves the pace that the scheduler has found to the next wave.
 async fn schedule(
     mut jobs: Vec<Job>,
-    main: &Part,
+    main: &FolderRuns,
     engine: &Arc<Engine>,
     events: &mut impl Events,
 ) -> anyhow::Result<()> {
@@ -232,7 +232,7 @@ async fn schedule(
         return trial::adopt(trial, jobs.remove(0), events);
     }
 
-    let Part { spec, options, .. } = main;
+    let FolderRuns { spec, options, .. } = main;
     let schedule = Schedule {
         pacing: options.pacing(engine, &spec.node),
         start_cost: options.measured_jobs.start_cost(),
