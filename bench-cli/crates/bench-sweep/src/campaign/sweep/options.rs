@@ -143,7 +143,7 @@ impl Options {
     pub(super) fn start_date(&self) -> StartDate {
         let resumes = self.existing != Existing::Replace;
         let folders =
-            std::iter::once(self.directory.clone()).chain(super::open_folder::siblings(self));
+            std::iter::once(self.directory.clone()).chain(super::siblings::siblings(self));
         let stored = folders
             .filter(|_| resumes)
             .find_map(|folder| super::folder::build_in(&folder).start_date);

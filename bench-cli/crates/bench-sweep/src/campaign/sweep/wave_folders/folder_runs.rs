@@ -6,7 +6,8 @@ use bench_runner::runner::probe;
 
 use crate::analysis::plan::Wave;
 use crate::analysis::runs::PartitionKind;
-use crate::campaign::sweep::open_folder::{OpenFolder, PendingRuns};
+use crate::campaign::sweep::open_folder::OpenFolder;
+use crate::campaign::sweep::pending_runs::PendingRuns;
 use crate::campaign::sweep::scheduler::Job;
 use crate::campaign::sweep::{
     End, Ended, Existing, Options, Runs, SweepResult, list_jobs, validate_node,

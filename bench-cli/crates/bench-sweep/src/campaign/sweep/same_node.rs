@@ -1,0 +1,144 @@
+//! Checks that the runs in a folder were made with the build of the node that is about to add more.
+
+use std::path::Path;
+
+use anyhow::{bail, ensure};
+use bench_source::Source;
+
+use super::siblings::{ensure_siblings_match, siblings};
+use super::{Existing, Options, kept_node};
+use crate::record::RunRecord;
+use crate::spec::names::first_names;
+use crate::spec::{Node, SweepSpec};
+use crate::store::folder::has_runs_of_answer;
+use crate::store::origin::{Origin, stored_provenance};
+use crate::store::resume;
+
+/// A node that may add runs to a folder.
+pub(super) struct CheckedNode {
+    /// The content of `origin.toml`, which identifies the node's build, if that file needs writing.
+    pub origin: Option<Origin>,
+    /// A warning that another release of the bundled node has made the earlier runs.
+    pub upgrade_warning: Option<String>,
+}
+
+/// Fails if the user's node has changed since it made `records`. A node that is built from a source has been checked
+/// already, by [`origin_of_source`], whose result is `source_origin`.
+pub(super) fn check_node(
+    spec: &SweepSpec,
+    source_origin: Option<Origin>,
+    records: &[RunRecord],
+    options: &Options,
+) -> anyhow::Result<CheckedNode> {
+    let directory = &options.directory;
+    let retries_failed = options.existing == Existing::RetryFailed;
+    let has_source = source_origin.is_some();
+
+    let node = options.node_command(&spec.first_run()?)?;
+    // If the node was rebuilt during a `tune` search, use the saved copy of the original build.
+    let program = options.kept_node.current(&node.bin, None)?.program;
+    let script = kept_node::script(&node);
+    let of_users_node = match spec.node {
+        _ if has_source => source_origin,
+        Node::Program(_) => Some(Origin::of_node(&program, script.as_deref())?),
+        Node::Bundled => None,
+    };
+
+    let stored = Origin::claimed(directory)?;
+    let mut upgrade_warning = None;
+    match (&of_users_node, &stored) {
+        _ if has_source => {}
+        (Some(current), Some(stored)) if stored.has_same_node(current) == Some(true) => {}
+        (Some(_), _) => {
+            let file = script.as_deref().unwrap_or(&program);
+            resume::ensure_not_rebuilt(file, records, retries_failed)?;
+        }
+        (None, _) => upgrade_warning = resume::upgraded(&program, records, retries_failed)?,
+    }
+
+    let runs_one_program = spec.backend().spawns_process() && !has_source;
+    let program = runs_one_program.then_some(program.as_path());
+    let is_empty = !has_measured(directory, records);
+    Ok(CheckedNode {
+        origin: origin_to_write(options, program, of_users_node, stored, is_empty)?,
+        upgrade_warning,
+    })
+}
+
+/// Returns whether the folder, whose grid has these `rows`, has any run.
+pub(super) fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
+    !rows.is_empty() || has_runs_of_answer(directory)
+}
+
+/// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
+///
+/// # Errors
+/// If the folder's `records` have measured another source.
+pub(super) fn origin_of_source(
+    source: &Source,
+    options: &Options,
+    records: &[RunRecord],
+) -> anyhow::Result<Origin> {
+    let now = source.provenance();
+    let own = Origin::claimed(&options.directory)
+        .ok()
+        .flatten()
+        .filter(|_| has_measured(&options.directory, records));
+    let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
+    if let Some(own) = own {
+        let names = changed
+            .as_ref()
+            .map(|files| format!(" ({})", first_names(files, 3)))
+            .unwrap_or_default();
+        ensure!(
+            own.is_of(source, &options.directory),
+            "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo the \
+             change to resume, or give another --out or --name"
+        );
+        return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
+    }
+    let sibling = siblings(options).find_map(|other| {
+        Origin::read(&other)
+            .ok()?
+            .filter(|origin| origin.is_of(source, &other))
+    });
+    Ok(Origin::of_digest(
+        sibling
+            .and_then(|other| other.node)
+            .unwrap_or_else(|| now.digest()),
+    ))
+}
+
+/// Returns the origin to write to `origin.toml`, or `None` to leave the file alone. The file is written for
+/// shards, merged sweeps and new sweeps of a user's node. `stored` is the folder's current origin.
+///
+/// # Errors
+/// If the folder has runs, and they belong to another shard or another build of the user's node.
+fn origin_to_write(
+    options: &Options,
+    program: Option<&Path>,
+    of_users_node: Option<Origin>,
+    stored: Option<Origin>,
+    is_empty: bool,
+) -> anyhow::Result<Option<Origin>> {
+    if options.shard.is_none() && stored.as_ref().is_none_or(|stored| stored.is_whole) {
+        return Ok(of_users_node.filter(|_| is_empty));
+    }
+    let now = Origin::of(
+        &options.programs.bench_cli,
+        program,
+        of_users_node,
+        options.shard,
+    )?;
+    if options.existing != Existing::Replace {
+        ensure_siblings_match(options, &now)?;
+    }
+    match stored {
+        Some(stored) if !is_empty => stored.ensure_compatible(&now)?,
+        None if !is_empty => {
+            bail!("the folder holds a sweep that is not a shard; give another --out")
+        }
+        _ => {}
+    }
+    Ok(Some(now))
+}

@@ -1,0 +1,57 @@
+//! What a shard needs to know about the other shards of its sweep.
+
+use std::path::PathBuf;
+
+use anyhow::bail;
+
+use super::{CSV_FILE, Existing, Options};
+use crate::record::{RunRecord, csv_file};
+use crate::spec::SweepSpec;
+use crate::store::origin::Origin;
+use crate::store::{folder, resume};
+
+/// Returns the folders of the other shards that are visible on this machine.
+pub(super) fn siblings(
+    Options {
+        directory, shard, ..
+    }: &Options,
+) -> impl Iterator<Item = PathBuf> {
+    let all = directory
+        .parent()
+        .filter(|_| shard.is_some())
+        .map(folder::files_in)
+        .unwrap_or_default();
+    all.into_iter()
+        .filter(|other| other.file_name() != directory.file_name())
+}
+
+/// Returns the records of this sweep's other shards. Skips unreadable shards, such as one that has just
+/// started.
+pub(super) fn recorded_by_siblings(spec: &SweepSpec, options: &Options) -> Vec<RunRecord> {
+    if options.existing == Existing::Replace {
+        return Vec::new();
+    }
+    let records = siblings(options).filter_map(|folder| {
+        let stored = folder::spec_in(&folder).ok()??;
+        resume::extended(&stored, spec).ok()?;
+        csv_file::read(&folder.join(CSV_FILE)).ok()
+    });
+    records.flat_map(|rows| rows.records).collect()
+}
+
+/// Fails if the other shards use a different build of the user's node. Otherwise only the merge would notice,
+/// after all shards have run.
+pub(super) fn ensure_siblings_match(options: &Options, now: &Origin) -> anyhow::Result<()> {
+    // The other shards have passed this check, so one of them is enough to compare with.
+    let other = siblings(options)
+        .filter_map(|other| Some((Origin::read(&other).ok()??, other)))
+        .next();
+    if let Some((_, other)) = other.filter(|(stored, _)| stored.has_same_node(now) == Some(false)) {
+        bail!(
+            "the node was built again since the shard in {} began; runs of two builds are not one sweep\nGive another \
+             --out or --name",
+            other.display()
+        );
+    }
+    Ok(())
+}
