@@ -37,166 +37,219 @@ impl OpenFolder {
         chosen: Option<Vec<RunSpec>>,
         options: &Options,
     ) -> anyhow::Result<OpenFolder> {
-        let Options {
-            directory,
-            existing,
-            ..
-        } = options;
-        let replace = *existing == Existing::Replace;
-        ensure_usable_folder(options)?;
-        fs::create_dir_all(directory).with_context(|| {
-            format!(
-                "cannot make the folder {}; choose another --out",
-                directory.display()
-            )
-        })?;
-        let (path, runs) = (directory.join(CSV_FILE), directory.join(RUNS_FOLDER));
+        create_directory(options)?;
+        let directory = &options.directory;
+        let csv_path = directory.join(CSV_FILE);
+        let is_new = !csv_path.exists();
         let parameters = ParameterColumns::of(&spec.outline()?);
-        let is_new = !path.exists();
-        let (
-            mut csv,
-            Rows {
-                mut records,
-                torn_line,
-                ..
-            },
-        ) = CsvFile::open(
-            &path,
-            parameters.clone(),
-            replace,
-            spec.backend().spawns_process(),
-        )?;
-        let torn = torn_line.map(|line| {
-            format!(
-                "line {line} of {} was cut off; that run is repeated",
-                path.display()
-            )
-        });
-        // This process holds the folder's lock, so any nodes still running in it are orphans.
-        let left_over = orphans::end(directory);
-        let mut warnings: Vec<String> = torn.into_iter().chain(left_over).collect();
-        if replace {
-            removal::remove(directory)?;
-            replaced::remove(directory)?;
-        }
-        if replace && runs.exists() {
-            fs::remove_dir_all(&runs)
-                .with_context(|| format!("cannot remove {}", runs.display()))?;
-        }
-        let kept = match &spec.node {
-            Node::Program(_) if options.kept_node.source().is_none() => {
-                let node = spec
-                    .first_run()
-                    .and_then(|run| options.programs.unchecked_node_command(&run));
-                node.and_then(|node| options.kept_node.keep(&node, directory))
-            }
-            _ => Ok(()),
+
+        // Opening `sweep.csv` takes the lock, so it must precede any removal. With `--force` it also empties that
+        // file, so that a crash in a later step cannot leave old rows under the new description.
+        let replaces = options.existing == Existing::Replace;
+        let is_durable = spec.backend().spawns_process();
+        let (csv, rows) = CsvFile::open(&csv_path, parameters.clone(), replaces, is_durable)?;
+        let mut warnings = clear_leftovers(&rows, options)?;
+
+        // The description is written only once the sweep is known to fit the rows.
+        let is_whole_grid = chosen.is_none();
+        let pending = keep_node(spec, options)
+            .and_then(|()| PendingRuns::new(spec, chosen, &rows.records, options))
+            .inspect_err(|_| {
+                if is_new {
+                    // Remove the CSV that was just created.
+                    let _ = fs::remove_file(&csv_path);
+                }
+            })?;
+
+        let latencies = open_latencies(parameters, options, &mut warnings)?;
+        let mut open = OpenFolder {
+            pending,
+            csv,
+            latencies,
+            records: rows.records,
+            warnings,
         };
-        let is_whole = chosen.is_none();
-        let pending = kept.and_then(|()| PendingRuns::new(spec, chosen, &records, options));
-        let pending = pending.inspect_err(|_| {
-            if is_new {
-                // Remove the CSV that was just created.
-                let _ = fs::remove_file(&path);
-            }
-        })?;
-        let latencies = match LatencyFile::open(directory, parameters, replace) {
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    ErrorKind::StorageFull | ErrorKind::QuotaExceeded
-                ) =>
-            {
-                return Err(error.into());
-            }
-            // Only plots need the file, so the sweep does without one that is not ours.
-            opened => opened,
-        };
-        let of_files = latencies.as_ref().map_or_else(
-            |error| vec![error.to_string()],
-            |file| file.warnings().into(),
-        );
-        warnings.extend(of_files.iter().map(|warning| format!("warning: {warning}")));
-        if let Some(replaced) = series_names::apply(&mut records, &pending.spec) {
-            // With two names in its column, one series would look like two.
-            csv.rewrite(&records)?;
-            let has_same_label = folder::spec_in(directory)?
-                .is_some_and(|stored| stored.label == pending.spec.label);
-            if has_same_label {
-                warnings.push(format!("warning: {}", replaced.warning(&path)));
-            }
+        open.update_series_names(directory)?;
+        folder::add_distributions(&mut open.records, directory);
+        open.write_description(spec, is_whole_grid, options)?;
+
+        if let Some(warning) = &open.pending.node.upgrade_warning {
+            open.warnings.push(format!("warning: {warning}"));
         }
-        folder::add_distributions(&mut records, directory);
-        let build = options
-            .kept_node
-            .build
-            .clone()
-            .or_else(|| (!replace).then(|| folder::build_in(directory)));
-        let build = Build {
-            start_date: Some(options.start_date()),
-            ..build.unwrap_or_default()
+        Ok(open)
+    }
+
+    /// Gives the stored rows the names that their series have now. With two names, one series would look like two.
+    fn update_series_names(&mut self, directory: &Path) -> anyhow::Result<()> {
+        let spec = &self.pending.spec;
+        let Some(replaced) = series_names::apply(&mut self.records, spec) else {
+            return Ok(());
         };
-        let mut attempts_table = if replace {
+        self.csv.rewrite(&self.records)?;
+
+        // This needs the old `sweep.toml`. If its label is unchanged, the user has edited the names in the CSV.
+        let has_same_label =
+            folder::spec_in(directory)?.is_some_and(|stored| stored.label == spec.label);
+        if has_same_label {
+            let warning = replaced.warning(&directory.join(CSV_FILE));
+            self.warnings.push(format!("warning: {warning}"));
+        }
+        Ok(())
+    }
+
+    /// Writes the files that say which runs belong to the sweep, and which code has made them.
+    fn write_description(
+        &self,
+        spec: &SweepSpec,
+        is_whole_grid: bool,
+        options: &Options,
+    ) -> anyhow::Result<()> {
+        let directory = &options.directory;
+        self.write_spec(spec, is_whole_grid, options)?;
+        if let Some(origin) = &self.pending.node.origin {
+            origin.write(directory)?;
+        }
+
+        // A receipt names the node of those two files, and so follows them. Rows of an earlier release get theirs here.
+        let source_digest = stored_provenance(directory).map(|stored| stored.digest());
+        if has_measured(directory, &self.records) {
+            let of_rows = self.records.iter().map(receipts::fingerprint);
+            receipts::add(directory, of_rows.chain(source_digest))?;
+        }
+        // The old `source.toml` has its receipt by now, so a crash before it is replaced does not make it look foreign.
+        if let Some(source) = options.kept_node.source() {
+            store_provenance(source, directory, has_measured(directory, &self.records))?;
+        }
+
+        if spec.backend().spawns_process() {
+            hide_from_git(directory);
+        }
+
+        // Writing `sweep.toml` has removed the old `extension.toml`. After a crash before this point, the folder
+        // therefore asks for its whole grid: more runs than the user wanted, but never fewer.
+        if let Some(wanted) = &self.pending.extension {
+            extension::write(directory, wanted)?;
+        }
+        Ok(())
+    }
+
+    /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.
+    fn write_spec(
+        &self,
+        spec: &SweepSpec,
+        is_whole_grid: bool,
+        options: &Options,
+    ) -> anyhow::Result<()> {
+        let directory = &options.directory;
+        let replaces = options.existing == Existing::Replace;
+
+        let mut build = match &options.kept_node.build {
+            Some(build) => build.clone(),
+            None if replaces => Build::default(),
+            None => folder::build_in(directory),
+        };
+        build.start_date = Some(options.start_date());
+
+        let mut attempts_table = if replaces {
             None
         } else {
             AttemptsTable::read(directory)?
         };
-        if let Some(ms) = former_timeout_ms(directory, &build, &records) {
-            attempts_table
-                .get_or_insert_default()
-                .former_timeouts_ms
-                .insert(ms);
+        if let Some(ms) = former_timeout_ms(directory, &build, &self.records) {
+            let table = attempts_table.get_or_insert_default();
+            table.former_timeouts_ms.insert(ms);
         }
 
-        let node_digest = match &pending.node.origin {
+        let node_digest = match &self.pending.node.origin {
             Some(origin) => origin.node_digest(),
             None if spec.node == Node::Bundled => None,
             None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),
         };
         folder::write_spec(
             directory,
-            &pending.spec,
+            &self.pending.spec,
             &build,
-            is_whole,
+            is_whole_grid,
             attempts_table.as_ref(),
             node_digest.as_deref(),
-        )?;
-        if let Some(origin) = &pending.node.origin {
-            origin.write(directory)?;
-        }
-        // A folder of an earlier release gets its receipts here.
-        let of_source = stored_provenance(directory).map(|stored| stored.digest());
-        if has_measured(directory, &records) {
-            receipts::add(
-                directory,
-                records.iter().map(receipts::fingerprint).chain(of_source),
-            )?;
-        }
+        )
+    }
+}
 
-        if let Some(source) = options.kept_node.source() {
-            store_provenance(source, directory, has_measured(directory, &records))?;
-        }
-        if spec.backend().spawns_process() {
-            hide_from_git(directory);
-        }
-        if let Some(asked) = &pending.extension {
-            extension::write(directory, asked)?;
-        }
+fn create_directory(options: &Options) -> anyhow::Result<()> {
+    ensure_usable_folder(options)?;
+    fs::create_dir_all(&options.directory).with_context(|| {
+        format!(
+            "cannot make the folder {}; choose another --out",
+            options.directory.display()
+        )
+    })
+}
 
-        warnings.extend(
-            pending
-                .node
-                .upgrade_warning
-                .iter()
-                .map(|warning| format!("warning: {warning}")),
-        );
-        Ok(OpenFolder {
-            pending,
-            csv,
-            latencies: latencies.ok(),
-            records,
-            warnings,
-        })
+/// Ends the nodes that a killed command has left running, and with `--force` removes the earlier sweep. Returns the
+/// warnings about what that command has left.
+fn clear_leftovers(rows: &Rows, options: &Options) -> anyhow::Result<Vec<String>> {
+    let directory = &options.directory;
+    let mut warnings = Vec::new();
+    if let Some(line) = rows.torn_line {
+        warnings.push(format!(
+            "line {line} of {} was cut off; that run is repeated",
+            directory.join(CSV_FILE).display()
+        ));
+    }
+
+    // This process holds the folder's lock, so any nodes still running in it are orphans.
+    warnings.extend(orphans::end(directory));
+
+    if options.existing == Existing::Replace {
+        removal::remove(directory)?;
+        replaced::remove(directory)?;
+        let runs = directory.join(RUNS_FOLDER);
+        if runs.exists() {
+            fs::remove_dir_all(&runs)
+                .with_context(|| format!("cannot remove {}", runs.display()))?;
+        }
+    }
+    Ok(warnings)
+}
+
+/// Copies the program of `--bin` into the folder, so that all runs use one build even if the user rebuilds it meanwhile.
+fn keep_node(spec: &SweepSpec, options: &Options) -> anyhow::Result<()> {
+    if spec.node == Node::Bundled || options.kept_node.source().is_some() {
+        return Ok(());
+    }
+    let node = options
+        .programs
+        .unchecked_node_command(&spec.first_run()?)?;
+    options.kept_node.keep(&node, &options.directory)
+}
+
+/// Opens `latencies.csv`. Only plots need that file, so the sweep goes on without it, unless the disk is full.
+fn open_latencies(
+    parameters: ParameterColumns,
+    options: &Options,
+    warnings: &mut Vec<String>,
+) -> anyhow::Result<Option<LatencyFile>> {
+    let replaces = options.existing == Existing::Replace;
+    match LatencyFile::open(&options.directory, parameters, replaces) {
+        Ok(file) => {
+            for warning in file.warnings() {
+                warnings.push(format!("warning: {warning}"));
+            }
+            Ok(Some(file))
+        }
+        Err(error)
+            if matches!(
+                error.kind(),
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded
+            ) =>
+        {
+            Err(error.into())
+        }
+        Err(error) => {
+            warnings.push(format!("warning: {error}"));
+            Ok(None)
+        }
     }
 }
 
