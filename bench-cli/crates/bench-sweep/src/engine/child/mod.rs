@@ -1,8 +1,11 @@
 //! Executes a run in a child process: `maelstrom test` or `bench-cli test`.
 //!
-//! `spawn_maelstrom` starts the child with its `arguments`, and `phases` and `heartbeat` follow its logs until its
-//! `deadline`. `footprint` measures what it takes of the machine, and `fixed_resource` what two runs could not share.
-//! `exit_outcome`, `messages` and `lost_replies` read what it leaves.
+//! | module | job |
+//! |---|---|
+//! | `spawn_maelstrom` | spawns the child with its `arguments`, and reads its result |
+//! | `monitor` | watches the running child: its `phases`, its `heartbeat` and its `deadline` |
+//! | `footprint`, `fixed_resource` | measure its cores and memory, and find a port or a file that two runs could not share |
+//! | `exit_outcome`, `messages`, `lost_replies` | read the files that it leaves |
 
 mod arguments;
 mod deadline;
@@ -12,6 +15,7 @@ pub(crate) mod footprint;
 mod heartbeat;
 mod lost_replies;
 mod messages;
+mod monitor;
 mod phases;
 mod spawn_maelstrom;
 pub(crate) mod stored;

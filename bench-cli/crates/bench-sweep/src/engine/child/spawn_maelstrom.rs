@@ -4,9 +4,8 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::process::Stdio;
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
 
 use bench_harness::settings::{Fault, NodeCommand, Settings};
 use bench_runner::causes::Causes;
@@ -23,22 +22,32 @@ use bench_runner::store::maelstrom_log;
 use tokio::process::Command;
 
 use super::arguments::{node_arguments, test_arguments};
-use super::deadline::{Deadline, has_jvm_in_group};
 use super::exit_outcome::{self, RunFiles};
-use super::footprint::Meter;
-use super::heartbeat::Heartbeat;
-use super::messages::MessageFigures;
-use super::phases::PhaseReader;
+use super::monitor::Monitor;
 use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
 use crate::engine::environment::Environment;
 use crate::engine::locate::Launcher;
 use crate::engine::{
-    Backend, Engine, EngineResult, Interrupted, Phase, Progress, RunRequest, StopSignal, jvm,
+    Backend, Engine, EngineResult, Interrupted, Progress, RunRequest, StopSignal, jvm,
 };
 use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
-use crate::supervise::process::{Exit, TICK, children_cpu, deprioritise, supervise_until};
+use crate::supervise::process::Exit;
 use crate::supervise::stop::is_job_being_cancelled;
+
+/// Why a child process has given no result.
+enum NoResult {
+    /// The sweep was stopped on request.
+    Interrupted,
+    /// The child could not be spawned, or a file of the run could not be read or written.
+    Io(io::Error),
+}
+
+impl From<io::Error> for NoResult {
+    fn from(error: io::Error) -> NoResult {
+        NoResult::Io(error)
+    }
+}
 
 impl Engine {
     /// Builds the child's command, and creates its log file and data folder.
@@ -134,12 +143,14 @@ impl Engine {
         progress: Progress,
         stop: StopSignal,
     ) -> Result<EngineResult, Interrupted> {
-        self.outcome(&request, progress, stop)
-            .await
-            .unwrap_or_else(|error| {
+        match self.outcome(&request, progress, stop).await {
+            Ok(result) => Ok(result),
+            Err(NoResult::Interrupted) => Err(Interrupted),
+            Err(NoResult::Io(error)) => {
                 let reason = format!("cannot run {}: {error}", self.launcher.program.display());
                 Ok(Outcome::failed(Status::RunnerFailed, reason).into())
-            })
+            }
+        }
     }
 
     async fn outcome(
@@ -147,117 +158,41 @@ impl Engine {
         request: &RunRequest,
         progress: Progress,
         stop: StopSignal,
-    ) -> io::Result<Result<EngineResult, Interrupted>> {
+    ) -> Result<EngineResult, NoResult> {
         let command = self.command(request)?;
-        let log = request.directory.join(LOG_FILE);
-        let mut phases = PhaseReader::open(&log)?;
-        progress.enter(Phase::Starting);
+        let mut monitor = Monitor::start(self, request, progress)?;
 
-        let mut heartbeat = Heartbeat::new(
-            request
-                .directory
-                .join(STORE_FOLDER)
-                .join("current/jepsen.log"),
-            Instant::now(),
-        );
-        // Without a deadline, only a run that has stopped advancing is killed.
-        let max_silence = if request.deadline == Duration::MAX {
-            Some(default_deadline(&request.run.settings))
-        } else {
-            None
-        };
+        match monitor.supervise(command, stop.clone()).await? {
+            Exit::Ended(status) => self.read_result(request, status, stop).await,
+            Exit::TimedOut => Ok(monitor.explain_timeout()),
+            Exit::Interrupted => Err(NoResult::Interrupted),
+        }
+    }
 
-        let mut last_phase = None;
-        let is_maelstrom = self.backend(&request.run) == Backend::Maelstrom;
-        let mut meter = Meter::new(request.run.settings.time_limit);
-        let mut deadline = Deadline::new(request.deadline);
-        let is_hung = |leader| {
-            let entered = phases.poll();
-            last_phase = entered.or(last_phase);
-            if is_maelstrom
-                && let Some(footprint) = last_phase.and_then(|phase| meter.poll(leader, phase))
-            {
-                progress.set_footprint(footprint);
-            }
-            if let Some(phase) = entered {
-                // Maelstrom's checkers use all cores, while the next run may already be measuring.
-                if phase == Phase::Checking && progress.gives_way.load(Ordering::Relaxed) {
-                    deprioritise(leader);
-                }
-                progress.enter(phase);
-            }
-            if is_maelstrom {
-                let has_launched = last_phase.is_some() || has_node_logs(&request.directory);
-                if deadline.poll(TICK, has_launched, || self.is_jvm(leader, &log)) {
-                    return true;
-                }
-            }
-            max_silence.is_some_and(|max| heartbeat.silence(Instant::now()) > max)
-        };
-
-        // Poll more often in real time, where the next run of a launch group waits for this run's set-up.
-        let is_real = self.backend(&request.run) == Backend::Runner(ClockKind::Real);
-        let tick = if is_real { TICK / 10 } else { TICK };
-        let from_spawn = if is_maelstrom {
-            Duration::MAX
-        } else {
-            request.deadline
-        };
-        let ended = supervise_until(command, from_spawn, stop.clone(), tick, is_hung).await;
-        progress.cpu_at_end.get_or_init(children_cpu);
-        orphans::end_run(&request.directory);
-
-        let store = request.directory.join(STORE_FOLDER).join("latest");
+    /// Reads what a child has left that has exited by itself, with `status`.
+    async fn read_result(
+        &self,
+        request: &RunRequest,
+        status: ExitStatus,
+        stop: StopSignal,
+    ) -> Result<EngineResult, NoResult> {
+        let RunRequest { run, directory, .. } = request;
+        let log = directory.join(LOG_FILE);
+        let store = directory.join(STORE_FOLDER).join("latest");
         let files = RunFiles::new(store.clone());
-        let fallback = files.fallback();
-        let status = match ended? {
-            Exit::Ended(status) => status,
-            Exit::Interrupted => return Ok(Err(Interrupted)),
-            Exit::TimedOut if deadline.is_loading() => {
-                return Ok(Ok(killed_by_machine(
-                    deadline.limit(),
-                    "before Maelstrom had launched a node",
-                )));
-            }
-            Exit::TimedOut
-                if last_phase == Some(Phase::Checking) && self.has_blameless_run(request) =>
-            {
-                return Ok(Ok(killed_by_machine(
-                    deadline.limit(),
-                    "during Maelstrom's analysis",
-                )));
-            }
-            Exit::TimedOut => {
-                let (limit, what) = match max_silence {
-                    Some(silence) => (silence, "advancing"),
-                    None => (request.deadline, "ending"),
-                };
-                let reason = format!(
-                    "killed after {} s without {what}; --run-timeout sets another limit",
-                    limit.as_secs()
-                );
-                return Ok(Ok(EngineResult {
-                    fallback,
-                    ..Outcome::failed(Status::TimedOut, reason).into()
-                }));
-            }
-        };
-
         let output = maelstrom_log::tail(&log)?;
-        let outcome = exit_outcome::classify(status, &files, &output, &request.run.settings);
+
+        let outcome = exit_outcome::classify(status, &files, &output, &run.settings);
+        // A batch system that cancels a job may signal the nodes before this process, which looks like a crash.
         if outcome.status() == Status::Crashed
-            && is_job_being_cancelled(
-                stop,
-                request.run.settings.node_count,
-                files.was_terminated(&output),
-            )
-            .await
+            && is_job_being_cancelled(stop, run.settings.node_count, files.was_terminated(&output))
+                .await
         {
-            return Ok(Err(Interrupted));
+            return Err(NoResult::Interrupted);
         }
 
-        let findings = files.findings(&request.run.settings);
-        let mut outcome = outcome.judged(findings.clone(), &request.run.settings);
+        let findings = files.findings(&run.settings);
+        let mut outcome = outcome.judged(findings.clone(), &run.settings);
         if findings.prove_silence()
             && Causes::default()
                 .with_fatal(&findings, &store, &output)
@@ -266,55 +201,34 @@ impl Engine {
         {
             outcome = outcome.with_silent_node();
         }
-        let outcome = self.blame_maelstrom(outcome, &files, &request.run);
+        let outcome = self.blame_maelstrom(outcome, &files, run);
         if outcome.status() != Status::Ok {
             exit_outcome::prepend_reason(&log, &outcome)?;
         }
 
-        let MessageFigures {
-            routes,
-            causes,
-            timer_p99,
-            traffic,
-        } = match self.backend(&request.run) {
+        let figures = match self.backend(run) {
             Backend::Maelstrom => {
-                files.journal_figures(&request.run.settings, outcome.status() == Status::Ok)
+                files.journal_figures(&run.settings, outcome.status() == Status::Ok)
             }
             _ => files.stored_figures(),
         };
         let causes = match outcome.status() {
-            Status::RunnerFailed => causes,
-            _ => causes.with_fatal(&findings, &store, &output),
+            Status::RunnerFailed => figures.causes,
+            _ => figures.causes.with_fatal(&findings, &store, &output),
         };
 
         let result = EngineResult {
             distribution: exit_outcome::distribution(&outcome, &files)
-                .map(|distribution| distribution.with_routes(routes)),
-            timer_p99,
+                .map(|distribution| distribution.with_routes(figures.routes)),
+            timer_p99: figures.timer_p99,
             is_slow_start: outcome.metrics().is_none() && files.is_slow_start(&output),
+            fallback: files.fallback(),
             outcome,
-            fallback,
         };
-        Ok(Ok(result
-            .with_traffic(traffic)
+        Ok(result
+            .with_traffic(figures.traffic)
             .with_causes(causes)
-            .with_message_count(MessageCount::read(
-                &request.directory,
-            ))))
-    }
-
-    /// Returns whether the child with the id `leader` is Maelstrom's JVM. An unknown program counts as one if it has
-    /// printed something to `log`.
-    fn is_jvm(&self, leader: u32, log: &Path) -> bool {
-        let has_output = log.metadata().is_ok_and(|log| log.len() > 0);
-        has_output || self.launcher.jar().is_some() || has_jvm_in_group(leader)
-    }
-
-    /// Returns whether nothing in the files that Maelstrom is analysing shows a fault of the node.
-    fn has_blameless_run(&self, RunRequest { run, directory, .. }: &RunRequest) -> bool {
-        self.backend(run) == Backend::Maelstrom
-            && !RunFiles::new(directory.join(STORE_FOLDER).join("current"))
-                .show_fault(&run.settings)
+            .with_message_count(MessageCount::read(directory)))
     }
 
     /// Attributes a failed run to Maelstrom if Maelstrom lost the nodes' replies.
@@ -334,26 +248,6 @@ impl Engine {
                 "no operation succeeded although nodes sent {replies} replies: Maelstrom lost all of them"
             )),
         }
-    }
-}
-
-/// Returns whether Maelstrom has created the folder of node logs, which it does just before it launches a node.
-fn has_node_logs(directory: &Path) -> bool {
-    directory
-        .join(STORE_FOLDER)
-        .join("current/node-logs")
-        .exists()
-}
-
-/// Returns the result of a run whose deadline has expired while no node was running. The next command repeats it.
-fn killed_by_machine(limit: Duration, moment: &str) -> EngineResult {
-    let reason = format!(
-        "killed after {} s, {moment}; is this machine too busy? --run-timeout sets another limit",
-        limit.as_secs()
-    );
-    EngineResult {
-        is_slow_start: true,
-        ..Outcome::failed(Status::TimedOut, reason).into()
     }
 }
 
