@@ -18,6 +18,7 @@ use bench_sweep::campaign::sweep::EarlyStop;
 use bench_sweep::campaign::sweep::succession::ignored_parameter;
 
 use bench_sweep::spec::defaults::includes_default_timeouts;
+use bench_sweep::spec::shard::Shard;
 use bench_sweep::spec::{Node, Parameter, SweepSpec};
 use bench_sweep::supervise::stop::Stop;
 
@@ -56,108 +57,91 @@ pub(super) struct LocalSweep {
     _lock: Option<Lock>,
 }
 
+/// Where a command writes its runs.
+struct OutputFolder {
+    shard: Option<Shard>,
+    /// The folder of the whole sweep.
+    whole: PathBuf,
+    /// The same folder, or the subfolder of the shard.
+    directory: PathBuf,
+    lock: Option<Lock>,
+}
+
+impl OutputFolder {
+    /// Finds the folder, and locks it unless this is a dry run, or a shard, which shares it with others.
+    fn lock(args: &SweepArgs) -> anyhow::Result<OutputFolder> {
+        let shard = args.shard.map(ShardChoice::resolve).transpose()?;
+        let whole = args.directory()?;
+        let directory = match shard {
+            Some(shard) => folder::shard_folder(&whole, shard),
+            None => whole.clone(),
+        };
+
+        let needs_lock = shard.is_none() && !args.dry_run;
+        let lock = needs_lock.then(|| SweepFolder::lock(&whole)).transpose()?;
+        Ok(OutputFolder {
+            shard,
+            whole,
+            directory,
+            lock,
+        })
+    }
+
+    /// Reads the stored versions of the sweep, if this command may move one aside or bring one back.
+    fn movable_versions(&self, args: &SweepArgs) -> Option<History> {
+        let existing = args.existing();
+        let resumes = existing == Existing::Resume && !args.description.has_spec();
+        // A sweep whose node has ignored a parameter is moved aside for any corrected command.
+        let may_move = self.shard.is_none()
+            && (resumes
+                || existing != Existing::Replace && ignored_parameter(&self.whole).is_some());
+        may_move.then(|| History::read(&self.whole, args.place.given(), None))
+    }
+
+    fn default_seed(&self) -> u64 {
+        match self.shard {
+            Some(_) => SHARD_SEED,
+            None => random_seed(),
+        }
+    }
+}
+
 impl LocalSweep {
     /// Resolves the flags, and builds the node unless this is a dry run.
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
-        let shard = args.shard.map(ShardChoice::resolve).transpose()?;
-        let whole = args.directory()?;
-        let directory = shard.map_or_else(
-            || whole.clone(),
-            |shard| folder::shard_folder(&whole, shard),
-        );
-        let existing = args.existing();
-        let lock = (shard.is_none() && !args.dry_run)
-            .then(|| SweepFolder::lock(&whole))
-            .transpose()?;
+        // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
+        let output = OutputFolder::lock(args)?;
+        let build = args.description.build_in_place(&args.build);
+        description::build(&build, args.dry_run, args.runs.verbosity.quiet)?;
 
-        description::build(
-            &args.description.build_in_place(&args.build),
-            args.dry_run,
-            args.runs.verbosity.quiet,
-        )?;
-        // A sweep whose node has ignored a parameter makes way for any corrected command.
-        let has_versions = shard.is_none()
-            && (existing == Existing::Resume && !args.description.has_spec()
-                || existing != Existing::Replace && ignored_parameter(&whole).is_some());
-        let history = has_versions.then(|| History::read(&whole, args.place.given(), None));
-        let mut resumed = Resumed::read(&[&directory, &whole], existing)?;
-        resumed.history.clone_from(&history);
-        let stored = resumed.description().cloned();
-        let is_resumed = stored.is_some();
-        // A stored sweep that has left the timeout alone resumes as it began.
-        let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
-        let mut flags = args
+        let movable_versions = output.movable_versions(args);
+        let mut resumed = Resumed::read(&[&output.directory, &output.whole], args.existing())?;
+        resumed.history.clone_from(&movable_versions);
+        let is_resumed = resumed.description().is_some();
+
+        let flags = resolve_flags(args, resumed)?;
+        let mut spec = args
             .description
-            .resolve(
-                &args.settings,
-                &args.limits,
-                &args.build,
-                resumed,
-                Mode {
-                    measures_crash: true,
-                    wants_timeout,
-                    ..args.runs.mode(args.dry_run)
-                },
-            )?
-            .with_own_timeout();
-        if wants_timeout || stored.as_ref().is_some_and(has_own_parameters) {
-            flags.add_own_parameters(stored.as_ref());
-        }
-        let ResolvedFlags {
-            description,
-            node,
-            engine_reason,
-            rebuild,
-            ..
-        } = flags;
+            .complete(&flags.description, output.default_seed())?;
+        let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
-        let default_seed = if shard.is_some() {
-            SHARD_SEED
-        } else {
-            random_seed()
-        };
-        let mut spec = args.description.complete(&description, default_seed)?;
-        match &rebuild.command {
-            Some(command) if shard.is_some() => {
-                no_effect::of_build(command, "shards may share their program")
-            }
-            _ => description::build(&rebuild, args.dry_run, false)?,
-        }
-        let engine = &args.description.engine;
-        let engine_reason = engine.probe_node(&mut spec, &node, engine_reason, args.dry_run)?;
-        let mut options =
-            args.runs
-                .options(&directory, existing, engine, node, signals::STOPPING)?;
-        args.runs.warn_if_in_process(&spec);
-        if shard.is_some() && args.formats.given() {
-            no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
-        }
-        if let Some(history) = &history {
+        // Folders move last, so that a command that fails before this point leaves the stored sweep in its place.
+        if let Some(history) = &movable_versions {
             versions::make_way(history, args, &mut spec, &mut options)?;
         }
-        let is_of_user = spec.node != Node::Bundled && shard.is_none();
-        let history = is_of_user.then(|| History::read(&whole, args.place.given(), Some(&spec)));
-        let version = history
-            .as_ref()
-            .map(|history| versions::version(history, args, &options));
-        let earlier = history.map(|history| {
-            Earlier::read(
-                &history,
-                versions::wanted_runs(args, &spec, &options),
-                existing == Existing::Replace,
-            )
-        });
-        let commands = Commands::new(std::env::args_os(), &whole);
+        let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
+
+        options.shard = output.shard;
         Ok(LocalSweep {
             spec,
-            options: Options { shard, ..options },
-            commands,
-            whole,
+            options,
+            commands: Commands::new(std::env::args_os(), &output.whole),
+            whole: output.whole,
             engine_reason,
             is_resumed,
             version,
             earlier,
-            _lock: lock,
+            _lock: output.lock,
         })
     }
 
@@ -314,6 +298,76 @@ impl LocalSweep {
         }
         Ok(())
     }
+}
+
+/// Combines the flags with the `resumed` sweep, and adds the values that the node's source has to the grid.
+fn resolve_flags(args: &SweepArgs, resumed: Resumed) -> anyhow::Result<ResolvedFlags> {
+    let stored = resumed.description().cloned();
+    // A stored sweep that has left the timeout alone resumes as it began.
+    let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
+    let mode = Mode {
+        measures_crash: true,
+        wants_timeout,
+        ..args.runs.mode(args.dry_run)
+    };
+
+    let mut flags = args
+        .description
+        .resolve(&args.settings, &args.limits, &args.build, resumed, mode)?
+        .with_own_timeout();
+    if wants_timeout || stored.as_ref().is_some_and(has_own_parameters) {
+        flags.add_own_parameters(stored.as_ref());
+    }
+    Ok(flags)
+}
+
+/// Runs the build command of `--spec`, and checks whether the node can be simulated, which may change the engine of
+/// `spec`. Returns the options of the runs, and the reason for the engine.
+fn prepare_node(
+    args: &SweepArgs,
+    flags: ResolvedFlags,
+    spec: &mut SweepSpec,
+    output: &OutputFolder,
+) -> anyhow::Result<(Options, EngineReason)> {
+    let is_shard = output.shard.is_some();
+    match &flags.rebuild.command {
+        Some(command) if is_shard => no_effect::of_build(command, "shards may share their program"),
+        _ => description::build(&flags.rebuild, args.dry_run, false)?,
+    }
+
+    let engine = &args.description.engine;
+    let engine_reason = engine.probe_node(spec, &flags.node, flags.engine_reason, args.dry_run)?;
+    let options = args.runs.options(
+        &output.directory,
+        args.existing(),
+        engine,
+        flags.node,
+        signals::STOPPING,
+    )?;
+
+    args.runs.warn_if_in_process(spec);
+    if is_shard && args.formats.given() {
+        no_effect::warn("--format", "on a shard; pass it to bench-cli merge");
+    }
+    Ok((options, engine_reason))
+}
+
+/// Describes this version of the user's node, and reads the earlier ones. Shards and the bundled node have no versions.
+fn read_versions(
+    args: &SweepArgs,
+    spec: &SweepSpec,
+    options: &Options,
+    output: &OutputFolder,
+) -> Option<(Version, Earlier)> {
+    if spec.node == Node::Bundled || output.shard.is_some() {
+        return None;
+    }
+
+    let history = History::read(&output.whole, args.place.given(), Some(spec));
+    let version = versions::version(&history, args, options);
+    let wanted = versions::wanted_runs(args, spec, options);
+    let earlier = Earlier::read(&history, wanted, args.existing() == Existing::Replace);
+    Some((version, earlier))
 }
 
 fn varies_timeout(stored: &Description) -> bool {
