@@ -12,6 +12,7 @@ mod memory;
 mod operations;
 mod overlap;
 mod pacing;
+mod run_end;
 mod usage;
 
 use std::collections::{HashMap, VecDeque};
@@ -19,11 +20,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::bail;
 use bench_harness::settings::NodeCommand;
-use bench_runner::runner::{budget, hold};
+use bench_runner::runner::hold;
 use tokio::sync::mpsc;
-use tokio::task::{Id, JoinError, JoinSet};
+use tokio::task::{Id, JoinSet};
 use tokio::time::{sleep_until, timeout};
 
 use self::group_size::NextGroup;
@@ -35,12 +35,9 @@ pub(crate) use self::overlap::Overlap;
 use self::pacing::{Active, Disturbance};
 pub(crate) use self::pacing::{Pacing, Start};
 use super::Event;
-use crate::analysis::lateness::is_late;
 use crate::engine::child::footprint::Footprint;
-use crate::engine::{Backend, EngineResult, Execute, Interrupted, Phase, Progress};
-use crate::preflight::machine;
+use crate::engine::{EngineResult, Execute, Interrupted, Phase, Progress};
 use crate::record::attempts::RetryReason;
-use crate::record::{Outcome, Status};
 use crate::spec::RunSpec;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
@@ -409,96 +406,6 @@ impl<E: Execute> Scheduler<'_, E> {
         };
         self.running.insert(task.id(), started);
         Ok(())
-    }
-
-    fn ended(
-        &mut self,
-        ended: Result<(Id, Result<EngineResult, Interrupted>), JoinError>,
-        events: &mut impl Events,
-    ) -> anyhow::Result<()> {
-        let (id, ended) = match ended {
-            Ok(ended) => ended,
-            // Record a panic in bench-cli as one failed run, so that it does not abort a long sweep.
-            Err(error) => {
-                let reason = format!("bench-cli itself failed: {error}");
-                (
-                    error.id(),
-                    Ok(Outcome::failed(Status::Crashed, reason).into()),
-                )
-            }
-        };
-        let started = self
-            .running
-            .remove(&id)
-            .expect("every task was entered when it was spawned");
-        let job = &self.jobs[started.index];
-        let attempts = self.attempts[started.index];
-        let Ok(finished) = ended else {
-            log::info!("run {} was stopped", job.name);
-            if let Ok(so_far) =
-                std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE))
-            {
-                events.on(Event::Noted(&format!(
-                    "{} was stopped: {}",
-                    job.name,
-                    so_far.trim()
-                )))?;
-            }
-            return events.on(Event::Abandoned(started.index));
-        };
-        let (status, reason) = (finished.outcome.status(), finished.outcome.reason());
-        log::info!(
-            "run {} has ended, attempts: {attempts}, {status} {reason}",
-            job.name
-        );
-        if status != Status::Ok
-            && Backend::new(self.engine.kind(), &job.run.node).spawns_process()
-            && machine::is_full(&job.directory)
-        {
-            bail!("{} has no space left; free some", job.directory.display());
-        }
-        let is_late = finished.timer_p99.is_some_and(|p99| is_late(&job.run, p99));
-        let is_mixed = !events.is_of_one_build(started.index, status == Status::Ok);
-        let is_transient = finished.outcome.is_transient();
-        let few_operations = self.count_operations(job, &finished.outcome, &started);
-        let disturbance = match status {
-            Status::Ok if is_late => finished.timer_p99.map(Disturbance::Late),
-            Status::Ok => few_operations.map(Disturbance::FewOperations),
-            _ if finished.is_slow_start => Some(Disturbance::SlowStart),
-            _ if is_transient => None,
-            _ => Some(Disturbance::Failed),
-        };
-        self.count_for_group(started.active.group, disturbance);
-        let completed = Completed {
-            finished,
-            started_at: started.at,
-            duration: started.clock.elapsed(),
-            attempts,
-            is_late,
-            retries: started.repeats.map(Disturbance::retry_reason),
-        };
-        if (is_transient || is_mixed) && attempts < MAX_ATTEMPTS {
-            log::warn!(
-                "run {} starts again after attempt {attempts}: {}",
-                job.name,
-                completed.finished.outcome.reason()
-            );
-            self.queue.push_back((started.index, started.repeats));
-            let reason = if is_mixed {
-                RetryReason::Rebuilt
-            } else {
-                RetryReason::NoResult
-            };
-            return events.discarded(started.index, job, &completed, reason);
-        }
-        events.completed(started.index, job, &completed)?;
-        self.count_usage(job, status, &started);
-        if started.repeats == Some(Disturbance::Failed) {
-            self.tried_alone(job, status, events)?;
-        }
-        disturbance.map_or(Ok(()), |disturbance| {
-            self.repeat_if_disturbed(&started, disturbance, job, events)
-        })
     }
 }
 

@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use super::group_size::Limit;
 use super::*;
 use crate::engine::RunRequest;
+use crate::record::{Outcome, Status};
 use crate::spec::SweepSpec;
 
 /// A fake engine. A run's batch timeout sets its duration, and certain values trigger failures.
