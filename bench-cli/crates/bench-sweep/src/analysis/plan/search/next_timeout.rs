@@ -1,0 +1,109 @@
+//! Chooses the timeout that the next check measures.
+
+use super::{Search, full_runs_at};
+use crate::analysis::conclusions::{CLEAR_GAIN, MIN_GAIN};
+use crate::analysis::plan::check::MAX_CHECKS;
+use crate::analysis::plan::line::{Aim, Line, Sample, rounded};
+use crate::analysis::runs::{Check, Purpose};
+use crate::record::RunRecord;
+
+impl Search<'_> {
+    /// Returns the messages by which timeouts compete. The source's own wins a tie.
+    pub(super) fn score(&self, line: &Line, ms: u64) -> f64 {
+        let handicap = if self.source_timeout_ms == Some(ms) {
+            1.0 - MIN_GAIN
+        } else {
+            1.0
+        };
+        line.messages_at(ms) * handicap
+    }
+
+    pub(super) fn next_to_check(
+        &self,
+        aim: Aim,
+        line: &Line,
+        known: &[Sample<'_>],
+        best: Option<u64>,
+    ) -> Option<u64> {
+        let aimed = match aim {
+            Aim::Roomy(ms) | Aim::Squeezed(ms) => Some(self.earlier_near(ms, line).unwrap_or(ms)),
+            Aim::TooCostly(_) | Aim::TooSlow => None,
+        };
+        let source_ms = self
+            .source_timeout_ms
+            .filter(|ms| self.may_pass(*ms, line, known));
+        if source_ms.is_some() && has_no_effect(line) {
+            return source_ms;
+        }
+        // Only whole runs can show that the change is not worth a patch.
+        if let (Some(ms), Some(best)) = (source_ms, best)
+            && ms != best
+            && self.checks().iter().all(|check| check.timeout_ms() != ms)
+            && self.may_be_as_good(ms, line.messages_at(best))
+        {
+            return source_ms;
+        }
+        // A shorter timeout saves no messages, whatever a short run has read.
+        let source_ms = source_ms.filter(|ms| best.is_none_or(|best| *ms > best));
+        let next = source_ms
+            .into_iter()
+            .chain(aimed)
+            .min_by(|a, b| self.score(line, *a).total_cmp(&self.score(line, *b)))?;
+        let Some(best) = best else {
+            return (source_ms.is_some() || !has_no_effect(line)).then_some(next);
+        };
+        // Messages fall at most in proportion to the timeout. Half of an expected gain may be the line's error.
+        let share =
+            (self.score(line, next) / self.score(line, best)).max(best as f64 / next as f64);
+        (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
+    }
+
+    /// Returns whether the first whole run at the source's own timeout leaves it open that `messages` are no saving.
+    fn may_be_as_good(&self, source_timeout_ms: u64, messages: f64) -> bool {
+        let rows = self.samples(&[Purpose::Grid, Purpose::AsWritten]);
+        full_runs_at(&rows, source_timeout_ms)
+            .into_iter()
+            .filter(|row| row.run.repetition == 1 && self.limits.are_met_by(row))
+            .filter_map(RunRecord::msgs_per_op)
+            .any(|own| own * (1.0 - CLEAR_GAIN) < messages)
+    }
+
+    /// Returns the answer of the version before for the first check, if it is within the error of short runs from `aimed`.
+    fn earlier_near(&self, aimed: u64, line: &Line) -> Option<u64> {
+        const MAX_FACTOR: f64 = 1.1;
+        let earlier = self.earlier_ms?;
+        let is_near = (1.0 / MAX_FACTOR..=MAX_FACTOR).contains(&(earlier as f64 / aimed as f64));
+        (is_near && self.checks().is_empty() && !line.failed_ms.contains(&(earlier as f64)))
+            .then_some(earlier)
+    }
+
+    /// Returns whether `ms` has runs, all of them were within the limits, and no other run speaks against it.
+    pub(super) fn may_pass(&self, ms: u64, line: &Line, known: &[Sample<'_>]) -> bool {
+        let mut samples = known
+            .iter()
+            .filter(|sample| sample.record.batch_timeout_ms() == Some(ms))
+            .peekable();
+        let is_too_costly = full_runs_at(known, ms).is_empty() && line.is_too_costly(ms);
+        samples.peek().is_some()
+            && !is_too_costly
+            && !line.failed_ms.contains(&(ms as f64))
+            && samples
+                .all(|sample| sample.record.is_ok() && sample.missed(&self.limits, 1.0).is_empty())
+    }
+}
+
+/// Returns a cautious timeout for the last check, since the line has misled all others.
+pub(super) fn last_chance(rejected: &[&Check], line: &Line) -> Option<u64> {
+    let shortest = rejected.iter().map(|check| check.timeout_ms()).min()?;
+    let half = rounded(shortest as f64 / 2.0);
+    (rejected.len() + 1 == MAX_CHECKS && line.load_at(half) < 1.0 && half as f64 > line.floor_ms)
+        .then_some(half)
+}
+
+/// Returns whether neither messages nor latency depend on the timeout, as for a node that does not read it.
+fn has_no_effect(line: &Line) -> bool {
+    let [first, .., last] = &line.points[..] else {
+        return false;
+    };
+    line.delays_nothing() && last.messages > first.messages * (1.0 - MIN_GAIN)
+}
