@@ -233,7 +233,11 @@ fn failed_attempts(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<S
 }
 
 /// Says what each chosen sweep lacks.
-fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> Vec<String> {
+fn describe_missing_data(
+    all: &Sweeps,
+    limits: &[Limits],
+    is_chosen: fn(&SweepRuns) -> bool,
+) -> Vec<String> {
     let mut sentences = Vec::new();
     for (label, runs) in all
         .labels
@@ -259,7 +263,7 @@ fn gaps(all: &Sweeps, limits: &[Limits], is_chosen: fn(&SweepRuns) -> bool) -> V
 pub(super) fn caveats(all: &Sweeps, limits: &[Limits], are_versions: bool) -> Vec<String> {
     let mut caveats = [
         failed_attempts(all, limits, are_versions),
-        gaps(all, limits, |_| true),
+        describe_missing_data(all, limits, |_| true),
     ]
     .concat();
     caveats.extend(Warning::mixed_engines(all.records()).map(|warning| warning.to_string()));
@@ -454,7 +458,7 @@ pub(super) fn report(
         .collect();
     failed.extend(failed_attempts(all, &limits, args.are_versions));
     // The overview names a sweep that lacks listed runs.
-    failed.extend(gaps(all, &limits, |runs| {
+    failed.extend(describe_missing_data(all, &limits, |runs| {
         runs.missing_data.unfinished_grid.is_none()
             || !runs.changed_files.is_empty()
             || runs.ignored_parameter().is_some()
@@ -581,7 +585,7 @@ fn change_at_answers(
 }
 
 fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
-    // `gaps` names a sweep that nobody can finish, or should.
+    // `describe_missing_data` names a sweep that nobody can finish, or should.
     if sweep.has_ignored_parameter() {
         return None;
     }

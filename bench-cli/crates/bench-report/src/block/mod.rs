@@ -335,7 +335,7 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
     let is_final = answers
         .iter()
         .any(|answer| matches!(answer.basis, Basis::OnlySimulated));
-    if let Some(gaps) = unfinished::sentence("The sweep", conclusions)
+    if let Some(sentence) = unfinished::sentence("The sweep", conclusions)
         && !is_final
     {
         let awaits_maelstrom = answers.iter().any(|answer| {
@@ -350,7 +350,7 @@ fn caveats(answers: &[ChallengeResult<'_, '_>], conclusions: &Conclusions<'_>) -
             .iter()
             .any(|answer| matches!(answer.basis, Basis::Unchecked(_)))
         {
-            parts.push(Part::Text(gaps));
+            parts.push(Part::Text(sentence));
         }
         parts.push(Part::Step(Step::to_finish(conclusions)));
     }

@@ -200,9 +200,9 @@ fn are_alike(first: &RunRecord, second: &RunRecord) -> bool {
 /// Returns a warning for each file of attempts that could not be read, and one for those that are gone.
 pub(crate) fn unreadable(conclusions: &Conclusions<'_>) -> Vec<String> {
     const MAX_NAMED: usize = 3;
-    let gaps = &conclusions.runs().missing_data;
-    let mut problems = gaps.unreadable.clone();
-    let missing: Vec<String> = gaps
+    let missing_data = &conclusions.runs().missing_data;
+    let mut problems = missing_data.unreadable.clone();
+    let missing: Vec<String> = missing_data
         .deleted_files
         .iter()
         .map(|file| file.display().to_string())

@@ -81,7 +81,7 @@ impl<'a> GatedSweep<'a> {
         checks
             .other_failures
             .extend_from_slice(&checks.uncovered[noted..]);
-        self.note_gaps(checks);
+        self.note_missing_data(checks);
     }
 
     fn failures(&self, is_wanted: fn(&Failure<'a>) -> bool) -> Vec<Failure<'a>> {
@@ -128,20 +128,20 @@ impl<'a> GatedSweep<'a> {
         }
     }
 
-    fn note_gaps(&self, checks: &mut Checks) {
-        let gaps = &self.runs.missing_data;
-        if gaps.unfinished_search.is_some() || gaps.unfinished_confirm.is_some() {
+    fn note_missing_data(&self, checks: &mut Checks) {
+        let missing_data = &self.runs.missing_data;
+        if missing_data.unfinished_search.is_some() || missing_data.unfinished_confirm.is_some() {
             checks
                 .uncovered
                 .push("the runs that an unfinished command has yet to make".to_owned());
         }
-        if gaps.skip_reason.is_some() {
+        if missing_data.skip_reason.is_some() {
             checks
                 .uncovered
                 .push("the runs for the plots, which the sweep skipped".to_owned());
         }
-        if !gaps.deleted_files.is_empty() {
-            let files: Vec<String> = gaps
+        if !missing_data.deleted_files.is_empty() {
+            let files: Vec<String> = missing_data
                 .deleted_files
                 .iter()
                 .map(|file| file.display().to_string())
@@ -151,13 +151,13 @@ impl<'a> GatedSweep<'a> {
                 first_names(&files, MAX_NAMED)
             ));
         }
-        if gaps.unknown_attempts > 0 {
-            let attempts = count(gaps.unknown_attempts, "earlier attempt");
+        if missing_data.unknown_attempts > 0 {
+            let attempts = count(missing_data.unknown_attempts, "earlier attempt");
             checks.uncovered.push(format!(
                 "{attempts} without a record, which may have failed"
             ));
         }
-        if gaps.may_lack_answer {
+        if missing_data.may_lack_answer {
             checks.uncovered.push(
                 "any runs beyond those of the requested values, which may have failed".to_owned(),
             );

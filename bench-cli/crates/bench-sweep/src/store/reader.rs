@@ -39,7 +39,7 @@ use crate::spec::file::{DEFAULT_BATCH_TIMEOUTS, SPEC_FILE};
 use crate::spec::{Limits, RunSpec, SweepSpec};
 
 impl SweepRuns {
-    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::gaps`].
+    /// Reads everything that belongs to the rows of `sweep`. What is damaged is named in [`SweepRuns::missing_data`].
     pub fn read(sweep: &StoredSweep) -> SweepRuns {
         // The other files of a folder belong only to its `sweep.csv`.
         if !sweep.csv.ends_with(CSV_FILE) {

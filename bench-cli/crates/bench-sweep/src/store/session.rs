@@ -67,8 +67,11 @@ impl Session {
         }
         let working = SweepFolder::on_disk(root);
         let sweep = SweepRuns::read_in(&working)?;
-        let gaps = &sweep.missing_data;
-        if !gaps.unreadable.is_empty() || !gaps.deleted_files.is_empty() || gaps.may_lack_answer {
+        let missing_data = &sweep.missing_data;
+        if !missing_data.unreadable.is_empty()
+            || !missing_data.deleted_files.is_empty()
+            || missing_data.may_lack_answer
+        {
             return Ok(());
         }
 

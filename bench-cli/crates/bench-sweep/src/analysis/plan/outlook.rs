@@ -30,11 +30,12 @@ pub enum Missing {
 impl Missing {
     /// Lists what `sweep` lacks for an answer within `limits`. Resuming it supplies all but [`Missing::Confirm`].
     pub(crate) fn all(sweep: &SweepRuns, limits: &[Limits]) -> Vec<Missing> {
-        let gaps = &sweep.missing_data;
-        let request = SweepRequest::stored(sweep, limits).filter(|_| gaps.deleted_files.is_empty());
+        let missing_data = &sweep.missing_data;
+        let request =
+            SweepRequest::stored(sweep, limits).filter(|_| missing_data.deleted_files.is_empty());
         let answer_only = sweep.planning.is_some_and(|planning| planning.answer_only);
         let mut missing = match (
-            gaps.unfinished_search,
+            missing_data.unfinished_search,
             request.and_then(|request| plan(&request, sweep).ok()),
         ) {
             (Some(Searcher::Tune), _) => vec![Missing::Search],
@@ -45,13 +46,13 @@ impl Missing {
             (Some(Searcher::Sweep), _) if answer_only && !sweep.forecasts.is_empty() => {
                 vec![Missing::Rest]
             }
-            _ if gaps.unfinished_grid.is_some() => {
-                Vec::from_iter(gaps.unfinished_grid.map(Missing::Listed))
+            _ if missing_data.unfinished_grid.is_some() => {
+                Vec::from_iter(missing_data.unfinished_grid.map(Missing::Listed))
             }
             (Some(Searcher::Sweep), _) => vec![Missing::Rest],
             (None, _) => Vec::new(),
         };
-        missing.extend(gaps.unfinished_confirm.map(Missing::Confirm));
+        missing.extend(missing_data.unfinished_confirm.map(Missing::Confirm));
         missing
     }
 }
