@@ -589,14 +589,14 @@ fn unfinished(sweep: &GatedSweep<'_>, label: &str) -> Option<Unfinished> {
     if sweep.has_ignored_parameter() {
         return None;
     }
-    let one = sweep
+    let unfinished = sweep
         .unfinished()
-        .filter(|one| one.command.obstacle.is_none())?;
-    let command = gate::as_typed(&one.command);
+        .filter(|unfinished| unfinished.command.obstacle.is_none())?;
+    let command = gate::as_typed(&unfinished.command);
     Some(Unfinished {
         sweep: label.to_owned(),
-        done: one.done,
-        planned: one.planned,
+        done: unfinished.done,
+        planned: unfinished.planned,
         command,
     })
 }
@@ -606,7 +606,9 @@ fn nothing_to_compare([(first, before), (other, after)]: [(&str, &[RunRecord]); 
     let parameters = |rows: &[RunRecord]| Parameter::all(rows.iter().map(|record| &record.run));
     for (name, own, others) in [(first, before, after), (other, after, before)] {
         let others = parameters(others);
-        let is_extra = |one: &Parameter| matches!(one, Parameter::User(_)) && !others.contains(one);
+        let is_extra = |parameter: &Parameter| {
+            matches!(parameter, Parameter::User(_)) && !others.contains(parameter)
+        };
         if let Some(extra) = parameters(own).into_iter().find(is_extra) {
             return format!(
                 "cannot pair the runs: only {name} has the parameter {}",

@@ -36,10 +36,9 @@ pub(crate) fn of_settings(given: &SettingsArgs, runs: &[Settings]) {
 
 /// Warns if `--node-env` replaces the variable through which the node gets the swept batch timeout.
 pub(crate) fn of_environment(spec: &SweepSpec) {
-    let fixed = spec
-        .env
-        .iter()
-        .find(|one| one.name() == BATCH_TIMEOUT_VARIABLE && !one.uses(BATCH_TIMEOUT));
+    let fixed = spec.env.iter().find(|variable| {
+        variable.name() == BATCH_TIMEOUT_VARIABLE && !variable.uses(BATCH_TIMEOUT)
+    });
     if let Some(fixed) = fixed.filter(|_| !spec.grid.values(&Parameter::BatchTimeout).is_empty()) {
         errln!(
             "warning: --node-env {fixed} overrides --batch-timeout, so runs may be labelled with timeouts that \

@@ -108,8 +108,8 @@ fn first_rows(text: &str, rows: usize) -> &str {
 pub(super) fn print_run_counts(found: &TuneResult, given: Option<&StoredSweep>) {
     let earlier = given.map_or(&[][..], |given| &given.records);
     let is_reused = |record: &&RunRecord| {
-        earlier.iter().any(|one| {
-            one.measured.started_at == record.measured.started_at && one.run == record.run
+        earlier.iter().any(|stored| {
+            stored.measured.started_at == record.measured.started_at && stored.run == record.run
         })
     };
     let reused = found.searched.records.iter().filter(is_reused).count();
@@ -338,8 +338,9 @@ fn print_near_miss(
     spec: &TuneSpec,
 ) {
     let advice = Advice::on(series, spec.limits);
-    let is_near_miss = |one: &&Assessed| {
-        one.runs > 1 && one.configuration() != recommendation.configuration.configuration()
+    let is_near_miss = |assessed: &&Assessed| {
+        assessed.runs > 1
+            && assessed.configuration() != recommendation.configuration.configuration()
     };
     let Some(best) = advice.contender(series, spec.minimize).filter(is_near_miss) else {
         return;

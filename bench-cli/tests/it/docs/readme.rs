@@ -308,8 +308,8 @@ fn every_skipped_command_is_still_in_the_readme() {
     for (begin, why) in NOT_RUN {
         let is_there = examples
             .iter()
-            .flat_map(|one| &one.commands)
-            .any(|one| one.starts_with(begin));
+            .flat_map(|block| &block.commands)
+            .any(|command| command.starts_with(begin));
         assert!(
             is_there,
             "README.md no longer has {begin} ({why}): delete it from NOT_RUN"

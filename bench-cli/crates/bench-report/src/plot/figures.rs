@@ -287,12 +287,12 @@ impl<'s, 'a> Figures<'s, 'a> {
         let runs = || {
             self.series
                 .iter()
-                .flat_map(|one| &one.records)
+                .flat_map(|series| &series.records)
                 .map(|record| &record.run)
         };
-        let records = || self.series.iter().flat_map(|one| &one.records);
+        let records = || self.series.iter().flat_map(|series| &series.records);
         let is_imported = runs().all(|run| !run.has_settings());
-        let lacks = |quantile| self.series.iter().all(|one| one.lacks(quantile));
+        let lacks = |quantile| self.series.iter().all(|series| series.lacks(quantile));
         let lacks_messages = is_imported && records().all(|record| record.msgs_per_op().is_none());
         // Of imported runs, only a stored history has every latency.
         let is_measured_here = records().any(|record| !record.measured.bench_version.is_empty());
@@ -314,7 +314,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             BREAKDOWN => self
                 .series
                 .iter()
-                .any(|one| !Breakdown::all(one).is_empty()),
+                .any(|series| !Breakdown::all(series).is_empty()),
             HEAT_MAP => {
                 heat_map::has_heat_map(&self.series) && heat_map::has_heat_map(&self.extended)
             }

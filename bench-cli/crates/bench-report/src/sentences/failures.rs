@@ -268,12 +268,15 @@ pub fn in_short(sweep: &str, folder: &Path, runs: &SweepRuns) -> Vec<String> {
 pub fn by_configuration(sweep: &str, series: &[Series<'_>]) -> Option<String> {
     const MAX_NAMED: usize = 6;
     let mut failed = Vec::new();
-    for one in series {
-        let points = one.by_x().into_iter().filter(|point| point.ok < point.runs);
+    for series in series {
+        let points = series
+            .by_x()
+            .into_iter()
+            .filter(|point| point.ok < point.runs);
         failed.extend(points.map(
             |Point {
                  label, runs, ok, ..
-             }| { format!("{} of {runs} of {} at {label}", runs - ok, one.name) },
+             }| { format!("{} of {runs} of {} at {label}", runs - ok, series.name) },
         ));
     }
     (!failed.is_empty()).then(|| {

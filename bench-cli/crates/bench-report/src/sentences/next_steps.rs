@@ -236,7 +236,7 @@ fn tune_command(decision: &Decision<'_>, sweep: Described<'_>) -> Option<String>
     let is_last = decision
         .advice()
         .meeting()
-        .all(|one| one.series != best.series || one.x <= best.x);
+        .all(|other| other.series != best.series || other.x <= best.x);
     let mut words = [
         PROGRAM,
         "tune",

@@ -130,11 +130,11 @@ fn in_timeouts(
 ) -> Option<Vec<f64>> {
     let multiples: Vec<f64> = all
         .iter()
-        .filter(|one| one.x > 0.0)
-        .map(|one| wait(one) / one.x)
+        .filter(|breakdown| breakdown.x > 0.0)
+        .map(|breakdown| wait(breakdown) / breakdown.x)
         .collect();
-    let is_constant =
-        are_alike(all.iter().map(wait), 1.0) && !are_alike(all.iter().map(|one| one.x), 0.0);
+    let is_constant = are_alike(all.iter().map(wait), 1.0)
+        && !are_alike(all.iter().map(|breakdown| breakdown.x), 0.0);
     (series.axis == Parameter::BatchTimeout && !multiples.is_empty() && !is_constant)
         .then_some(multiples)
 }
@@ -153,7 +153,7 @@ fn change(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
         .filter(|all| !are_alike(all.iter().copied(), 0.1))?;
     let squares = |part: &[f64]| {
         let mean = part.iter().sum::<f64>() / part.len() as f64;
-        part.iter().map(|one| (one - mean).powi(2)).sum::<f64>()
+        part.iter().map(|value| (value - mean).powi(2)).sum::<f64>()
     };
     let misfit = |&split: &usize| squares(&multiples[..split]) + squares(&multiples[split..]);
     let split = (1..multiples.len()).min_by(|a, b| misfit(a).total_cmp(&misfit(b)))?;
@@ -179,7 +179,7 @@ pub(super) fn cause(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> {
         });
     }
     let all = Breakdown::all(series);
-    let hops = match span(all.iter().map(|one| one.hops), 0).as_str() {
+    let hops = match span(all.iter().map(|breakdown| breakdown.hops), 0).as_str() {
         "" => return None,
         "1" => "1 hop".to_owned(),
         hops => format!("{hops} hops"),
@@ -206,10 +206,13 @@ pub(super) fn explain(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> 
     let Some(longest) = all.last() else {
         return cause.or_else(|| why_unknown(series));
     };
-    let last_wait = all.iter().any(|one| one.last_wait_ms > 0.0).then(|| {
-        let wait = duration(series, &all, |one| one.last_wait_ms);
-        format!("Of that, it waits in the last node for {wait} before reads show it.")
-    });
+    let last_wait = all
+        .iter()
+        .any(|breakdown| breakdown.last_wait_ms > 0.0)
+        .then(|| {
+            let wait = duration(series, &all, |breakdown| breakdown.last_wait_ms);
+            format!("Of that, it waits in the last node for {wait} before reads show it.")
+        });
     let sentences = [
         cause,
         change(series, &all),
@@ -228,17 +231,17 @@ pub(super) fn explain(series: &Series<'_>, fit: Option<&Fit>) -> Option<String> 
 
 /// Formats the time on the network, as one number if it hardly varies.
 fn network(all: &[Breakdown]) -> String {
-    match Spread::of(all.iter().map(|one| one.network_ms)) {
+    match Spread::of(all.iter().map(|breakdown| breakdown.network_ms)) {
         Some(Spread { median, min, max }) if max - min <= 0.05 * median => format!("{median:.0}"),
-        _ => span(all.iter().map(|one| one.network_ms), 0),
+        _ => span(all.iter().map(|breakdown| breakdown.network_ms), 0),
     }
 }
 
 /// Says by how much stable latency understates the time until the last node has a value, if that is noticeable.
 fn unseen(series: &Series<'_>, all: &[Breakdown]) -> Option<String> {
     const MIN_MS: f64 = 10.0;
-    let gaps = all.iter().filter_map(|one| {
-        Some(one.total_ms() - MetricDef::MEDIAN.spread(series.at(one.x))?.median)
+    let gaps = all.iter().filter_map(|breakdown| {
+        Some(breakdown.total_ms() - MetricDef::MEDIAN.spread(series.at(breakdown.x))?.median)
     });
     let gap = Spread::of(gaps)
         .map(|gaps| gaps.median)
@@ -276,8 +279,8 @@ mod tests {
             };
             example(timeout, 1).with(|record| {
                 record.stable_mut().p50 = Duration::from_millis(median);
-                record.measured.distribution =
-                    Distribution::of(&[median]).map(|one| one.with_routes(Some(Ok(routes))));
+                record.measured.distribution = Distribution::of(&[median])
+                    .map(|figures| figures.with_routes(Some(Ok(routes))));
             })
         };
         let all = TIMEOUTS.into_iter().zip(medians).zip(waits);
@@ -356,7 +359,7 @@ mod tests {
         for record in &mut records[..2] {
             let distribution = record.measured.distribution.take();
             record.measured.distribution =
-                distribution.map(|one| one.with_routes(Some(Err("ranges".to_owned()))));
+                distribution.map(|figures| figures.with_routes(Some(Err("ranges".to_owned()))));
         }
         assert_eq!(said(&records), Some(routes::unknown("ranges")));
     }

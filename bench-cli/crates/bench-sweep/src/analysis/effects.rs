@@ -139,13 +139,16 @@ impl Effects {
         if parameters.len() < 2 {
             return None;
         }
-        let values: Vec<Levels<'_>> = parameters.iter().map(|one| values(one, &runs)).collect();
+        let values: Vec<Levels<'_>> = parameters
+            .iter()
+            .map(|parameter| values(parameter, &runs))
+            .collect();
         let max_count = max_levels(&values.iter().map(BTreeMap::len).collect::<Vec<_>>());
         // Non-numeric values have no meaningful order, so adjacent ones cannot be merged.
         if parameters
             .iter()
             .zip(&values)
-            .any(|(one, values)| values.len() > max_count && !one.is_numeric(&runs))
+            .any(|(parameter, values)| values.len() > max_count && !parameter.is_numeric(&runs))
         {
             return None;
         }
@@ -215,7 +218,7 @@ impl Effects {
     pub fn name(&self, term: &Term) -> String {
         term.of
             .iter()
-            .map(|&one| self.parameters[one].parameter.words())
+            .map(|&index| self.parameters[index].parameter.words())
             .collect::<Vec<_>>()
             .join(" × ")
     }
@@ -308,7 +311,7 @@ fn logarithms(metric: Metric, cell: &[f64]) -> Group {
 impl FactorialDesign {
     /// Returns one term per parameter: the main effects.
     fn mains(&self) -> Vec<Vec<usize>> {
-        (0..self.counts.len()).map(|one| vec![one]).collect()
+        (0..self.counts.len()).map(|index| vec![index]).collect()
     }
 
     /// Returns the cells in which `parameter` has the given level.
@@ -336,7 +339,7 @@ impl FactorialDesign {
             let start = end;
             end += term
                 .iter()
-                .map(|&one| self.counts[one] - 1)
+                .map(|&index| self.counts[index] - 1)
                 .product::<usize>();
             start..end
         });
@@ -349,9 +352,9 @@ impl FactorialDesign {
     /// Returns a term's entries in the design matrix row of cell `key`. Uses effect coding: each level has
     /// its own column, except the last, which is −1 in all columns so that the effects sum to 0.
     fn columns(&self, term: &[usize], key: &[usize]) -> Vec<f64> {
-        term.iter().fold(vec![1.0], |columns, &one| {
-            let last = self.counts[one] - 1;
-            let code = |level: usize| match key[one] {
+        term.iter().fold(vec![1.0], |columns, &index| {
+            let last = self.counts[index] - 1;
+            let code = |level: usize| match key[index] {
                 own if own == last => -1.0,
                 own => f64::from(u8::from(own == level)),
             };
@@ -389,7 +392,7 @@ impl FactorialDesign {
         let gains = terms.iter().enumerate().map(|(index, term)| {
             let (less, more) = if index < mains {
                 (
-                    fits.fit((0..mains).filter(|one| *one != index)),
+                    fits.fit((0..mains).filter(|other| *other != index)),
                     together.clone(),
                 )
             } else {
@@ -506,8 +509,11 @@ mod tests {
         let found: Vec<Vec<String>> = seeds
             .map(|seed| found(&effects(&planted(seed, &log, 3))))
             .collect();
-        let all =
-            |found: &Vec<String>| terms.iter().all(|term| found.iter().any(|one| one == term));
+        let all = |found: &Vec<String>| {
+            terms
+                .iter()
+                .all(|term| found.iter().any(|name| name == term))
+        };
         assert!(found.iter().all(all), "{found:?}");
         let more = found
             .iter()

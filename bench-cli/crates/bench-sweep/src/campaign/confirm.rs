@@ -62,7 +62,7 @@ pub fn chosen<'a>(
                 decision
                     .candidates()
                     .iter()
-                    .find(|one| Some(&one.assessed) == listed)
+                    .find(|candidate| Some(&candidate.assessed) == listed)
             });
             if let Some(best) = best {
                 let configuration = BestConfiguration {

@@ -120,7 +120,9 @@ impl<'a> Sweeps<'a> {
 
     /// Without a plan of its own, a sweep is held to that of the baseline: the rows that it lacks may have failed.
     pub fn doubt_fewer_runs(&self, shared: &[Configuration<'a>], checks: &mut Checks) {
-        let is_short = |one: &&Configuration<'_>| one.runs[1].len() < one.runs[0].len();
+        let is_short = |configuration: &&Configuration<'_>| {
+            configuration.runs[1].len() < configuration.runs[0].len()
+        };
         let short: Vec<_> = shared.iter().filter(is_short).cloned().collect();
         if !short.is_empty() && matches!(self.after.progress, Progress::Unknown { .. }) {
             let (after, before, names) = (&self.after.name, &self.before.name, named(&short));
@@ -134,7 +136,7 @@ impl<'a> Sweeps<'a> {
     fn supply(&self, configurations: &[Configuration<'_>]) -> Option<super::Command> {
         let runs: Vec<_> = configurations
             .iter()
-            .flat_map(|one| &one.runs[0])
+            .flat_map(|configuration| &configuration.runs[0])
             .map(|record| &record.run)
             .collect();
         // Other parameters, such as the latency of each sweep, may differ on purpose.
@@ -175,18 +177,20 @@ impl<'a> Sweeps<'a> {
         checks: &mut Checks,
     ) {
         for (side, sweep) in [(1, self.after), (0, self.before)] {
-            let lacks = |one: &Configuration<'_>, metric: Metric| {
-                one.runs[side]
+            let lacks = |configuration: &Configuration<'_>, metric: Metric| {
+                configuration.runs[side]
                     .iter()
                     .any(|run: &&RunRecord| run.is_ok() && metric.of(run).is_none())
             };
-            let lacking = metrics
-                .iter()
-                .filter(|metric| shared.iter().any(|one| lacks(one, **metric)));
+            let lacking = metrics.iter().filter(|metric| {
+                shared
+                    .iter()
+                    .any(|configuration| lacks(configuration, **metric))
+            });
             let labels: Vec<&str> = lacking.map(|metric| metric.label()).collect();
             let places = shared
                 .iter()
-                .filter(|one| metrics.iter().any(|metric| lacks(one, *metric)));
+                .filter(|configuration| metrics.iter().any(|metric| lacks(configuration, *metric)));
             if !labels.is_empty() {
                 let (labels, names) = (labels.join(" and "), named(places));
                 checks.doubt(
@@ -205,17 +209,20 @@ impl<'a> Sweeps<'a> {
         sides: &[usize],
         checks: &mut Checks,
     ) {
-        let is_single = |one: &Configuration<'_>, side: usize| one.counts()[side].ok < 2;
-        let sweeps = sides
-            .iter()
-            .filter(|side| shared.iter().any(|one| is_single(one, **side)));
+        let is_single =
+            |configuration: &Configuration<'_>, side: usize| configuration.counts()[side].ok < 2;
+        let sweeps = sides.iter().filter(|side| {
+            shared
+                .iter()
+                .any(|configuration| is_single(configuration, **side))
+        });
         let sweeps: Vec<_> = sweeps
             .map(|side| [self.before, self.after][*side])
             .collect();
         if !sweeps.is_empty() {
             let single = shared
                 .iter()
-                .filter(|one| sides.iter().any(|side| is_single(one, *side)))
+                .filter(|configuration| sides.iter().any(|side| is_single(configuration, *side)))
                 .count();
             let within = sweeps
                 .iter()
@@ -240,7 +247,7 @@ fn named<'a, 'r: 'a>(configurations: impl IntoIterator<Item = &'a Configuration<
     first_names(
         &configurations
             .into_iter()
-            .map(|one| one.name.clone())
+            .map(|configuration| configuration.name.clone())
             .collect::<Vec<_>>(),
         MAX_NAMED,
     )

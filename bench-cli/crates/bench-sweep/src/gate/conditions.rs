@@ -161,9 +161,12 @@ fn check_unmet(
         let unmet: Vec<&Decision<'_>> = decisions
             .iter()
             .copied()
-            .filter(|one| !is_met(one))
+            .filter(|decision| !is_met(decision))
             .collect();
-        let titles: Vec<String> = unmet.iter().map(|one| one.title().to_owned()).collect();
+        let titles: Vec<String> = unmet
+            .iter()
+            .map(|decision| decision.title().to_owned())
+            .collect();
         let is_met_somewhere = unmet.len() < decisions.len();
         if is_met_somewhere && (unmet.is_empty() || condition == UNMET) {
             let mut met = decisions.iter().filter(|decision| is_met(decision));
@@ -201,7 +204,10 @@ fn check_unmet(
             );
             continue;
         }
-        let missing: Vec<String> = unmet.iter().filter_map(|one| missing_metric(one)).collect();
+        let missing: Vec<String> = unmet
+            .iter()
+            .filter_map(|decision| missing_metric(decision))
+            .collect();
         // A value or a run that is missing may yet meet the limits.
         let is_certain = if condition == UNMET {
             missing.is_empty()
@@ -216,7 +222,7 @@ fn check_unmet(
             _ if is_met_somewhere => failures.extend(
                 titles
                     .iter()
-                    .map(|one| format!("no configuration meets {one}")),
+                    .map(|limits| format!("no configuration meets {limits}")),
             ),
             _ => failures.push(format!("no configuration meets {limits}")),
         }
@@ -294,15 +300,15 @@ fn missing_metric(decision: &Decision<'_>) -> Option<String> {
         .candidates()
         .iter()
         .filter(is_open)
-        .find_map(|one| match decision.obstacle(one) {
-            _ if one.runs.iter().any(|row| row.has_unknown_verdict()) => Some(format!(
+        .find_map(|candidate| match decision.obstacle(candidate) {
+            _ if candidate.runs.iter().any(|row| row.has_unknown_verdict()) => Some(format!(
                 "{} is not known to be correct",
-                one.assessed.configuration()
+                candidate.assessed.configuration()
             )),
             Obstacle::Missing(metric) => Some(format!(
                 "{} is missing for {}",
                 metric.label,
-                one.assessed.configuration()
+                candidate.assessed.configuration()
             )),
             _ => None,
         })

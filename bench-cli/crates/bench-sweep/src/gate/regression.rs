@@ -32,7 +32,7 @@ pub fn regression(
     let Some(first) = sweeps.first() else {
         return Vec::new();
     };
-    let later: Vec<_> = sweeps.iter().map(|one| one.series[1].clone()).collect();
+    let later: Vec<_> = sweeps.iter().map(|sweep| sweep.series[1].clone()).collect();
     let gate = |(sweeps, tests): (&Sweeps<'_>, Vec<Tested>)| {
         let has_skipped_runs = [sweeps.before, sweeps.after]
             .iter()
@@ -172,10 +172,12 @@ fn ungated(tests: &[Tested], options: &CompareOptions) -> String {
     let is_worse = |metric: &Metric| {
         let mut overall = tests
             .iter()
-            .map(|one| &one.difference)
-            .filter(|one| one.x.is_none());
+            .map(|row| &row.difference)
+            .filter(|difference| difference.x.is_none());
         !options.figures.contains(metric)
-            && overall.any(|one| one.figure == *metric && one.conclusion == Conclusion::Worse)
+            && overall.any(|difference| {
+                difference.figure == *metric && difference.conclusion == Conclusion::Worse
+            })
     };
     let worse: Vec<&str> = CompareOptions::default()
         .figures
@@ -203,11 +205,11 @@ fn check_limits(sweeps: &Sweeps<'_>, limits: &[Limits], checks: &mut Checks) {
         let broken = standing
             .changes
             .iter()
-            .filter(|one| (one.before, one.after) == (Verdict::Pass, Verdict::Fail));
+            .filter(|change| (change.before, change.after) == (Verdict::Pass, Verdict::Fail));
         let limits = standing.limits;
-        checks
-            .failures
-            .extend(broken.map(|one| format!("{} no longer meets {limits}", one.configuration)));
+        checks.failures.extend(
+            broken.map(|change| format!("{} no longer meets {limits}", change.configuration)),
+        );
     }
 }
 
@@ -218,7 +220,7 @@ fn check_bytes(sweeps: &Sweeps<'_>, threshold: f64, checks: &mut Checks) {
     if changes.len() < pairs(before, after).len() {
         let has_bytes = after
             .iter()
-            .flat_map(|one| &one.records)
+            .flat_map(|series| &series.records)
             .any(|run| run.bytes_per_op().is_some());
         let lacking = if has_bytes {
             &sweeps.before

@@ -305,9 +305,12 @@ impl<'a> GatedSweep<'a> {
     /// Raises a doubt if the plan is unknown and some configurations have fewer runs than others.
     pub(super) fn doubt_uneven_runs(&self, checks: &mut Checks) {
         let series = Series::group(self.records);
-        let points = series
-            .iter()
-            .flat_map(|one| one.by_x().into_iter().map(move |point| (&one.name, point)));
+        let points = series.iter().flat_map(|series| {
+            series
+                .by_x()
+                .into_iter()
+                .map(move |point| (&series.name, point))
+        });
         let points: Vec<_> = points.collect();
         let most = points
             .iter()
@@ -392,9 +395,9 @@ impl<'a> GatedSweep<'a> {
         let runs: Vec<&RunSpec> = self.records.iter().map(|record| &record.run).collect();
         // A CSV need not have the column with the arguments of the bundled node.
         let first = runs.first()?;
-        let bundled = first
-            .strategy
-            .map(|one| SweepSpec::bundled(first.engine, &[one], first.batch_timeout.as_slice()));
+        let bundled = first.strategy.map(|strategy| {
+            SweepSpec::bundled(first.engine, &[strategy], first.batch_timeout.as_slice())
+        });
         let mut like = SweepSpec::like(first.as_sweep().or(bundled).as_ref(), &runs)?;
         like.grid.repetitions = runs.iter().map(|run| run.repetition).max()?;
         Some(like)

@@ -238,7 +238,7 @@ pub(crate) fn differences<'a>(
     let shown = |values: &[Choice]| {
         values
             .iter()
-            .map(|one| one.text.as_str())
+            .map(|choice| choice.text.as_str())
             .collect::<Vec<_>>()
             .join(", ")
     };
@@ -249,11 +249,16 @@ pub(crate) fn differences<'a>(
         .filter(|(parameter, _)| stored.grid.values(parameter).is_empty());
     for (parameter, _) in stored.grid.axes.iter().chain(new) {
         let (before, after) = (stored.grid.values(parameter), now.grid.values(parameter));
-        let gone: Vec<&Choice> = before.iter().filter(|one| !after.contains(one)).collect();
+        let gone: Vec<&Choice> = before
+            .iter()
+            .filter(|choice| !after.contains(choice))
+            .collect();
         let is_same = match parameter {
             _ if !may_extend => before == after,
             Parameter::BatchTimeout => true,
-            Parameter::Strategy => gone.is_empty() || after.iter().all(|one| before.contains(one)),
+            Parameter::Strategy => {
+                gone.is_empty() || after.iter().all(|choice| before.contains(choice))
+            }
             _ => gone.is_empty() && !before.is_empty(),
         };
         if !is_same {

@@ -289,8 +289,9 @@ mod tests {
                 record.run.parameters = vec![("fanout".into(), Value::count(fanout))]
             })
         };
-        let longer = run(2)
-            .with(|record| record.run.batch_timeout = record.run.batch_timeout.map(|one| one * 2));
+        let longer = run(2).with(|record| {
+            record.run.batch_timeout = record.run.batch_timeout.map(|timeout| timeout * 2)
+        });
         let text = shown_in(&[run(2), run(5), longer], 100);
         assert!(
             text.split_whitespace().take(2).eq(["series", "fanout"]),

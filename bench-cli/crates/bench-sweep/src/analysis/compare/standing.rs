@@ -89,7 +89,7 @@ impl Standing {
             for earlier in assess(before, &limits) {
                 let changed = later
                     .iter()
-                    .find(|one| one.x == earlier.x && one.verdict != earlier.verdict);
+                    .find(|later| later.x == earlier.x && later.verdict != earlier.verdict);
                 changes.extend(changed.map(|later| VerdictChange {
                     configuration: format!("{} at {}", name(before, after), later.label),
                     before: earlier.verdict,

@@ -35,7 +35,9 @@ fn swept(node_counts: &[usize], timeouts: &[u64]) -> Vec<RunRecord> {
 fn choices(conclusions: &Conclusions<'_>) -> Vec<String> {
     let choice = |(_, decision): (_, &Decision<'_>)| match decision.choice() {
         Choice::Best(best) => format!("{}: {}", decision.title(), best.assessed.configuration()),
-        Choice::Undecided(one) => format!("{}: {:?}", decision.title(), decision.obstacle(one)),
+        Choice::Undecided(candidate) => {
+            format!("{}: {:?}", decision.title(), decision.obstacle(candidate))
+        }
         Choice::Indifferent | Choice::None => format!("{}: none", decision.title()),
     };
     conclusions.decisions().map(choice).collect()
@@ -128,7 +130,7 @@ fn every_measured_column_that_is_missing_stays_empty() {
     ];
     for column in columns::all()
         .iter()
-        .filter(|one| one.is_number() && !one.is_setting())
+        .filter(|column| column.is_number() && !column.is_setting())
     {
         if !required.contains(&column.name) {
             let records = without(column.name, &[example(100, 1)]);
@@ -144,7 +146,7 @@ fn every_measured_column_that_is_missing_stays_empty() {
             assert!(
                 warnings
                     .iter()
-                    .all(|one| one.subject == crate::analysis::warning::Subject::Fit),
+                    .all(|warning| warning.subject == crate::analysis::warning::Subject::Fit),
                 "{warnings:?}"
             );
         }
@@ -162,7 +164,7 @@ fn rows_with_different_series_are_different_curves() {
         conclusions
             .series()
             .iter()
-            .map(|one| &one.name)
+            .map(|series| &series.name)
             .eq(["hub", "new", "old"])
     );
     assert_eq!(records[2].run.label, None);

@@ -101,7 +101,7 @@ impl<'a> Planner<'a> {
         // Maelstrom needs no short runs if it confirms what simulated time has found.
         if let Some(proposed) = contenders
             .iter()
-            .find(|one| one.search.proposed_ms.is_some())
+            .find(|contender| contender.search.proposed_ms.is_some())
             && self.confirmed_messages(proposed)?.is_some()
         {
             return Ok(());

@@ -130,7 +130,8 @@ impl<'a> Planner<'a> {
         Ok(())
     }
 
-    /// Makes the listed runs of a node without a timeout, unless one shows a clear miss. Until then, the initial run stands in.
+    /// Makes the listed runs of a node without a timeout, unless one shows a clear miss.
+    /// Until there is a row, the initial run decides that.
     pub(super) fn measure_without_timeout(&mut self) -> Result<(), Halt> {
         let mut limits = self.request.limits.iter();
         match self

@@ -225,7 +225,8 @@ impl SweepRuns {
     }
 
     /// Returns whether `failed` can count against more than its own configuration. That takes the user's node, on a
-    /// healthy network. A plain grid has no control runs, and so blames the node only for failures that no control run could explain.
+    /// healthy network. A plain grid has no control runs, and so blames the node only for failures that no
+    /// control run could explain.
     fn can_blame_node(&self, failed: &RunRecord) -> bool {
         let is_users_node = self.variant == NodeVariant::ORIGINAL
             && self

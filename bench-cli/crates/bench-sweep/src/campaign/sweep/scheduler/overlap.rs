@@ -70,7 +70,7 @@ mod tests {
             [None; 3]
         );
         let savings = [Overlap::Never, Overlap::WhenQuiet, Overlap::AtOnce]
-            .map(|one| one.saving(&with_recovery(10)));
+            .map(|overlap| overlap.saving(&with_recovery(10)));
         assert_eq!(savings, [0, 7_500, 10_000].map(Duration::from_millis));
     }
 }
