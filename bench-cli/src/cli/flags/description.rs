@@ -214,9 +214,10 @@ pub(crate) struct ResolvedFlags {
 }
 
 impl ResolvedFlags {
-    /// Adds the values that the source has to those of `--param`, for the same reason as its timeout. A patch may have
-    /// replaced them since, so the values of the `stored` sweep stay too.
-    pub(crate) fn add_own_parameters(&mut self, stored: Option<&Description>) {
+    /// Adds the current value of each constant in the source to its `--param` list, so that no patch is worse than the
+    /// code that it changes. Also keeps the values of the `stored` sweep, because the user may have applied a patch
+    /// since that sweep, which changes the values in the source.
+    pub(crate) fn add_source_values(&mut self, stored: Option<&Description>) {
         let Description { file, build, .. } = &mut self.description;
         for (name, own) in build.constants() {
             let (Ok(parameter @ Parameter::User(_)), Some(list)) =
@@ -232,7 +233,7 @@ impl ResolvedFlags {
     }
 
     /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
-    pub(crate) fn with_own_timeout(mut self) -> ResolvedFlags {
+    pub(crate) fn with_source_timeout(mut self) -> ResolvedFlags {
         let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) else {
             return self;
         };
@@ -345,8 +346,9 @@ impl DescriptionArgs {
         )
     }
 
-    /// Returns `build`, unless it belongs to a source, which is built in copies of the user's folder.
-    pub(crate) fn build_in_place(&self, build: &BuildArgs) -> BuildArgs {
+    /// Returns the build command to run in the user's own folder. There is none for a node that is built from source,
+    /// because such a node is built in copies of that folder.
+    pub(crate) fn in_place_build_args(&self, build: &BuildArgs) -> BuildArgs {
         if build.command.is_some() && self.has_source() {
             return BuildArgs { command: None };
         }
@@ -448,7 +450,7 @@ impl DescriptionArgs {
         let has_defaults =
             spec.has_default_timeouts() || of_batcher.is_some_and(includes_default_timeouts);
 
-        // A value that a resumed sweep has stored counts as given, unless it is the default.
+        // When resuming, a stored value that is not the default counts as if the user had passed its flag again.
         let has_timeouts =
             of_batcher.is_some() || !spec.grid.values(&Parameter::BatchTimeout).is_empty();
         let has_listed_timeouts =

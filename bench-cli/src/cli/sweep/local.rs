@@ -51,7 +51,7 @@ pub(super) struct LocalSweep {
     /// Why the engine was chosen.
     engine_reason: EngineReason,
     is_resumed: bool,
-    /// Present for a whole sweep of the user's node.
+    /// Describes this version of the user's node. `None` for a shard and for the bundled node.
     pub version: Option<Version>,
     pub earlier: Option<Earlier>,
     _lock: Option<Lock>,
@@ -68,7 +68,8 @@ struct OutputFolder {
 }
 
 impl OutputFolder {
-    /// Finds the folder, and locks it unless this is a dry run, or a shard, which shares it with others.
+    /// Finds the output folder and locks it. A dry run takes no lock, and neither does a shard, because all shards
+    /// share the folder.
     fn lock(args: &SweepArgs) -> anyhow::Result<OutputFolder> {
         let shard = args.shard.map(ShardChoice::resolve).transpose()?;
         let whole = args.directory()?;
@@ -87,11 +88,13 @@ impl OutputFolder {
         })
     }
 
-    /// Reads the stored versions of the sweep, if this command may move one aside or bring one back.
+    /// Reads the stored versions of the sweep (`NAME`, `NAME.v1` and so on). Returns `None` unless this command may
+    /// archive the current version or restore an earlier one.
     fn movable_versions(&self, args: &SweepArgs) -> Option<History> {
         let existing = args.existing();
         let resumes = existing == Existing::Resume && !args.description.has_spec();
-        // A sweep whose node has ignored a parameter is moved aside for any corrected command.
+        // If the stored sweep found that the node ignores a parameter, the user is probably correcting the command.
+        // That sweep may then be archived even with `--spec` or `--retry-failed`.
         let may_move = self.shard.is_none()
             && (resumes
                 || existing != Existing::Replace && ignored_parameter(&self.whole).is_some());
@@ -111,7 +114,7 @@ impl LocalSweep {
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
         // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
         let output = OutputFolder::lock(args)?;
-        let build = args.description.build_in_place(&args.build);
+        let build = args.description.in_place_build_args(&args.build);
         description::build(&build, args.dry_run, args.runs.verbosity.quiet)?;
 
         let movable_versions = output.movable_versions(args);
@@ -150,7 +153,7 @@ impl LocalSweep {
         let screen = Screen::new(args.runs.detail());
         match &self.spec.node {
             Node::Bundled => screen.note("node: the bundled one; for yours, add --source ."),
-            // A source has said so before its first build.
+            // With `--source`, the node was already announced before its first build.
             Node::Program(_) if self.spec.has_source() => {}
             Node::Program(program) => screen.note(&format!("node: {}", program.display())),
         }
@@ -199,7 +202,7 @@ impl LocalSweep {
             self.is_resumed,
         );
         planning.answer_only = args.answer_only;
-        // A gate must see all listed runs.
+        // `--fail-if` is evaluated on the whole grid, so the planner must not skip any of its runs.
         if args.fail_if.given() {
             planning.may_choose_runs = false;
         }
@@ -246,7 +249,7 @@ impl LocalSweep {
         let result = answer::run(&request, options, &mut narration);
         let has_begun = narration.finish();
 
-        // A sweep that ends without a report still shows what it knows.
+        // If the sweep ends without a full report, still publish the answer as far as it is known.
         let has_report = result
             .as_ref()
             .is_ok_and(|(ended, _)| self.gets_report(&ended.sweep));
@@ -303,7 +306,7 @@ impl LocalSweep {
 /// Combines the flags with the `resumed` sweep, and adds the values that the node's source has to the grid.
 fn resolve_flags(args: &SweepArgs, resumed: Resumed) -> anyhow::Result<ResolvedFlags> {
     let stored = resumed.description().cloned();
-    // A stored sweep that has left the timeout alone resumes as it began.
+    // `--answer-only` needs a batch timeout to vary, but must not add one to a stored sweep that varies none.
     let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
     let mode = Mode {
         measures_crash: true,
@@ -314,9 +317,9 @@ fn resolve_flags(args: &SweepArgs, resumed: Resumed) -> anyhow::Result<ResolvedF
     let mut flags = args
         .description
         .resolve(&args.settings, &args.limits, &args.build, resumed, mode)?
-        .with_own_timeout();
-    if wants_timeout || stored.as_ref().is_some_and(has_own_parameters) {
-        flags.add_own_parameters(stored.as_ref());
+        .with_source_timeout();
+    if wants_timeout || stored.as_ref().is_some_and(lists_source_values) {
+        flags.add_source_values(stored.as_ref());
     }
     Ok(flags)
 }
@@ -378,8 +381,9 @@ fn varies_timeout(stored: &Description) -> bool {
         .is_some_and(|list| list.0 != NO_BATCH_TIMEOUT)
 }
 
-/// Returns whether a sweep with `--param … --answer-only` may have added the values of the source to its lists.
-fn has_own_parameters(stored: &Description) -> bool {
+/// Returns whether the `stored` sweep has the default timeouts, and lists the source's value of each varied constant.
+/// An earlier command with `--param … --answer-only` leaves such a sweep, so resuming must add those values again.
+fn lists_source_values(stored: &Description) -> bool {
     let timeouts = stored.file.parameters.get(BATCH_TIMEOUT);
     let is_listed = |(name, own): &(&str, &str)| {
         let read = |list: &str| Parameter::named(name).ok()?.read(list).ok();

@@ -235,7 +235,8 @@ fn has_result(directory: &Path, args: &SweepArgs) -> bool {
         .any(|answer| !matches!(answer.outcome, ChallengeOutcome::Undecided(_)))
 }
 
-/// Says how far an interrupted sweep has got. The rows alone tell that only if the sweep has no other runs.
+/// Describes the progress of an interrupted sweep. The rows of `sweep.csv` measure progress only if the sweep has no
+/// runs outside its grid.
 fn interruption(sweep: &SweepResult, next_steps: &NextSteps, directory: &Path) -> String {
     let left = next_steps.runs_left();
     if next_steps.has_runs_beyond_grid && left > 0 {
@@ -346,7 +347,8 @@ pub(super) fn read(path: &Path) -> anyhow::Result<StoredSweep> {
     read_with_axis(path).map(|(sweep, _)| sweep)
 }
 
-/// Like [`read`], but also returns the horizontal axis that the sweep, or the typed table, has chosen.
+/// Like [`read`], but also returns the parameter for the x axis, if the sweep names one. `path` may also be a table
+/// of results that the user has written by hand.
 pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option<Parameter>)> {
     if let Some(table) = super::import::read_table(path)? {
         return Ok(table);

@@ -76,7 +76,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             resumed,
             args.runs.mode(args.dry_run),
         )?
-        .with_own_timeout();
+        .with_source_timeout();
     let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
     if !args.dry_run {
@@ -121,7 +121,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
             client::find_sbatch()?;
             let scripts = scripts(args, &options, sweep.shards)?;
             args.description
-                .build_in_place(&args.build)
+                .in_place_build_args(&args.build)
                 .run(args.runs.verbosity.quiet)?;
             if replaces {
                 remove(&directory)?;

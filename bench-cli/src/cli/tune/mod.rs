@@ -161,7 +161,7 @@ pub fn run(args: &TuneArgs) -> anyhow::Result<ExitCode> {
         .then(|| SweepFolder::lock(&directory))
         .transpose()?;
     description::build(
-        &args.description.build_in_place(&args.build),
+        &args.description.in_place_build_args(&args.build),
         args.dry_run,
         args.runs.verbosity.quiet,
     )?;

@@ -68,7 +68,7 @@ impl<'a> Planner<'a> {
     fn spec_with_batcher(&self) -> anyhow::Result<Option<SweepSpec>> {
         let Some(mut spec) = self
             .request
-            .batched
+            .spec_with_batcher
             .clone()
             .filter(|_| !self.makes_clients_wait() && !self.has_hopeless_bug())
         else {

@@ -6,7 +6,7 @@ use bench_runner::options::engine::EngineKind;
 use super::check::{FRESH_RUNS, MAX_FRESH_RUNS};
 use super::line::Sample;
 use super::search::Search;
-use super::short_runs::{FAR_OFF, ShortRun, as_trial, max_messages, saves_time};
+use super::short_runs::{FAR_OFF, ShortRun, max_messages, run_from_trial, saves_time};
 use super::steps::Planner;
 use super::{Batch, Halt, SkipReason, SweepRequest};
 use crate::analysis::runs::{NodeVariant, Purpose};
@@ -105,7 +105,7 @@ impl<'a> Planner<'a> {
             let trial = self
                 .request
                 .trial
-                .and_then(|(length, seed)| as_trial(&whole, length, seed));
+                .and_then(|(length, seed)| run_from_trial(&whole, length, seed));
             let short = trial.unwrap_or(short);
             let max_messages = Some(max_messages(&short, &whole, limits));
             Batch {

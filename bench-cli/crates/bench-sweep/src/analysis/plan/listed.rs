@@ -47,7 +47,7 @@ impl<'a> Planner<'a> {
 
     /// Returns the listed runs that are wanted and have not been made.
     pub(super) fn missing_listed(&self) -> anyhow::Result<Vec<RunSpec>> {
-        if !self.request.is_listed {
+        if !self.request.wants_whole_grid {
             return Ok(Vec::new());
         }
         match (self.skip_reason, self.row_as_written()) {

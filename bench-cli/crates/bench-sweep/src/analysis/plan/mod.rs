@@ -1,29 +1,34 @@
 //! Chooses the runs of a sweep: one pure function from the request and the attempts so far to the next wave.
 //!
 //! ```text
-//! initial run ─► probes ─► fresh runs and partitions ─► the answer ─► the listed values, a forecast's line, tree4
-//!   └─► too many messages at any timeout: the same with a batcher
+//! initial run ─► probes ─► checks and runs with partitions ─► the answer ─► the grid ─► the rest of the forecasts
+//!   └─► if every timeout needs too many messages: the same steps with a batcher in front of the node
 //! ```
 //!
-//! [`plan`] walks through these steps from the start each time. A step whose runs exist returns what they show, and the
-//! first that lacks runs returns them as a [`Halt`]. So a sweep resumes wherever it was stopped, and `plot` can tell what
-//! is missing. Where the user has listed the timeouts, or several series without `--answer-only`, the grid comes first
-//! and takes the place of the initial run and the probes.
+//! A *wave* is a set of runs that do not depend on each other's results. The *listed* runs are those of the grid, and
+//! become the rows of `sweep.csv`. A *series* is a set of runs that differ only in their batch timeout. A *probe* is a
+//! short run at a candidate timeout, and a *check* confirms a timeout with fresh runs of full length. A *forecast*
+//! measures what the node would achieve behind a batcher, or on the topology `tree4`.
+//!
+//! [`plan`] walks through these steps from the start each time. A step whose runs exist returns their result, and the
+//! first step that lacks runs returns the missing runs as a [`Halt`]. So a sweep resumes wherever it was stopped, and
+//! `plot` can tell what is missing. If the user has listed the timeouts, or has asked for several series without
+//! `--answer-only`, the grid is measured first and replaces the initial run and the probes.
 //!
 //! | module | what it decides |
 //! |---|---|
-//! | `steps` | the order of the steps, and which a node needs |
-//! | `initial_run` | what the first run of the node as it is written makes needless |
+//! | `steps` | the order of the steps, and which of them a node needs |
+//! | `initial_run` | which later runs can be skipped, given the first run of the unmodified node |
 //! | `provisional` | what that first run says about the limits |
-//! | `each_series` | which of several series `--answer-only` proves |
+//! | `each_series` | with `--answer-only` and several series, which series gets the runs that prove its result |
 //! | `listed` | the rows of `sweep.csv` |
-//! | `partitions` | when the runs of the proof are made |
+//! | `partitions` | when to make the runs that prove a configuration correct, such as those with partitions |
 //! | `proposal` | where a search under Maelstrom starts, in place of its probes |
 //! | `search` | the probes and the checks within one series |
 //! | `check` | whether fresh runs confirm a value |
 //! | `line` | which timeout the runs so far point to |
-//! | `loss` | whether a shorter timeout may end a loss |
-//! | `short_runs` | how long The initial run and a probe last |
+//! | `loss` | whether a shorter timeout may stop the node from losing values |
+//! | `short_runs` | how long the initial run and a probe last |
 //! | `forecast` | the runs with a batcher and on `tree4` |
 //! | `outlook` | what is expected after the next wave |
 
@@ -71,22 +76,25 @@ pub struct SweepRequest {
     /// The node and its settings.
     pub spec: SweepSpec,
     /// Whether all runs of `spec` are wanted. They are not after `tune`, which has chosen among them.
-    pub is_listed: bool,
+    pub wants_whole_grid: bool,
     pub limits: Vec<Limits>,
     pub planning: PlanningOptions,
     /// The values of the varied constants in the node's source.
     pub source_values: Vec<(String, Value)>,
-    /// Whether any timeout can be the answer, because it becomes a patch or is that of a batcher.
+    /// Whether the search may recommend a timeout that is not in the grid. That requires a source to patch, or a
+    /// batcher whose timeout can be set.
     pub can_search: bool,
-    /// The same node behind a batcher, if that may be forecast.
-    pub batched: Option<SweepSpec>,
-    /// Whether a node that fails as it is written ends the sweep.
+    /// The spec of the same node behind a batcher, or `None` if such a forecast is not possible.
+    pub spec_with_batcher: Option<SweepSpec>,
+    /// Whether the sweep stops if the unmodified node fails. `--skip-preflight` turns this off.
     pub ends_at_failure: bool,
     /// Whether the unmodified code gets runs with partitions even if another value is recommended.
     pub proves_as_written: bool,
-    /// The answer of the version before, within the last of the limits. The first probes lie around it.
+    /// The timeout that was recommended for the previous version of the node, under the last entry of `limits`. The
+    /// first probes are placed around this timeout.
     pub earlier_answer_ms: Option<u64>,
-    /// The length and the seed of a correct run that the search for the timer has made of the unmodified code.
+    /// The length and seed of a correct trial run of the unmodified code, which `--source` made while looking for the
+    /// constant that sets the batch timeout. That trial may replace the initial run.
     pub trial: Option<(Length, u64)>,
 }
 
@@ -113,7 +121,7 @@ pub struct PlanningOptions {
 pub struct NextSteps {
     /// `None` if the sweep is finished or blocked.
     pub wave: Option<Wave>,
-    /// The steps that `wave` and the later ones belong to.
+    /// The unfinished steps of the sweep: that of `wave`, and those of the waves expected after it.
     pub missing: Vec<Missing>,
     /// The number of runs of full length that are expected after `wave`.
     pub runs_after: usize,
@@ -121,9 +129,11 @@ pub struct NextSteps {
     pub revisions: Vec<Revision>,
     /// Whether the sweep may have other runs than its listed ones.
     pub has_runs_beyond_grid: bool,
-    /// Whether the answer is known. The remaining runs add lines and forecasts, unless they contradict it.
+    /// Whether the answer is known. The remaining runs are for the fitted lines and the forecasts, and change the
+    /// answer only if they contradict it.
     pub is_answered: bool,
-    /// Whether the search waits for runs that the machine has spoiled, and that the next command repeats.
+    /// Whether the search cannot continue, because a problem of the machine, such as overload, has made some runs
+    /// inconclusive. Resuming the sweep repeats those runs.
     pub is_blocked: bool,
     /// Why listed runs are left out, if some are.
     pub skip_reason: Option<SkipReason>,
@@ -148,19 +158,21 @@ pub enum SkipReason {
     Fails,
     /// The node as it is written misses a limit by so much that other timeouts would tell nothing.
     ClearMiss,
-    /// The constant delays no value, and no value of it reaches the limits.
+    /// The varied constant is not a batch timeout: it delays no broadcast value, and none of its settings meets the
+    /// limits.
     NoBatchTimeout,
     /// The node sends so many messages that its first run was stopped.
     Storm,
 }
 
-/// The checks that confirm a value of one variant within one set of limits.
+/// An update to the stored list of checks that confirm a timeout, for one node variant and one set of limits.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Revision {
     pub variant: NodeVariant,
     pub limits: Limits,
-    /// The folders of checks, the best last.
+    /// The folders of the checks that now count as confirmations, with the best one last.
     pub confirmed: Vec<PathBuf>,
+    /// The folders of the checks that no longer count as confirmations.
     pub withdrawn: Vec<PathBuf>,
 }
 
@@ -169,8 +181,9 @@ pub struct Revision {
 enum Halt {
     Run(Wave),
     Revise(Revision),
-    /// Its runs say nothing about the node. More runs on the same machine would not either.
-    Machine,
+    /// A problem of the machine, such as overload, has made the step's runs inconclusive. More runs would probably be
+    /// inconclusive too.
+    Inconclusive,
     Invalid(anyhow::Error),
 }
 
@@ -197,7 +210,7 @@ pub fn plan(request: &SweepRequest, attempts: &SweepRuns) -> anyhow::Result<Next
     loop {
         let mut planner = Planner::new(request, &attempts);
         let wave = match planner.walk_until_blocked() {
-            Ok(()) | Err(Halt::Machine) => None,
+            Ok(()) | Err(Halt::Inconclusive) => None,
             Err(Halt::Run(mut wave)) => {
                 planner.add_further_runs(&mut wave)?;
                 Some(wave)
@@ -249,7 +262,7 @@ impl SweepRequest {
         let SweepRequest {
             spec,
             can_search,
-            batched,
+            spec_with_batcher: batched,
             limits,
             ..
         } = self;
@@ -265,7 +278,8 @@ impl SweepRequest {
         !run.has_batcher() && (run.batch_timeout.is_none() || self.has_source_values(run))
     }
 
-    /// Returns whether the user has asked for runs at this timeout, whatever value the source has.
+    /// Returns whether the user has asked for runs at a timeout of `ms`, explicitly or through the default list. The
+    /// source's own timeout does not count if it was only added to the default list.
     pub(crate) fn lists_timeout(&self, ms: u64) -> bool {
         if self.planning.may_choose_timeouts {
             return !self.planning.answer_only
@@ -279,16 +293,16 @@ impl SweepRequest {
             .any(|choice| choice.value.size() == Some(ms as f64))
     }
 
-    /// Returns whether an answer can come before runs that `--answer-only` would skip.
+    /// Returns whether `--answer-only` has an effect: whether the planner can find the answer without the whole grid.
     pub fn supports_answer_only(&self) -> bool {
         let attempts = SweepRuns::default();
         let planner = Planner::new(self, &attempts);
         planner.begins_with_answer()
             || planner.searches_each_series()
-            || self.batched.is_some() && !planner.has_timeouts()
+            || self.spec_with_batcher.is_some() && !planner.has_timeouts()
     }
 
-    /// Returns what was asked of a stored sweep, but within `limits`. Returns `None` if that is not stored.
+    /// Reconstructs the request of a stored sweep, but with these `limits`. Returns `None` if no spec is stored.
     pub fn stored(attempts: &SweepRuns, limits: &[Limits]) -> Option<SweepRequest> {
         let spec = attempts.spec.clone()?;
         let has_defaults = spec.has_default_timeouts()
@@ -298,13 +312,14 @@ impl SweepRequest {
                 .is_some_and(|list| list.0 == DEFAULT_BATCH_TIMEOUTS);
         let batched = match &attempts.batcher_timeouts {
             Some(timeouts) => spec.behind_batcher(timeouts).ok(),
-            // Only the source can tell how a timer gets its value in a forecast, until that has begun.
+            // Building the spec of this forecast needs the node's source, which is not available here. The spec is
+            // therefore known only if the forecast has begun and has stored it.
             None => attempts
                 .of_variant(NodeVariant::BATCHER)
                 .and_then(|forecast| forecast.spec.clone()),
         };
         Some(SweepRequest {
-            is_listed: attempts.missing_data.unfinished_grid.is_some(),
+            wants_whole_grid: attempts.missing_data.unfinished_grid.is_some(),
             limits: limits.to_vec(),
             source_values: attempts.source_values.clone(),
             planning: attempts.planning.unwrap_or(PlanningOptions {
@@ -313,7 +328,7 @@ impl SweepRequest {
             }),
             can_search: attempts.tuned.is_none()
                 && (attempts.patch_base.is_some() || spec.has_batcher()),
-            batched,
+            spec_with_batcher: batched,
             proves_as_written: false,
             ends_at_failure: attempts.missing_data.skip_reason == Some(SkipReason::Fails),
             earlier_answer_ms: attempts.earlier_answer_ms,

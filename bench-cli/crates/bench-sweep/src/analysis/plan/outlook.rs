@@ -136,7 +136,9 @@ impl Planner<'_> {
         let is_checking = runs_in_wave(|batch| batch.purpose == Purpose::Check) > 0;
         let mut steps = Vec::new();
         let may_batch = self.batched.is_some()
-            || !self.has_timeouts() && self.request.batched.is_some() && !self.is_answered;
+            || !self.has_timeouts()
+                && self.request.spec_with_batcher.is_some()
+                && !self.is_answered;
         let will_search = (*can_search && self.has_timeouts() && planning.may_choose_timeouts
             || may_batch && self.chooses_batcher_timeouts())
             && !limits.is_empty();
@@ -173,7 +175,7 @@ impl Planner<'_> {
                 .is_some_and(|forecast| !forecast.grid().is_empty());
         if let Some(batched) = self
             .request
-            .batched
+            .spec_with_batcher
             .as_ref()
             .filter(|_| may_batch && !has_line && !planning.answer_only)
         {

@@ -46,7 +46,7 @@ impl<'a> Planner<'a> {
     /// Takes the steps. If the machine blocks the search, only the runs that the user has asked for are left.
     pub(super) fn walk_until_blocked(&mut self) -> Result<(), Halt> {
         match self.walk() {
-            Err(Halt::Machine) => self.is_blocked = true,
+            Err(Halt::Inconclusive) => self.is_blocked = true,
             other => return other,
         }
 
@@ -73,7 +73,7 @@ impl<'a> Planner<'a> {
             if !self.has_timeouts()
                 && spec.has_source()
                 && self.request.is_one_series_of_users_node()
-                && self.request.is_listed
+                && self.request.wants_whole_grid
             {
                 self.first_row()?;
                 self.partitions_as_written()?;
@@ -127,7 +127,7 @@ impl<'a> Planner<'a> {
             spec,
             planning,
             can_search,
-            batched,
+            spec_with_batcher: batched,
             ..
         } = self.request;
         let is_open = if self.has_timeouts() {

@@ -14,7 +14,8 @@ use crate::spec::{RunSpec, SweepSpec};
 use crate::store::resume::runs_to_repeat;
 use crate::store::{SweepFolder, folder};
 
-/// A wave of a sweep. The sweep's own folder takes part in each, which keeps it locked and checks the node's build.
+/// A wave of a sweep. Every wave opens the sweep's top folder, even if it has no runs there, because opening that
+/// folder locks it and checks that the node has not changed.
 pub(super) struct SweepWave<'a> {
     options: &'a Options,
     /// The rows of `sweep.csv`.
@@ -45,8 +46,9 @@ impl<'a> SweepWave<'a> {
         sweep_wave
     }
 
-    /// Adds the stored runs that resuming repeats, as the first wave of a command does.
-    pub fn add_repetitions(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
+    /// Adds the stored runs that must be retried when the sweep is resumed, such as those without a result. Only the
+    /// first wave of a command calls this.
+    pub fn add_retries(&mut self, attempts: &SweepRuns) -> anyhow::Result<()> {
         let Options {
             directory,
             existing,
@@ -68,8 +70,7 @@ impl<'a> SweepWave<'a> {
             {
                 continue;
             }
-            let Some(batch) =
-                repetitions_in(directory, stored.subfolder().to_owned(), retries_failed)?
+            let Some(batch) = retries_in(directory, stored.subfolder().to_owned(), retries_failed)?
             else {
                 continue;
             };
@@ -128,7 +129,7 @@ impl<'a> SweepWave<'a> {
     }
 }
 
-/// Makes the folder that of a sweep of `spec`, without any run.
+/// Creates or opens the output folder for a sweep of `spec`, without executing any run.
 pub(super) fn open(
     spec: &SweepSpec,
     options: &Options,
@@ -175,10 +176,10 @@ fn wave_folders(main: &Batch, others: &[Batch], options: &Options) -> anyhow::Re
 enum Place {
     /// The folder that the user has named.
     Top,
-    /// A folder with the working material of a search.
+    /// The subfolder `answer` or a folder below it, which holds the intermediate runs of a search.
     Answer,
-    /// A subfolder that is a sweep for the user, as a check of `tune` is.
-    Beside,
+    /// Any other subfolder. It holds a complete sweep that the user may inspect, such as a check made by `tune`.
+    OtherSubfolder,
 }
 
 impl Place {
@@ -188,7 +189,7 @@ impl Place {
         } else if batch.folder.starts_with(super::manifest::FOLDER) {
             Place::Answer
         } else {
-            Place::Beside
+            Place::OtherSubfolder
         }
     }
 }
@@ -199,7 +200,8 @@ fn folder_runs(batch: &Batch, of_sweep: &Options) -> anyhow::Result<FolderRuns> 
     let is_whole_grid =
         batch.purpose == Purpose::Check || batch.purpose == Purpose::Grid && !batch.variant.tree4;
 
-    // A folder of chosen runs describes those of all its waves.
+    // Several waves may add runs to the same subfolder. Its spec must cover all of them, so include the values that
+    // earlier waves have stored.
     let mut spec = batch.spec.clone();
     if place != Place::Top
         && !is_whole_grid
@@ -243,14 +245,15 @@ fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
     let mut options = of_sweep.clone();
     if place != Place::Top {
         options.directory.push(&batch.folder);
-        options.preflight &= batch.purpose == Purpose::Check && place == Place::Beside;
-        // Opening the sweep's own folder removes the old answer.
+        options.preflight &= batch.purpose == Purpose::Check && place == Place::OtherSubfolder;
+        // With `--force`, opening the top folder already removes the old subfolders, so they need no replacing.
         if options.existing == Existing::Replace {
             options.existing = Existing::Resume;
         }
     }
 
-    // A batch size may matter only at longer timeouts, so one run of each value cannot show that it is ignored.
+    // Do not stop early on the grounds that the node ignores a `--param`. A parameter such as a batch size may matter
+    // only at longer timeouts, so one run of each value cannot show that it has no effect.
     if batch.is_for_answer && batch.spec.has_source() && batch.spec.grid.users().next().is_some() {
         options.preflight = false;
     }
@@ -264,13 +267,13 @@ fn options_for(batch: &Batch, place: Place, of_sweep: &Options) -> Options {
 }
 
 /// Returns the runs in a subfolder of the answer that resuming repeats, if it has any.
-fn repetitions_in(
+fn retries_in(
     directory: &Path,
     subfolder: PathBuf,
     retries_failed: bool,
 ) -> anyhow::Result<Option<Batch>> {
     let is_probe = Purpose::of_folder(&subfolder) == Purpose::Probe;
-    // Reports name a folder that is damaged.
+    // A read error is ignored here, because the reports warn about a damaged folder.
     let mut rows = folder::records_in(&directory.join(&subfolder)).unwrap_or_default();
     rows.retain(|row| !is_probe || !row.is_result() && row.storm().is_none());
     let runs: Vec<RunSpec> = runs_to_repeat(&rows, retries_failed);

@@ -1,6 +1,8 @@
-//! Executes what the [planner](crate::analysis::plan) asks for, until a sweep has its answer and its listed runs.
+//! Executes the runs that the [planner](crate::analysis::plan) asks for, until the sweep has measured its grid and
+//! found its *answer*: the configuration to recommend, or the finding that none meets the limits.
 //!
-//! The runs that lead to the answer lie in the subfolder `answer`, so `sweep.csv` and its fits stay those of the grid.
+//! The extra runs that the answer needs are stored in the subfolder `answer`, so `sweep.csv` and the fitted lines
+//! contain only the runs of the grid.
 
 pub(crate) mod batches;
 mod patches;
@@ -28,12 +30,13 @@ use crate::store::{Session, SweepFolder, attempts_table, reader};
 
 /// An observer that also hears what the planner has decided.
 pub trait Narrator: Observer {
-    /// Announces a part of a sweep under Maelstrom.
+    /// Announces the start of a stage. Only sweeps on the Maelstrom engine have stages.
     fn begins(&mut self, _stage: Stage<'_>) -> anyhow::Result<()> {
         Ok(())
     }
 
-    /// Announces the next wave. The `attempts` so far are absent until the folder is known to hold this sweep.
+    /// Announces the next wave. `attempts` is `None` for the first wave, because the runs stored in the folder have
+    /// not yet been checked to belong to this sweep.
     fn planned(
         &mut self,
         _next_steps: &NextSteps,
@@ -81,14 +84,15 @@ pub fn request(
 
     Ok(SweepRequest {
         spec: spec.clone(),
-        is_listed: true,
+        wants_whole_grid: true,
         limits,
         planning,
         source_values: options.kept_node.source_values(),
         can_search: options.kept_node.source().is_some() || spec.has_batcher(),
-        batched: options.kept_node.spec_behind_batcher(spec)?,
+        spec_with_batcher: options.kept_node.spec_behind_batcher(spec)?,
         ends_at_failure: options.preflight,
-        // A sweep that an earlier release has finished stays finished.
+        // Earlier releases of bench-cli did not run the unmodified code with partitions. Do not add those runs to a
+        // sweep that is already finished.
         proves_as_written: !is_finished(options),
         earlier_answer_ms: stored.earlier_answer_ms,
         trial: options
@@ -110,7 +114,7 @@ fn is_finished(options: &Options) -> bool {
 pub fn attempts_so_far(options: &Options) -> SweepRuns {
     let mut attempts = match options.existing {
         Existing::Replace => SweepRuns::default(),
-        // The first wave says what is wrong with the folder.
+        // A read error is ignored here, because the first wave reports it when it opens the folder.
         _ => SweepRuns::read_so_far(&options.directory).unwrap_or_default(),
     };
     attempts.source_values = options.kept_node.source_values();
@@ -158,7 +162,8 @@ fn read(grid: &SweepResult, options: &Options) -> SweepRuns {
     SweepRuns::read_folder(&options.directory, Some(&grid.spec), &grid.records)
 }
 
-/// Stores what the rows do not say: the confirmations, the patches, the failures, and whether runs are to come.
+/// Stores the state that `sweep.csv` does not hold: the confirmations, the patches, the failures, and whether the
+/// search is unfinished.
 fn store(
     request: &SweepRequest,
     next_steps: &NextSteps,
@@ -166,11 +171,12 @@ fn store(
     options: &Options,
 ) -> anyhow::Result<()> {
     let directory = &options.directory;
-    // A timeout that does not build today may be the one that passes.
-    let has_gap = !attempts.unbuildable_ms.is_empty()
+    // If nothing is confirmed, a timeout at which the node failed to build may be the one that meets the limits. The
+    // search then stays unfinished, so that the next command tries that timeout again.
+    let may_have_skipped_answer = !attempts.unbuildable_ms.is_empty()
         && attempts.confirmations.is_empty()
         && next_steps.revisions.is_empty();
-    let has_ended = next_steps.wave.is_none() && !next_steps.is_blocked && !has_gap;
+    let has_ended = next_steps.wave.is_none() && !next_steps.is_blocked && !may_have_skipped_answer;
 
     for revision in &next_steps.revisions {
         attempts.revise(revision);
@@ -256,7 +262,7 @@ pub fn adopt(searches: &Searches, limits: Limits, options: &Options) -> anyhow::
     session.save()
 }
 
-/// Stores a patch for each configuration of the node itself that has run.
+/// Stores a patch for each measured configuration of the user's source. Forecasts get no patch.
 ///
 /// # Errors
 /// If a file cannot be written.

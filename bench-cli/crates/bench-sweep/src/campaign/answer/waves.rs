@@ -9,7 +9,7 @@ use crate::campaign::sweep::wave_folders::Preflight;
 use crate::campaign::sweep::{EarlyStop, End, Ended, Event, Existing, Options, SweepResult};
 use crate::supervise::stop::Stop;
 
-/// With more timeouts that do not build, the build itself is probably broken.
+/// The search skips at most this many timeouts at which the node fails to build. More suggest a broken build.
 const MAX_UNBUILDABLE: usize = 12;
 
 pub(super) fn run(
@@ -26,7 +26,7 @@ pub(super) fn run(
     };
     let mut progress_before = None;
     loop {
-        // A stop during the builds of a wave has opened no folder.
+        // If the user stopped the sweep while the nodes were being built, no folder is open and nothing can be stored.
         if ended.sweep.stopped && ended.sweep.records.is_empty() {
             return Ok((ended, plan(request, &attempts_so_far(options))?));
         }
@@ -50,7 +50,7 @@ pub(super) fn run(
         };
 
         match SweepWave::new(wave, &request.spec, options).execute(Preflight::Skip, narrator) {
-            // The rows of the earlier waves still get their report.
+            // This wave was stopped before it returned any rows. Keep those of the earlier waves for the report.
             Ok(stopped) if stopped.sweep.stopped && stopped.sweep.records.is_empty() => {
                 ended = Ended {
                     sweep: SweepResult {
@@ -66,7 +66,8 @@ pub(super) fn run(
     }
 }
 
-/// Keeps the finding that the node ignores a parameter for the next command, or drops one that a larger grid has outdated.
+/// Records that the node ignores a parameter, so that the next command knows. Clears an earlier finding of this kind
+/// if the grid has grown and the finding no longer applies.
 fn update_ignored(attempts: &mut SweepRuns, ended: &Ended) {
     match &ended.end {
         End::StoppedEarly(EarlyStop::Ignored(ignored)) => {
@@ -92,7 +93,7 @@ fn run_first(
 
         let wave = next_steps.wave.unwrap_or_default();
         let mut first = SweepWave::new(&wave, &request.spec, options);
-        first.add_repetitions(&attempts)?;
+        first.add_retries(&attempts)?;
         // A finished sweep needs neither Maelstrom nor its tools.
         let preflight = if first.has_runs() {
             Preflight::from_options(options)
@@ -106,7 +107,8 @@ fn run_first(
     }
 }
 
-/// Adds the timeouts that the search has chosen for `wave`, and that do not build. Returns `error` if it has another cause.
+/// Handles the `error` of a failed `wave`. Builds the node at each timeout that the search chose, and adds those that
+/// fail to `unbuildable_ms`, so that the planner skips them. Returns `error` if it finds no new such timeout.
 fn skip_unbuildable(
     error: anyhow::Error,
     wave: &Wave,

@@ -50,7 +50,7 @@ impl OpenFolder {
         let (csv, rows) = CsvFile::open(&csv_path, parameters.clone(), replaces, is_durable)?;
         let mut warnings = clear_leftovers(&rows, options)?;
 
-        // The description is written only once the sweep is known to fit the rows.
+        // Check that the spec and the node match the stored rows before `write_description` overwrites any file.
         let is_whole_grid = chosen.is_none();
         let pending = keep_node(spec, options)
             .and_then(|()| PendingRuns::new(spec, chosen, &rows.records, options))
@@ -110,13 +110,15 @@ impl OpenFolder {
             origin.write(directory)?;
         }
 
-        // A receipt names the node of those two files, and so follows them. Rows of an earlier release get theirs here.
+        // A receipt records which node produced a row. It takes the node's digest from the two files written above, so
+        // it must be added after them. Rows that an earlier release of bench-cli wrote get their receipts here.
         let source_digest = stored_provenance(directory).map(|stored| stored.digest());
         if has_measured(directory, &self.records) {
             let of_rows = self.records.iter().map(receipts::fingerprint);
             receipts::add(directory, of_rows.chain(source_digest))?;
         }
-        // The old `source.toml` has its receipt by now, so a crash before it is replaced does not make it look foreign.
+        // The old `source.toml` has its receipt by now. If the process crashes before replacing that file, the next
+        // command will therefore not mistake it for the description of other code.
         if let Some(source) = options.kept_node.source() {
             store_provenance(source, directory, has_measured(directory, &self.records))?;
         }
@@ -186,8 +188,8 @@ fn create_directory(options: &Options) -> anyhow::Result<()> {
     })
 }
 
-/// Ends the nodes that a killed command has left running, and with `--force` removes the earlier sweep. Returns the
-/// warnings about what that command has left.
+/// Kills the nodes that a killed command has left running, and with `--force` removes the earlier sweep. Returns
+/// warnings about those nodes, and about a truncated line in `sweep.csv`.
 fn clear_leftovers(rows: &Rows, options: &Options) -> anyhow::Result<Vec<String>> {
     let directory = &options.directory;
     let mut warnings = Vec::new();
@@ -253,7 +255,8 @@ fn open_latencies(
     }
 }
 
-/// Returns the timeout that the source had until now, if it has been patched since, and the `rows` have that timeout.
+/// Returns the batch timeout that the source had when the folder was last written. Returns `None` if the source's
+/// values have not changed since, or if none of the `rows` has measured the old values.
 fn former_timeout_ms(directory: &Path, build: &Build, rows: &[RunRecord]) -> Option<u64> {
     let former = folder::build_in(directory).source_values();
     let row = rows.iter().find(|row| row.run.has_values(&former))?;
@@ -283,7 +286,7 @@ pub(super) fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
             file.display()
         );
     }
-    ensure_no_namesakes(options)?;
+    ensure_no_name_collisions(options)?;
     if *existing == Existing::Replace {
         return folder::ensure_owned_by_sweep(directory, &[]);
     }
@@ -308,7 +311,7 @@ pub(super) fn ensure_usable_folder(options: &Options) -> anyhow::Result<()> {
 }
 
 /// Fails if a new sweep would overwrite a file of the user's that is named like one of its own.
-fn ensure_no_namesakes(options: &Options) -> anyhow::Result<()> {
+fn ensure_no_name_collisions(options: &Options) -> anyhow::Result<()> {
     let directory = &options.directory;
     if folder::is_described(directory) || directory.join(CSV_FILE).exists() {
         return Ok(());

@@ -110,7 +110,7 @@ impl<'a> Search<'a> {
                     .iter()
                     .any(|sample| awaits_repetition(sample.record, &self.limits)) =>
             {
-                Err(Halt::Machine)
+                Err(Halt::Inconclusive)
             }
             _ => Ok(Found {
                 confirmed_ms: best,
@@ -188,7 +188,7 @@ impl<'a> Search<'a> {
         if is_inconclusive(&check.runs, &self.limits)
             && !self.sweep.has_confirmed(self.variant, check)
         {
-            return Err(Halt::Machine);
+            return Err(Halt::Inconclusive);
         }
 
         match rule(&check.runs, self.room(ms, line), &self.limits, judge) {

@@ -534,7 +534,7 @@ fn three_fanouts_cost_less_than_three_sweeps_and_the_best_one_is_proven() {
         .finished(&quiet(go_node));
     for (loses_at_24, winner) in [(false, "24"), (true, "5")] {
         let mut sweep = Sweep::with_timer(120, 1).answer_only();
-        sweep.request.batched = None;
+        sweep.request.spec_with_batcher = None;
         sweep.request.spec.env.push("K={fanout}".parse().unwrap());
         sweep.request.spec.grid.give("fanout", "2,24,5").unwrap();
         sweep

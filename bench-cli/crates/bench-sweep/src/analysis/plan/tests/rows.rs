@@ -80,7 +80,7 @@ impl Sweep {
             *batched.env.last_mut().unwrap() = "FLUSH={timer}".parse().unwrap();
         }
         let request = SweepRequest {
-            is_listed: true,
+            wants_whole_grid: true,
             limits: vec![LIMITS],
             planning: PlanningOptions {
                 may_choose_timeouts: true,
@@ -90,7 +90,7 @@ impl Sweep {
             },
             source_values: attempts.source_values.clone(),
             can_search: true,
-            batched: Some(batched),
+            spec_with_batcher: Some(batched),
             ends_at_failure: true,
             proves_as_written: false,
             earlier_answer_ms: None,

@@ -28,25 +28,25 @@ pub(crate) struct FolderRuns {
 /// What the runs in a folder are for.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Role {
-    /// Whole runs of a grid or of a search.
+    /// Full-length runs of a grid or of a search.
     Measurement,
-    /// Whole runs of a forecast on the topology `tree4`.
+    /// Full-length runs of a forecast on the topology `tree4`.
     OnTree,
-    /// Runs that only choose what to measure next. They end after this many messages.
+    /// Short runs, whose results only decide what to measure next. Each is stopped after `max_messages` messages.
     Short {
         max_messages: Option<u64>,
     },
-    /// Fresh runs of a proposed value. The first that misses these limits rejects it.
+    /// Fresh runs that check a proposed value. The value is rejected once a run misses the limits in `ends_at_miss`.
     Check {
         ends_at_miss: Option<Limits>,
     },
     Partitions(PartitionKind),
-    /// A variation of a failed run.
+    /// A variation of a failed run, which shows whether its timeout explains the failure.
     Control,
 }
 
 impl Role {
-    /// Returns the limits whose first miss decides a check.
+    /// Returns the limits of a check that ends as soon as one of its runs misses them.
     pub(super) fn ends_at_miss(self) -> Option<Limits> {
         match self {
             Role::Check { ends_at_miss } => ends_at_miss,
@@ -59,7 +59,7 @@ impl Role {
         matches!(self, Role::Check { .. } | Role::Partitions(_))
     }
 
-    /// Returns the end of a run's name, which tells it from the runs of other folders.
+    /// Returns the suffix for a run's name, which distinguishes the run from those of other folders.
     fn remark(self) -> &'static str {
         match self {
             Role::Measurement | Role::Check { .. } => "",
@@ -85,7 +85,8 @@ impl FolderRuns {
         }
     }
 
-    /// Returns the planned runs, but of a source only those that are not done, since each of the others costs a build.
+    /// Returns the runs to build and check the node for. With `--source`, finished runs are left out, since each
+    /// configuration costs a build. For any other node, this returns all planned runs, finished or not.
     pub(super) fn pending(&self) -> anyhow::Result<Vec<RunSpec>> {
         let Options {
             kept_node,

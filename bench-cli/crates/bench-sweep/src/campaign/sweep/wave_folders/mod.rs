@@ -26,7 +26,8 @@ use crate::supervise::stop::Stop;
 
 /// The folders in which one wave stores its runs. All of these runs have the same engine.
 pub(crate) struct WaveFolders {
-    /// The folder whose rows the caller gets, and whose options set the pace. In a sweep, this is the folder with `sweep.csv`.
+    /// The folder whose rows are returned to the caller, and whose options decide how many runs execute in parallel.
+    /// In a sweep, this is the top folder.
     pub main: FolderRuns,
     pub others: Vec<FolderRuns>,
 }
@@ -173,7 +174,8 @@ impl WaveFolders {
     }
 }
 
-/// Returns whether a stop is requested, allowing for a signal that a child has handled sooner than this process.
+/// Returns whether the user has requested a stop. Waits briefly first, because Ctrl-C may kill a child process before
+/// this process has handled the same signal.
 async fn is_stopping(options: &Options) -> bool {
     tokio::time::sleep(Duration::from_millis(50)).await;
     options.stop.current() != Stop::No

@@ -107,7 +107,7 @@ impl<'p> OpenWave<'p> {
             .map(|open| &open.folder)
     }
 
-    /// Tells the observer of the warnings and of the wave. Returns whether it has warned that the disk is too small.
+    /// Sends the warnings and the wave's plan to `observer`. Returns whether one of the warnings is about disk space.
     fn announce(&self, engine: &Engine, observer: &mut dyn Observer) -> anyhow::Result<bool> {
         let FolderRuns { spec, options, .. } = self.main.folder_runs;
         let runs: Vec<RunSpec> = self
@@ -219,7 +219,8 @@ impl<'p> OpenFolderRuns<'p> {
     }
 }
 
-/// Executes `jobs`, and leaves the pace that the scheduler has found to the next wave.
+/// Executes `jobs`. After runs in real time, saves the scheduler's pacing (such as the number of parallel runs), so
+/// that the next wave starts with it.
 async fn schedule(
     mut jobs: Vec<Job>,
     main: &FolderRuns,
