@@ -89,7 +89,8 @@ pub struct Fit {
     pub model: Option<LatencyModel>,
     range: RangeInclusive<f64>,
     is_linear: Option<bool>,
-    /// Where the line is off. `None` if it is close to all configurations, or off only by noise.
+    /// Where the line deviates from the measured means. `None` if the line is close to the mean of every
+    /// configuration, or if noise explains the deviations.
     pub(super) misses: Option<Misses>,
     left_out: usize,
     /// Judged by all ok runs, since latency may be flat within `range` alone.
@@ -221,7 +222,7 @@ impl Fit {
         self.slope_without_outliers
     }
 
-    /// Returns the parts of [`Fit::range`] in which the line holds, in ascending order.
+    /// Returns the parts of [`Fit::range`] in which the line fits the measured means, in ascending order.
     #[doc(hidden)]
     pub fn holds(&self) -> &[RangeInclusive<f64>] {
         self.misses
@@ -229,8 +230,9 @@ impl Fit {
             .map_or(std::slice::from_ref(&self.range), |misses| &misses.holds)
     }
 
-    /// Returns whether latency is linear within [`Fit::range`], or `None` if that could not be tested. It is not
-    /// if the line misses the mean of a configuration significantly, and by more than a tenth.
+    /// Returns whether latency is linear within [`Fit::range`], or `None` if that could not be tested. Latency counts
+    /// as nonlinear if the line deviates from the mean of some configuration by a statistically significant amount
+    /// that also exceeds 10 % of that mean.
     pub fn is_linear(&self) -> Option<bool> {
         self.is_linear
     }
@@ -257,7 +259,8 @@ impl Fit {
         self.flatness == Flatness::Flat
     }
 
-    /// Returns whether the slope is within twice its confidence margin of 0, and the runs do not bend.
+    /// Returns whether the slope is within twice its confidence margin of 0, and no test found latency to be
+    /// nonlinear.
     pub fn may_be_flat(&self) -> bool {
         self.flatness != Flatness::Excluded
     }

@@ -135,7 +135,7 @@ pub struct Engine {
     kind: EngineKind,
     /// The engine's version; empty if unknown.
     version: String,
-    /// What starts the child process, before `test` and the options of the run.
+    /// The program that starts the child process, and the arguments that precede `test` and the options of the run.
     launcher: Launcher,
 }
 
@@ -175,7 +175,7 @@ impl Engine {
         })
     }
 
-    /// Creates an engine for a wave without runs, whose program need not be installed.
+    /// Creates an engine for a wave that has no runs to execute. The engine's program need not be installed.
     pub(crate) fn without_program(kind: EngineKind) -> Engine {
         Engine {
             kind,
@@ -189,7 +189,8 @@ impl Engine {
         &self.version
     }
 
-    /// Returns the version that the rows of `spec` get. A simulator of programs has a revision of its own.
+    /// Returns the engine version to store in the rows of `spec`. If the node's program runs in simulated time, the
+    /// version includes the simulator's revision.
     pub(crate) fn version_of(&self, spec: &SweepSpec) -> String {
         match spec.backend() {
             Backend::Runner(ClockKind::Simulated) => {
@@ -302,8 +303,8 @@ named!(Phase, "phase",
 pub struct Progress {
     run: usize,
     sender: mpsc::UnboundedSender<(usize, Phase)>,
-    gives_way: Arc<AtomicBool>,
-    /// The processor time of all finished children, as soon as this run was one of them.
+    is_low_priority_requested: Arc<AtomicBool>,
+    /// The total CPU time of all reaped child processes, read just after this run's process was reaped.
     cpu_at_end: Arc<OnceLock<Duration>>,
     footprint: Arc<OnceLock<Footprint>>,
 }
@@ -314,7 +315,7 @@ impl Progress {
         Progress {
             run,
             sender,
-            gives_way: Arc::default(),
+            is_low_priority_requested: Arc::default(),
             cpu_at_end: Arc::default(),
             footprint: Arc::default(),
         }
@@ -328,14 +329,16 @@ impl Progress {
         self.footprint.get()
     }
 
-    /// Reports what the run has taken of the machine. The scheduler reads that when the run enters its next phase.
+    /// Reports the run's CPU and memory usage. The scheduler reads the footprint when the run enters its next phase.
     pub(crate) fn set_footprint(&self, footprint: Footprint) {
         self.footprint.get_or_init(|| footprint);
     }
 
-    /// Tells the engine that the next run has started, which this run's analysis should not delay.
-    pub(crate) fn give_way(&self) {
-        self.gives_way.store(true, Ordering::Relaxed);
+    /// Tells the engine that a later launch group has started. The engine then lowers this run's CPU priority when
+    /// the run begins its analysis, so that the analysis does not delay the new runs.
+    pub(crate) fn request_low_priority(&self) {
+        self.is_low_priority_requested
+            .store(true, Ordering::Relaxed);
     }
 
     /// Reports that the run has entered `phase`.

@@ -20,13 +20,13 @@ use super::{MaybeMissing as _, StableLatencies, Validity, results_edn};
 const MAX_BYTES: u64 = 64 << 20;
 
 /// The metrics of one run, as its checkers computed them. Value counts and stable latencies exist only for
-/// `broadcast` and `g-set`. A count that a table lacks is `u64::MAX`.
+/// `broadcast` and `g-set`. A count that is unknown, such as one that an imported table lacks, is `u64::MAX`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Metrics {
     /// The verdict over all checkers.
     pub validity: Validity,
     /// One message for each checker that did not find the run valid. A failure that is explained by
-    /// `lost_count` is left out. For a run that is ok, its warnings.
+    /// `lost_count` is left out. If the run is ok, this holds the run's warnings instead.
     pub complaints: Vec<String>,
     /// The number of operations that clients invoked, including reads and final reads.
     pub operations: u64,
@@ -105,7 +105,7 @@ pub fn read(path: &Path, workload: WorkloadKind) -> anyhow::Result<Metrics> {
     })
 }
 
-/// Reads a file that may have results, unless it is too large for that.
+/// Reads a file that may contain a run's results. Fails if the file is larger than [`MAX_BYTES`].
 pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
     let shown = path.display();
     let mut bytes = Vec::new();
@@ -119,7 +119,8 @@ pub(super) fn read_bytes(path: &Path) -> anyhow::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Tells the two workloads with stable latencies from the others, and from each other.
+/// Detects whether `results` come from a `broadcast` or a `g-set` run. Returns `None` for the other workloads, which
+/// have no stable latencies.
 pub(crate) fn workload_of(results: &Value) -> Option<WorkloadKind> {
     results.at(&[":workload", ":stable-count"])?;
     match results.at(&[":stats", ":by-f", ":add"]) {

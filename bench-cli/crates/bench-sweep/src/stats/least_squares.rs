@@ -97,8 +97,8 @@ impl Line {
 
     /// Fits the same line as [`Line::fit`], with HC3 standard errors, which allow for different noise at each x.
     ///
-    /// HC3 is undefined if the line is forced through a point: there are only two x, and one has a single point. The
-    /// errors are then the ordinary ones.
+    /// HC3 is undefined if a point has a leverage of 1, which happens if there are only two distinct x values and one
+    /// of them has a single point. The ordinary standard errors are then used instead.
     pub(crate) fn fit_hc3(points: &[(f64, f64)]) -> Result<Line, FitError> {
         let line = Line::fit(points)?;
 

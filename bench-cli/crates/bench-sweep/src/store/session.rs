@@ -1,4 +1,7 @@
-//! The time during which a command adds runs to a sweep.
+//! Prepares a sweep's folder before a command adds runs, and saves the runs to `all-runs.csv` afterwards.
+//!
+//! The *record* of a sweep is `sweep.toml`, `sweep.csv` and `all-runs.csv`. Runs beyond the grid are made in
+//! subfolders, the *parts*. The parts are the *working material*, and can be restored from the record.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,8 +27,9 @@ use crate::record::distribution::{self, LATENCIES_FILE, LatencyFile};
 use crate::record::parameter_columns::ParameterColumns;
 use crate::spec::file::SPEC_FILE;
 
-/// While it lasts, the working material is ahead of the record. If it is never saved, as after a kill, it stays open
-/// until the next one is, so that no finished run is lost.
+/// The period in which a command adds runs to a sweep. During a session, the parts can hold runs that the record does
+/// not have yet. A session that is not saved, for example because the command was killed, stays open until a later
+/// session is saved, so that no finished run is lost.
 #[derive(Debug)]
 #[must_use]
 pub struct Session {
@@ -33,7 +37,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// Makes the working material in `root` that of the record. The caller holds the lock.
+    /// Begins a session, and restores the parts in `root` so that they match the record. The caller must hold the
+    /// folder's lock.
     ///
     /// # Errors
     /// If a file cannot be written.
@@ -80,7 +85,7 @@ impl Session {
             Leftovers::new(root).take(&root.join(ALL_RUNS_FILE))?;
         }
         record::write(&working, &sweep)?;
-        // A new sweep has none.
+        // Ignore errors, since a new sweep has no session file.
         let _ = fs::remove_file(root.join(SESSION_FILE));
         Ok(())
     }
@@ -94,7 +99,8 @@ fn token(root: &Path, index: &Index) -> String {
     )
 }
 
-/// Returns whether a session that has started from `index` is unsaved, and still has its working material.
+/// Returns whether a session began from the record with this `index` and was never saved, and all parts that the
+/// index lists still exist on disk.
 pub(super) fn is_open(root: &Path, index: &Index) -> bool {
     fs::read_to_string(root.join(SESSION_FILE)).is_ok_and(|stored| stored == token(root, index))
         && index
@@ -102,7 +108,8 @@ pub(super) fn is_open(root: &Path, index: &Index) -> bool {
             .all(|part| root.join(part).join(CSV_FILE).exists())
 }
 
-/// Leaves only the record, if git has put that among the files of another sweep.
+/// Moves the files of another sweep to the leftovers folder, and keeps the record. Such files remain if git has
+/// checked out this record into a folder in which another sweep was run.
 pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> {
     if !folder.is_self_contained() || !has_files_of_other_sweep(&folder.root) {
         return Ok(());
@@ -119,7 +126,8 @@ pub(super) fn set_aside_other_sweep(folder: &SweepFolder) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Empties a folder in which git has left only the working material that it ignores.
+/// Moves the parts and the run directories to the leftovers folder if git has removed the sweep's record, for example
+/// on a change of branch, and has left only the files that it ignores.
 pub(super) fn set_aside_orphans(root: &Path) -> anyhow::Result<()> {
     let has_sweep = [SPEC_FILE, CSV_FILE, folder::ORIGIN_FILE]
         .iter()
@@ -136,7 +144,8 @@ pub(super) fn set_aside_orphans(root: &Path) -> anyhow::Result<()> {
     leftovers.take(&root.join(folder::RUNS_FOLDER))
 }
 
-/// Writes the tables beside `sweep.csv` again, if only the record was copied or committed.
+/// Recreates the side tables, such as `attempts.csv` and `latencies.csv`, from the record. They are missing if only
+/// the record was copied or committed.
 fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
     let root = &folder.root;
     if folder.has_record() {
@@ -153,7 +162,8 @@ fn restore_side_tables(folder: &SweepFolder) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns `false` for damaged tables, which the sweep repairs with a warning.
+/// Returns whether a run in `rows` has latencies that the side tables lack. Returns `false` if the tables are
+/// damaged, since the sweep then repairs them and prints a warning.
 fn side_tables_lack_runs(root: &Path, rows: &[RunRecord]) -> bool {
     let (stored, unread) = distribution::read_for(root, rows);
     let mut with_latencies = rows
@@ -169,7 +179,7 @@ fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
     if !folder.part(manifest::FOLDER).exists() {
         leftovers.take_answer()?;
     }
-    // The innermost come first, so that their parents can become empty.
+    // Handle the most deeply nested parts first, so that their parent folders are empty and can be removed.
     for part in working.parts().iter().rev() {
         let recorded = folder.part(&part.part);
         // `confirm` may have measured another build, which is no part of the record.
@@ -202,7 +212,7 @@ fn restore_parts(folder: &SweepFolder, record: &Record) -> anyhow::Result<()> {
         .try_for_each(write_tables)
 }
 
-/// Returns whether the `working` part has the descriptions and the runs of the `recorded` one.
+/// Returns whether the `working` part on disk has the same TOML files and the same runs as the `recorded` part.
 fn is_copy(working: &SweepFolder, recorded: &SweepFolder) -> bool {
     let [on_disk, in_record] = [working, recorded].map(|part| {
         let descriptions = DESCRIPTIONS.map(|name| part.toml::<Table>(name).ok());
@@ -245,7 +255,7 @@ impl Leftovers<'_> {
         }
     }
 
-    /// Moves the whole folder `answer`, if a sweep has made it.
+    /// Moves the whole folder `answer` to the leftovers folder, if a sweep created it.
     fn take_answer(&self) -> anyhow::Result<()> {
         if manifest::is_claimed(self.root) {
             self.take(&self.root.join(manifest::FOLDER))?;
@@ -253,7 +263,7 @@ impl Leftovers<'_> {
         Ok(())
     }
 
-    /// Moves what a sweep has written directly into `part`.
+    /// Moves the files that a sweep wrote in the folder `part` to the leftovers folder. Nested parts are not moved.
     fn take_part(&self, part: &Path) -> anyhow::Result<()> {
         let mut files = files_in(part);
         files.retain(|file| folder::is_named_like_ours(file));
@@ -263,7 +273,8 @@ impl Leftovers<'_> {
         ]);
         files.iter().try_for_each(|file| self.take(file))?;
 
-        // Other parts and the user's files keep a folder.
+        // Remove the folders that are now empty. Removal fails harmlessly if a folder still holds another part or
+        // files of the user.
         let _ = fs::remove_dir(part.join(manifest::FOLDER));
         let _ = part
             .ancestors()

@@ -33,7 +33,8 @@ pub(in crate::plot) struct Markers<'m> {
     pub max_points: usize,
 }
 
-/// A value of the parameter at which the markers of a series are outlines around those of others.
+/// A parameter value at which the markers of several series coincide. This series is drawn there as a larger outline
+/// around the other markers, so that all of them stay visible.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(in crate::plot) struct OpenMarker {
     pub x: f64,
@@ -93,7 +94,7 @@ impl<'a> LatencyPanel<'a> {
         panels
     }
 
-    /// Iterates over the runs of the grid, and then over those that followed it.
+    /// Iterates over the runs of the sweep's grid, and then over the follow-up runs that were made after the grid.
     pub fn records(&self) -> impl Iterator<Item = &'a RunRecord> {
         self.series
             .records
@@ -111,7 +112,8 @@ impl<'a> LatencyPanel<'a> {
         self.records().filter_map(|record| self.series.x(record))
     }
 
-    /// Iterates over the latencies that the axis must cover. An outlier would flatten the others.
+    /// Iterates over the latencies that the y axis must cover. Outliers are left out, since they would squeeze the
+    /// other points into a narrow strip.
     pub fn latencies(&self) -> impl Iterator<Item = f64> {
         self.quantiles.iter().flat_map(|&quantile| {
             let mut runs = self.runs(latency(quantile));
@@ -163,7 +165,7 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Draws the limits, the lines, the runs and their stars.
+    /// Draws the limits, the fitted lines, the runs, and the stars that mark recommended values.
     pub fn draw(&self, chart: &mut Chart<'_>, scales: &Scales) {
         for limit in &scales.lines {
             limit.draw(chart);
@@ -191,7 +193,7 @@ impl<'a> LatencyPanel<'a> {
         LimitLine::label_all(&scales.lines, chart);
     }
 
-    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that the line leaves out.
+    /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
     pub fn draw_latencies(&self, chart: &mut Chart<'_>, quantile: Quantile, markers: Markers<'_>) {
         self.draw_runs(chart, latency(quantile), markers);
 
@@ -234,7 +236,7 @@ impl<'a> LatencyPanel<'a> {
         note
     }
 
-    /// Draws a cross on the axis for each configuration with a failed run, since such a run has no figures.
+    /// Draws a cross on the x axis for each configuration with a failed run, since a failed run has no value to plot.
     pub fn draw_failures(&self, chart: &mut Chart<'_>) {
         for row in self.failed_rows() {
             let at = (row.point.x, chart.axes.y.start);
@@ -243,7 +245,8 @@ impl<'a> LatencyPanel<'a> {
         }
     }
 
-    /// Labels the recommended value below its star, and that of the user's code on the highest latency.
+    /// Labels each recommended parameter value below its star. The value that the user's source code has is labelled
+    /// at its point on the highest quantile shown, unless it is a recommended value.
     pub fn label_values(&self, chart: &mut Chart<'_>) {
         if let Some(&highest) = self.quantiles.last() {
             self.label_values_on(chart, &self.runs(latency(highest)));
@@ -285,7 +288,8 @@ impl<'a> LatencyPanel<'a> {
             .filter(|row| row.point.ok < row.point.runs + row.other_failures)
     }
 
-    /// Returns the runs that the line leaves out. Recommended ones stay filled, since they matter most.
+    /// Returns the points of the runs that were not used in the fit. Runs at a recommended value are omitted, so that
+    /// these most important markers stay filled.
     fn hollow_points(&self, quantile: Quantile) -> Vec<Point> {
         let Ok(fit) = self.curve.fit(quantile) else {
             return Vec::new();
@@ -407,7 +411,8 @@ impl<'a> LatencyPanel<'a> {
                 return None;
             }
             let caveat = Caveat::of(self.series, quantile, fit)?;
-            // A plain equation has its number of runs in place of a doubt about its margin.
+            // A poor fit is always reported. Other caveats are shown only if the equation has margins. An equation
+            // from too few runs has no margins, and is followed by its number of runs instead.
             equation::departure(quantile, &caveat).or_else(|| {
                 Rounded::shows_margins(fit).then(|| format!("{}: {caveat}", quantile.label()))
             })

@@ -51,7 +51,7 @@ pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
     )
 }
 
-/// Draws any series on the same axes, even if they have only one value of the parameter.
+/// Draws all series on shared axes. Unlike [`draw`], accepts series that have only one value of the parameter.
 pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
     let (levels, series) = Levels::split(content.series);
     let content = Content {
@@ -67,7 +67,7 @@ pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
     )
 }
 
-/// Draws the plot as SVG. `curves` have the lines of the series.
+/// Draws the plot as SVG. `curves` holds the fitted lines of each series.
 ///
 /// # Errors
 /// If the plot does not [apply](applies).
@@ -91,7 +91,8 @@ pub(super) fn render(
     }
 }
 
-/// Names what a figure with these latencies shows.
+/// Returns the title of a figure that shows the latency `quantiles` and, if `has_messages`, the messages per
+/// operation.
 pub(super) fn title(series: &[Series<'_>], quantiles: &[Quantile], has_messages: bool) -> String {
     let subject = match (quantiles, has_messages) {
         ([], _) => "Messages",

@@ -204,7 +204,7 @@ impl Options {
                 } else {
                     Overlap::WhenQuiet
                 };
-                pacing.excuses_failures = self.jobs.is_none();
+                pacing.retries_failures_alone = self.jobs.is_none();
                 pacing
             }
             _ => Pacing::new(Jobs::fixed(most)),

@@ -34,7 +34,7 @@ pub(super) struct Recorder<'a, O> {
     /// The number of attempts at each run before the sweep was resumed, by run index.
     pub tried: &'a [u32],
     /// The number of pending runs, for the disk space check. The check runs once and resets this to zero.
-    pub unsized_runs: usize,
+    pub runs_for_space_check: usize,
     pub records: Vec<RunRecord>,
     /// The indices of the runs that this recorder has saved.
     pub saved: HashSet<usize>,
@@ -124,7 +124,7 @@ impl<O: Observer> Recorder<'_, O> {
         }
         if leaves_files && kept && record.is_ok() {
             if !self.keeps_node_logs && record.warning().is_none() {
-                // The run has its result either way.
+                // Ignore errors, since the result is valid even if the node logs cannot be removed.
                 let _ =
                     fs::remove_dir_all(job.directory.join(STORE_FOLDER).join("latest/node-logs"));
             }
@@ -139,7 +139,8 @@ impl<O: Observer> Recorder<'_, O> {
                 "warning: {name} ran in real time, since {reason}"
             )))?;
         }
-        // This comes before the row: a run that has its row is not repeated, and its latencies would be lost.
+        // Write the latencies before the row. A run that has a row is not repeated on resuming, so its latencies
+        // would be lost if the sweep were killed between the two writes.
         if let Some(file) = &mut self.latencies {
             file.append(std::slice::from_ref(&record))?;
         }
@@ -163,7 +164,8 @@ impl<O: Observer> Recorder<'_, O> {
         }
         let record = self.records.last().expect("it was just added");
         self.observer.on(Event::Completed(index, record))?;
-        // The rule has counted a failure that is repeated. Only a run that passes alone undoes its verdict.
+        // The stopping rule has already seen the first attempt of a repeated run. Check again only if the repetition
+        // passed, since that can cancel the rule's decision to stop.
         let is_news = if is_repeated {
             record.is_ok()
         } else {
@@ -179,7 +181,7 @@ impl<O: Observer> Recorder<'_, O> {
         Ok(())
     }
 
-    /// Returns the path of the log in a run's `directory`, from the sweep's folder.
+    /// Returns the path of the log in a run's `directory`, relative to the sweep's folder.
     fn log_in(&self, directory: &Path) -> String {
         let directory = directory
             .strip_prefix(&self.options.directory)
@@ -187,7 +189,8 @@ impl<O: Observer> Recorder<'_, O> {
         directory.join(LOG_FILE).display().to_string()
     }
 
-    /// Moves the row of `job` to `attempts.csv`. Without a `reason` of the scheduler, the sweep was resumed.
+    /// Moves the earlier row of `job` to `attempts.csv`. `reason` is why the scheduler repeated the run, or `None` if
+    /// the run was repeated because the sweep was resumed.
     fn retire_row(&mut self, job: &Job, reason: Option<RetryReason>) -> anyhow::Result<()> {
         let identity = job.run.identity();
         let rows: Vec<RunRecord> = self
@@ -207,7 +210,8 @@ impl<O: Observer> Recorder<'_, O> {
     }
 
     fn reason_on_resuming(&self, earlier: &RunRecord, job: &Job) -> RetryReason {
-        // The programs of a source are built anew from files that must not change.
+        // Programs that bench-cli builds from source code are rebuilt from files that must not change, so only a
+        // program that the user supplies is checked for a rebuild.
         let is_users_program =
             job.run.node != Node::Bundled && self.options.kept_node.source().is_none();
         let program = kept_node::script(&job.node).unwrap_or_else(|| job.node.bin.clone());
@@ -227,7 +231,7 @@ impl<O: Observer> Recorder<'_, O> {
     /// Warns if the remaining runs would fill the disk, assuming that each writes as much as the run in
     /// `directory`. A node's logs can be far larger than was estimated before the sweep.
     fn check_space(&mut self, directory: &Path) -> anyhow::Result<()> {
-        let others = std::mem::take(&mut self.unsized_runs).saturating_sub(1);
+        let others = std::mem::take(&mut self.runs_for_space_check).saturating_sub(1);
         if others == 0 {
             return Ok(());
         }

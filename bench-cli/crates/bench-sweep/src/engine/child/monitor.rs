@@ -87,7 +87,7 @@ impl<'a> Monitor<'a> {
         exit
     }
 
-    /// Tells the scheduler about a new phase of the process `child`, and about what it takes of the machine.
+    /// Tells the scheduler when the process `child` enters a new phase, and reports its CPU and memory usage.
     fn report_progress(&mut self, child: u32) {
         let entered = self.phases.poll();
         self.last_phase = entered.or(self.last_phase);
@@ -101,7 +101,12 @@ impl<'a> Monitor<'a> {
 
         if let Some(phase) = entered {
             // Maelstrom's checkers use all cores, while the next run may already be measuring.
-            if phase == Phase::Checking && self.progress.gives_way.load(Ordering::Relaxed) {
+            if phase == Phase::Checking
+                && self
+                    .progress
+                    .is_low_priority_requested
+                    .load(Ordering::Relaxed)
+            {
                 deprioritise(child);
             }
             self.progress.enter(phase);
@@ -122,16 +127,17 @@ impl<'a> Monitor<'a> {
             .is_some_and(|max| self.heartbeat.silence(Instant::now()) > max)
     }
 
-    /// Returns the result of a run that was killed for taking too long. It says whether the machine is to blame.
+    /// Returns the result of a run that was killed for taking too long. The result's reason says whether a busy
+    /// machine is the likely cause.
     pub fn explain_timeout(&self) -> EngineResult {
         if self.deadline.is_loading() {
-            return killed_by_machine(
+            return timeout_on_busy_machine(
                 self.deadline.limit(),
                 "before Maelstrom had launched a node",
             );
         }
         if self.last_phase == Some(Phase::Checking) && self.is_analysing_faultless_run() {
-            return killed_by_machine(self.deadline.limit(), "during Maelstrom's analysis");
+            return timeout_on_busy_machine(self.deadline.limit(), "during Maelstrom's analysis");
         }
 
         let (limit, what) = match self.max_silence {
@@ -149,7 +155,7 @@ impl<'a> Monitor<'a> {
         }
     }
 
-    /// Returns whether nothing in the files that Maelstrom is analysing shows a fault of the node.
+    /// Returns whether this is a Maelstrom run whose history and messages show no misbehaviour of the node.
     fn is_analysing_faultless_run(&self) -> bool {
         let store = self.request.directory.join(STORE_FOLDER).join("current");
         self.backend == Backend::Maelstrom
@@ -172,8 +178,9 @@ fn has_node_logs(directory: &Path) -> bool {
         .exists()
 }
 
-/// Returns the result of a run whose deadline has expired while no node was running. The next command repeats it.
-fn killed_by_machine(limit: Duration, moment: &str) -> EngineResult {
+/// Returns the result of a run whose deadline expired while no node was running, so that the node is not to blame.
+/// The run is repeated when the sweep is resumed.
+fn timeout_on_busy_machine(limit: Duration, moment: &str) -> EngineResult {
     let reason = format!(
         "killed after {} s, {moment}; is this machine too busy? --run-timeout sets another limit",
         limit.as_secs()

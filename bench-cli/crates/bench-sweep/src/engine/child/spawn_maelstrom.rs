@@ -60,7 +60,7 @@ impl Engine {
         let launcher = self.launcher_for(&request.run, &request.node);
         let mut command = Command::new(launcher.program);
         command
-            // Ask pyenv once, and not in each run.
+            // Use a `PATH` in which pyenv has already been resolved, so that pyenv is not invoked again in each run.
             .envs(PATH_WITHOUT_PYENV.iter().map(|path| ("PATH", path)))
             .args(launcher.leading_args)
             .args(self.arguments(
@@ -169,7 +169,7 @@ impl Engine {
         }
     }
 
-    /// Reads what a child has left that has exited by itself, with `status`.
+    /// Builds the result from the log and the files of a child process that exited by itself with `status`.
     async fn read_result(
         &self,
         request: &RunRequest,
@@ -236,7 +236,7 @@ impl Engine {
         if self.backend(run) != Backend::Maelstrom
             || outcome.status() == Status::Ok
             || outcome.metrics().is_none()
-            // Replies that break the protocol are lost by the node.
+            // If replies were lost because they broke the protocol, the node is at fault and not Maelstrom.
             || files.findings(&run.settings).has(&Cause::StrayLine)
         {
             return outcome;

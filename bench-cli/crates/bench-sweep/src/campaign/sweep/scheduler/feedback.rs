@@ -1,4 +1,4 @@
-//! What the scheduler learns from a run: its cost, and whether the runs beside it have disturbed it.
+//! What the scheduler learns from a run: its CPU and memory cost, and whether concurrent runs have disturbed it.
 
 use bench_harness::settings::Settings;
 use bench_runner::options::engine::EngineKind;
@@ -12,7 +12,8 @@ use crate::record::{Outcome, Status};
 use crate::supervise::process::children_cpu;
 
 impl<E: Execute> Scheduler<'_, E> {
-    /// Counts the cost of a run that is still going on, and keeps later runs apart if its nodes could collide with theirs.
+    /// Records the CPU and memory usage of an active run. If its nodes hold a fixed resource, such as a port, that
+    /// the nodes of a concurrent run would also need, later runs execute one at a time.
     pub(super) fn count_footprint(
         &mut self,
         job: &Job,
@@ -25,7 +26,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if let Some(resource) = &footprint.fixed_resource
             && self.pacing.is_adaptive()
         {
-            self.pacing.keep_apart();
+            self.pacing.disable_concurrency();
             events.on(Event::Noted(&format!(
                 "your node holds {resource}, so runs stay apart; --jobs sets another number"
             )))?;
@@ -37,7 +38,8 @@ impl<E: Execute> Scheduler<'_, E> {
         Ok(())
     }
 
-    /// Counts the operations of a correct run of Maelstrom. Returns them if it would have made clearly more alone.
+    /// Checks the operation count of a Maelstrom run that is ok. If the run executed alone, its count becomes part of
+    /// the baseline. Otherwise, returns the count if it is clearly below that baseline.
     pub(super) fn count_operations(
         &mut self,
         job: &Job,
@@ -49,10 +51,11 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let operations = Operations::new(outcome.metrics()?.operations, &job.run.settings)?;
 
-        // The next group starts only after the operations of this one.
+        // The only run of a group counts as executing alone, since the next group starts only after this run's
+        // operations have ended.
         let is_whole_group =
             self.pacing.start == Start::Together && self.groups.runs(run.active.group).len() == 1;
-        if is_whole_group || !run.was_beside_others {
+        if is_whole_group || !run.had_concurrent_runs {
             self.pacing.operations_alone.count(operations);
             return None;
         }
@@ -62,18 +65,20 @@ impl<E: Execute> Scheduler<'_, E> {
             .then_some(operations)
     }
 
-    /// Counts a run of `group` that has ended. If it was the last, and none was disturbed, the pace may rise again.
+    /// Records that a run of `group` has ended. If it was the group's last active run, and no run of the group was
+    /// disturbed, concurrency may increase again.
     pub(super) fn count_for_group(&mut self, group: usize, disturbance: Option<Disturbance>) {
         if disturbance.is_some() {
-            self.groups.disturb(group);
+            self.groups.mark_disturbed(group);
         }
         let has_ended = self.running.values().all(|run| run.active.group != group);
-        // A run gets only one repetition, which must not meet the pace that has spoiled it.
+        // A disturbed run is repeated only once, so concurrency must not return to the level that disturbed the run
+        // while the repetition is still queued.
         let awaits_repetition = self.pacing.start == Start::Together
             && self.queue.iter().any(|(_, repeats)| repeats.is_some());
         if has_ended
             && !awaits_repetition
-            && self.groups.is_punctual(group)
+            && self.groups.is_undisturbed(group)
             && self.groups.has_present_pace(group)
         {
             self.pacing.count_punctual_group();
@@ -86,7 +91,8 @@ impl<E: Execute> Scheduler<'_, E> {
             time_limit,
             ..
         } = job.run.settings;
-        // The next run may have ended since, and must not be charged to this one.
+        // Use the CPU total from the moment at which this run ended. Another run may have ended since then, and its
+        // CPU time must not be charged to this run.
         let cpu = run
             .progress
             .cpu_at_end()
@@ -98,9 +104,10 @@ impl<E: Execute> Scheduler<'_, E> {
         let used = (cpu - before)
             .saturating_sub(starts)
             .div_duration_f64(time_limit);
-        // Without a footprint, all of Maelstrom's processor time is a bound, provided that the run had its full length.
+        // The cost of a Maelstrom run normally comes from its footprint. If no footprint was measured, the run's
+        // total CPU time serves as an upper bound, provided that the run lasted for its whole time limit.
         let tells_cost = self.pacing.start != Start::Together
-            || !run.has_told_footprint && run.clock.elapsed() >= time_limit;
+            || !run.is_footprint_counted && run.clock.elapsed() >= time_limit;
         if tells_cost
             && matches!(
                 status,
@@ -111,7 +118,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
-    /// Keeps all further runs apart, if one has failed only beside others.
+    /// Handles the result of retrying a failed run alone. If the retry passed, concurrency may have caused the
+    /// failure, so all further runs execute one at a time.
     pub(super) fn tried_alone(
         &mut self,
         job: &Job,
@@ -121,7 +129,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if status != Status::Ok {
             return Ok(());
         }
-        self.pacing.keep_apart();
+        self.pacing.disable_concurrency();
         events.on(Event::Warned(&format!(
             "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
              they may have a rare bug",
@@ -129,7 +137,7 @@ impl<E: Execute> Scheduler<'_, E> {
         )))
     }
 
-    /// Decides whether a run with `disturbance` is repeated, and at which pace.
+    /// Decides whether a run with `disturbance` is repeated, and whether concurrency is reduced.
     pub(super) fn repeat_if_disturbed(
         &mut self,
         run: &Started,
@@ -137,12 +145,12 @@ impl<E: Execute> Scheduler<'_, E> {
         job: &Job,
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
-        if !run.was_beside_others {
+        if !run.had_concurrent_runs {
             if let Disturbance::Late(p99) = disturbance {
                 self.pacing.count_lateness_alone(p99);
             }
             if matches!(disturbance, Disturbance::SlowStart | Disturbance::Failed) {
-                self.pacing.excuses_failures = false;
+                self.pacing.retries_failures_alone = false;
             }
 
             let before = self.queue.len();
@@ -159,7 +167,7 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         let is_blamed_on_others = self.pacing.blames_other_runs(disturbance);
         if let Disturbance::FewOperations(Operations { made, planned }) = disturbance
-            && (!is_blamed_on_others || run.repeats.is_some())
+            && (!is_blamed_on_others || run.previous_disturbance.is_some())
         {
             events.on(Event::Warned(&format!(
                 "warning: {} made only {made} of about {planned} operations beside other runs, so its msgs/op may \
@@ -178,12 +186,14 @@ impl<E: Execute> Scheduler<'_, E> {
             )));
         }
         self.queue.extend(
-            run.repeats
+            run.previous_disturbance
                 .is_none()
                 .then_some((run.index, Some(disturbance))),
         );
         let group = run.active.group;
-        if self.groups.has_present_pace(group) && self.pacing.step_back(self.groups.runs(group)) {
+        if self.groups.has_present_pace(group)
+            && self.pacing.reduce_concurrency(self.groups.runs(group))
+        {
             self.groups.slow_down();
             let repeated = self
                 .queue

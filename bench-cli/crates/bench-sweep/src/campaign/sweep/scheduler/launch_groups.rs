@@ -6,14 +6,14 @@ use crate::spec::RunSpec;
 struct LaunchGroup<'a> {
     /// The runs that have started.
     runs: Vec<&'a RunSpec>,
-    /// Whether one of them was late, or failed.
+    /// Whether any run of the group had a disturbance: late messages, too few operations, a slow start or a failure.
     is_disturbed: bool,
 }
 
-/// The groups so far, by their numbers.
+/// The launch groups so far. A group is identified by its index.
 pub(super) struct LaunchGroups<'a> {
     all: Vec<LaunchGroup<'a>>,
-    /// The first group that has started since the pace was last lowered.
+    /// The index of the first group to start after concurrency was last reduced.
     first_at_this_pace: usize,
 }
 
@@ -39,15 +39,16 @@ impl<'a> LaunchGroups<'a> {
         self.all[group].runs.push(run);
     }
 
-    pub fn disturb(&mut self, group: usize) {
+    pub fn mark_disturbed(&mut self, group: usize) {
         self.all[group].is_disturbed = true;
     }
 
-    pub fn is_punctual(&self, group: usize) -> bool {
+    pub fn is_undisturbed(&self, group: usize) -> bool {
         !self.all[group].is_disturbed
     }
 
-    /// Notes that the pace was lowered. The groups that have started say nothing about the new one.
+    /// Records that concurrency was reduced. Groups that have already started ran at the old level, so their results
+    /// must not be used to judge the new level.
     pub fn slow_down(&mut self) {
         self.first_at_this_pace = self.all.len();
     }

@@ -42,8 +42,8 @@ use crate::spec::RunSpec;
 use crate::supervise::process::children_cpu;
 use crate::supervise::stop::{Stop, StopSignal};
 
-/// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node
-/// is a result. A run that others may have disturbed gets two attempts.
+/// The maximum number of attempts at a run that fails for reasons other than its node. A failure of the node counts
+/// as a result. Separately, a run that concurrent runs may have disturbed is normally repeated once.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
 
 /// The result and timing of a finished run.
@@ -58,7 +58,8 @@ pub(super) struct Completed {
     pub attempts: u32,
     /// Whether the machine was too busy to deliver the run's messages on time.
     pub is_late: bool,
-    /// Why the scheduler has repeated the run, if this attempt replaces one that it had completed.
+    /// Why the run was repeated, if this attempt replaces an earlier one that the scheduler has already reported as
+    /// completed.
     pub retries: Option<RetryReason>,
 }
 
@@ -86,13 +87,14 @@ pub(super) trait Events {
     /// Returns the node command for a run that is about to start.
     ///
     /// # Errors
-    /// If the node has changed since the sweep began. This aborts the sweep.
+    /// If the node's program has changed since the sweep began, and there is no copy of the original. This aborts the
+    /// sweep.
     fn node(&mut self, index: usize, job: &Job) -> anyhow::Result<NodeCommand>;
 
     /// Returns whether all nodes of a finished run came from one build. If not, the run is repeated.
     fn is_of_one_build(&mut self, index: usize, is_ok: bool) -> bool;
 
-    /// Moves the files of a failed attempt out of the way of the next, which is about to start.
+    /// Moves the files of a failed attempt to another directory, so that the next attempt does not overwrite them.
     fn keep_failed_files(&mut self, _index: usize, _job: &Job) -> anyhow::Result<()> {
         Ok(())
     }
@@ -128,17 +130,18 @@ pub(super) trait Events {
 /// The parallelism and time limits for executing runs.
 #[derive(Clone, Debug)]
 pub(super) struct Schedule {
-    /// The pace at first.
+    /// The initial number of concurrent runs, and the rules for starting them.
     pub pacing: Pacing,
     /// The CPU time needed to start one node, which is subtracted from the measured cost of a run.
     pub start_cost: Duration,
     /// The time after which a run is killed; `None` to derive it from the run's settings.
     pub deadline: Option<Duration>,
-    /// The time after which no run starts, if there is one.
+    /// The latest time at which a run may start; `None` if there is no such limit.
     pub latest_start: Option<Instant>,
 }
 
-/// Executes `jobs` in order, until all have ended or `stop` is signalled. Returns the pace at the end.
+/// Executes `jobs` roughly in order, until all have ended or `stop` is signalled. Returns the final [`Pacing`], so
+/// that the next sweep can reuse what this one has measured.
 ///
 /// # Errors
 /// If a run's directory cannot be created, or its result cannot be saved. Active runs are then killed.
@@ -165,7 +168,7 @@ pub(super) async fn execute<E: Execute>(
         cpu_before: children_cpu(),
     };
     loop {
-        if events.should_stop_early() && !scheduler.doubts_a_failure() {
+        if events.should_stop_early() && !scheduler.is_retrying_failure_alone() {
             scheduler.tasks.shutdown().await;
             scheduler
                 .running
@@ -206,7 +209,8 @@ struct Scheduler<'a, E> {
     pacing: Pacing,
     groups: LaunchGroups<'a>,
     jobs: &'a [Job],
-    /// Each run, with its disturbance if it has a result already.
+    /// The job index of each run that is waiting to start. A run that is being repeated also has the disturbance of
+    /// its earlier attempt.
     queue: VecDeque<(usize, Option<Disturbance>)>,
     /// How often each run was started.
     attempts: Vec<u32>,
@@ -215,12 +219,13 @@ struct Scheduler<'a, E> {
 }
 
 impl<E: Execute> Scheduler<'_, E> {
-    /// Returns whether a failed run is yet to be tried alone.
-    fn doubts_a_failure(&self) -> bool {
+    /// Returns whether a run that failed in parallel with other runs is being retried alone, or is next in the queue
+    /// for such a retry.
+    fn is_retrying_failure_alone(&self) -> bool {
         let next = self.queue.front().map(|(_, repeats)| *repeats);
         self.running
             .values()
-            .map(|run| run.repeats)
+            .map(|run| run.previous_disturbance)
             .chain(next)
             .any(|repeats| repeats == Some(Disturbance::Failed))
     }
@@ -243,7 +248,7 @@ impl<E: Execute> Scheduler<'_, E> {
                 .schedule
                 .latest_start
                 .is_none_or(|latest| Instant::now() <= latest)
-            && (self.running.is_empty() || !self.doubts_a_failure());
+            && (self.running.is_empty() || !self.is_retrying_failure_alone());
         let active: Vec<Active> = self.running.values().map(|run| run.active).collect();
         let latest = self.groups.latest();
         let group = self.pacing.admit(&active, latest, self.groups.runs(latest));
@@ -259,7 +264,8 @@ impl<E: Execute> Scheduler<'_, E> {
             .inspect(|(index, _)| self.groups.join(group, &self.jobs[*index].run)))
     }
 
-    /// Returns when the nodes of another run will have come to rest.
+    /// Returns the next time at which an active run becomes quiet, meaning that it no longer keeps the next launch
+    /// group from starting.
     fn next_quiet(&self) -> Option<tokio::time::Instant> {
         self.running
             .values()
@@ -275,9 +281,11 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
-    /// Moves the runs of the next group to the front of the queue.
+    /// Chooses the runs of the next launch group, moves them to the front of the queue, and reports a change of the
+    /// group size.
     fn size_next_group(&mut self, group: usize, events: &mut impl Events) -> anyhow::Result<()> {
-        /// A run may overtake only this many others, so that each value is still measured at many times.
+        /// How far to search the queue beyond the maximum group size. This limits the reordering, so that the
+        /// repetitions of each parameter value stay spread over the duration of the sweep.
         const LOOKAHEAD: usize = 8;
         let next = self
             .queue
@@ -304,7 +312,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
     }
 
-    /// Notes the phase of a run. The launch of one that has the machine to itself limits the size of groups.
+    /// Records that a run has entered `phase`. If the run is the only active one, the time that its cluster took to
+    /// launch is used to limit the size of later launch groups.
     fn entered(
         &mut self,
         index: usize,
@@ -322,7 +331,7 @@ impl<E: Execute> Scheduler<'_, E> {
         let footprint = run.take_footprint();
         let launch = run.clock.elapsed();
         if phase == Phase::Operations
-            && !run.was_beside_others
+            && !run.had_concurrent_runs
             && self
                 .pacing
                 .count_launch(launch, hold::patience(&job.run.settings))
@@ -383,9 +392,9 @@ impl<E: Execute> Scheduler<'_, E> {
             engine.run(request, own, stop).await
         });
         for other in self.running.values_mut() {
-            other.was_beside_others = true;
+            other.had_concurrent_runs = true;
             if self.pacing.overlap != Overlap::Never && other.active.group < self.groups.latest() {
-                other.progress.give_way();
+                other.progress.request_low_priority();
             }
         }
         let started = Started {
@@ -398,9 +407,9 @@ impl<E: Execute> Scheduler<'_, E> {
                 is_quiet: false,
             },
             quiet_at: None,
-            was_beside_others: !self.running.is_empty(),
-            has_told_footprint: false,
-            repeats,
+            had_concurrent_runs: !self.running.is_empty(),
+            is_footprint_counted: false,
+            previous_disturbance: repeats,
             progress,
             hold,
         };
@@ -414,12 +423,12 @@ struct Started {
     at: jiff::Timestamp,
     clock: tokio::time::Instant,
     active: Active,
-    /// When the next group may be launched beside this run.
+    /// The time from which the next launch group may start although this run is still active.
     quiet_at: Option<tokio::time::Instant>,
-    was_beside_others: bool,
-    has_told_footprint: bool,
-    /// The disturbance of the attempt before.
-    repeats: Option<Disturbance>,
+    had_concurrent_runs: bool,
+    is_footprint_counted: bool,
+    /// The disturbance of the previous attempt, if this run is being repeated because of one.
+    previous_disturbance: Option<Disturbance>,
     progress: Progress,
     hold: Option<Hold>,
 }
@@ -428,7 +437,7 @@ impl Started {
     /// Returns the run's footprint once, as soon as the engine has measured it.
     fn take_footprint(&mut self) -> Option<Footprint> {
         let footprint = self.progress.footprint()?;
-        (!std::mem::replace(&mut self.has_told_footprint, true)).then(|| footprint.clone())
+        (!std::mem::replace(&mut self.is_footprint_counted, true)).then(|| footprint.clone())
     }
 }
 

@@ -1,11 +1,13 @@
-//! The one rule for runs that can disturb each other: when the next may start, and what a finished one teaches.
+//! Decides when the next run may start, and adjusts the number of concurrent runs so that they do not disturb each
+//! other's measurements.
 //!
-//! - Runs start in *launch groups*, since a launch beside busy nodes shifts timers ([`Start`]).
-//! - A run of unknown cost, such as the first, is alone. Any other group is as large as the processor time of its own
-//!   runs allows, and the time that they take to launch, and the memory.
-//! - It may start while the group before waits for its final reads ([`Overlap`]).
-//! - A run that was late, failed or lost operations beside others is repeated in a smaller group, unless that happens
-//!   alone too.
+//! - Runs start in *launch groups*: sets of runs whose clusters are launched at about the same time. Launching a
+//!   cluster while other nodes are busy would start its nodes further apart, and so offset their timers ([`Start`]).
+//! - A run whose CPU cost is unknown, such as the first, is a group of its own. The size of any other group is
+//!   limited by the CPU usage of its runs, by the time that they take to launch, and by the free memory.
+//! - A group may start while the previous group waits for its final reads ([`Overlap`]).
+//! - If a run had late messages, failed or issued too few operations while other runs were active, it is repeated
+//!   with fewer concurrent runs, unless the same problem also occurs in a run that executes alone.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -27,24 +29,26 @@ use crate::spec::RunSpec;
 /// cores are busy.
 const MAX_CPU_SHARE: f64 = 0.75;
 
-/// The cores that the analysis of a run of Maelstrom takes during the operations of the next: 6 processor seconds in 20 s.
-/// It has a low priority and yields to bursts, so a group of Maelstrom needs no further reserve.
+/// The average number of cores that Maelstrom's analysis of one run uses during the operations of the next run: 6 CPU
+/// seconds in 20 s. The analysis has a low priority and yields to the nodes' bursts of work, so Maelstrom runs need
+/// no further CPU reserve.
 const ANALYSIS_CORES: f64 = 0.3;
 
-/// How far apart the JVMs of a group are spawned, as a share of the time that one takes to start. Start times differ
-/// by less than this share.
+/// The delay between successive batches of JVMs in a launch group, as a fraction of the time that one run takes to
+/// launch. Launch times vary by less than this fraction.
 const STAGGER: f64 = 0.15;
 const MAX_LAUNCH: Duration = Duration::from_secs(30);
 
 /// How the runs of a sweep start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Start {
-    /// Each as soon as another has ended.
+    /// Each run starts as soon as a slot is free, without waiting for a group.
     Rolling,
-    /// In groups whose clusters are launched in turn, and [held](bench_runner::runner::hold) until all are ready.
+    /// Runs start in groups. The clusters of a group are launched a few at a time, and each is
+    /// [held](bench_runner::runner::hold) before its first operation until all are ready.
     InTurn,
-    /// In groups whose runs start side by side. Maelstrom cannot be held, so a [small delay](Pacing::delay) keeps the
-    /// launches of their nodes apart.
+    /// Runs start in groups, and the runs of a group start in parallel. Maelstrom cannot be paused before its first
+    /// operation, so a [small delay](Pacing::delay) staggers the launches of the clusters instead.
     Together,
 }
 
@@ -53,18 +57,18 @@ pub(crate) enum Start {
 pub(super) struct Active {
     pub group: usize,
     pub phase: Phase,
-    /// Whether the next group may be launched beside it.
+    /// Whether the next launch group may start although this run is still active.
     pub is_quiet: bool,
 }
 
-/// What went wrong in a run, if other runs can cause that.
+/// A problem in a run that concurrent runs may have caused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Disturbance {
-    /// 1 % of its messages were this late.
+    /// Messages were delivered late. The value is the 99th percentile of the lateness.
     Late(Duration),
     FewOperations(Operations),
     SlowStart,
-    /// The nodes of two runs may have shared a file or a port.
+    /// The run failed, perhaps because its nodes shared a file or a port with the nodes of a concurrent run.
     Failed,
 }
 
@@ -78,14 +82,16 @@ impl Disturbance {
     }
 }
 
-/// The pace of a sweep. The sweeps of one search pass it on.
+/// How many runs execute concurrently and how they start, with the measurements that these choices are based on. The
+/// sweeps of one search hand this state from one to the next.
 #[derive(Clone, Debug)]
 pub(crate) struct Pacing {
     pub jobs: Jobs,
     pub start: Start,
     pub overlap: Overlap,
-    /// Whether running beside others is our choice, and not that of `--jobs`, and so must not fail it.
-    pub excuses_failures: bool,
+    /// Whether a run that fails in parallel with other runs is retried alone. This is the case if the scheduler chose
+    /// the concurrency, and not the user with `--jobs`: the scheduler's choice must not make a correct node fail.
+    pub retries_failures_alone: bool,
     /// `None` if the size of a group is fixed.
     usage: Option<Usage>,
     /// The highest lateness of a late run that had the machine to itself.
@@ -93,13 +99,13 @@ pub(crate) struct Pacing {
     pub(super) operations_alone: OperationsAlone,
     /// `None` if the memory does not limit the runs.
     memory: Option<Memory>,
-    /// How long a run alone has taken to begin its operations.
+    /// The time from the start of a run to its first operation, measured while no other run was active.
     launch: Duration,
     pub(super) cores: usize,
 }
 
 impl Pacing {
-    /// Creates the pace of runs that do not disturb each other.
+    /// Creates the pacing for runs that do not disturb each other, and so need no launch groups.
     pub fn new(jobs: Jobs) -> Pacing {
         let usage = jobs
             .now
@@ -109,7 +115,7 @@ impl Pacing {
             jobs,
             start: Start::Rolling,
             overlap: Overlap::Never,
-            excuses_failures: false,
+            retries_failures_alone: false,
             usage,
             lateness_alone: Duration::ZERO,
             operations_alone: OperationsAlone::default(),
@@ -119,7 +125,7 @@ impl Pacing {
         }
     }
 
-    /// Creates the pace of Maelstrom without `--jobs`.
+    /// Creates the pacing for Maelstrom runs when `--jobs` is not given.
     pub fn for_maelstrom(cores: NonZeroUsize, memory: Memory) -> Pacing {
         let most = cores.min(memory.max_runs());
         let now = (most == NonZeroUsize::MIN).then_some(most);
@@ -130,7 +136,7 @@ impl Pacing {
             } else {
                 Overlap::Never
             },
-            excuses_failures: true,
+            retries_failures_alone: true,
             usage: Some(Usage::new(cores.get() as f64)),
             memory: Some(memory),
             cores: cores.get(),
@@ -138,9 +144,10 @@ impl Pacing {
         }
     }
 
-    /// Returns the size of a group of such `runs`, if no other group takes memory.
-    fn group_like(&self, runs: &[&RunSpec]) -> usize {
-        let most = self.jobs.most.get().min(self.room_beside(0));
+    /// Estimates how many runs with the same cost as `runs` fit into one group, assuming that no other group is using
+    /// memory.
+    fn estimate_group_size(&self, runs: &[&RunSpec]) -> usize {
+        let most = self.jobs.most.get().min(self.free_memory_slots(0));
         let runs = runs.iter().copied().cycle().take(most);
         self.usage
             .as_ref()
@@ -152,8 +159,8 @@ impl Pacing {
         self.cores.div_ceil(2)
     }
 
-    /// Returns how many runs the memory has room for, beside `active` ones.
-    fn room_beside(&self, active: usize) -> usize {
+    /// Returns how many more runs fit into memory while `active` runs are executing.
+    fn free_memory_slots(&self, active: usize) -> usize {
         self.memory.map_or(usize::MAX, |memory| {
             memory.max_runs().get().saturating_sub(active)
         })
@@ -163,7 +170,8 @@ impl Pacing {
         self.jobs.now.unwrap_or(NonZeroUsize::MIN)
     }
 
-    /// Returns the group in which a run may start now. The `latest` group has started these `runs`.
+    /// Returns the index of the launch group in which another run may start now, or `None` if the run must wait.
+    /// `latest` is the index of the most recent group, and `runs` are the runs that this group has started.
     pub(super) fn admit(
         &self,
         active: &[Active],
@@ -185,22 +193,24 @@ impl Pacing {
             let launching = own().filter(|run| run.phase == Phase::Starting).count();
             let may_join = match self.start {
                 // A JVM that comes later would load its classes during the operations of the others.
-                Start::Together => launching == started && self.room_beside(active.len()) > 0,
+                Start::Together => launching == started && self.free_memory_slots(active.len()) > 0,
                 _ => launching < self.concurrent_launches(),
             };
             return may_join.then_some(latest);
         }
 
-        // The size of the next group depends on the cost of a run, which our own runner tells only once it has ended.
+        // The size of the next group depends on the CPU cost of a run. With the embedded runner, that cost is known
+        // only after the run has ended.
         let knows_cost = self.start == Start::Together
             || self
                 .usage
                 .as_ref()
                 .is_none_or(|usage| runs.iter().all(|run| usage.has_measured(run)));
-        // A whole group gains more than a part of one that starts early.
-        let has_room = self.room_beside(active.len()) >= self.group_like(runs);
+        // Start early only if a full group fits into memory. Waiting for a full group saves more time than starting a
+        // smaller group early.
+        let has_room = self.free_memory_slots(active.len()) >= self.estimate_group_size(runs);
         let may_overlap = self.overlap != Overlap::Never && knows_cost && has_room;
-        // Only one group may linger, which bounds the memory.
+        // Only the latest group may still be active when the next one starts, which bounds the memory usage.
         let may_linger = |run: &Active| may_overlap && run.group == latest && run.is_quiet;
         active.iter().all(may_linger).then_some(latest + 1)
     }
@@ -216,7 +226,7 @@ impl Pacing {
         }
     }
 
-    /// Counts a run that has `used` this many cores.
+    /// Records that `run` kept `used` cores busy on average.
     pub(super) fn count_usage(&mut self, run: &RunSpec, used: f64) {
         if let Some(usage) = &mut self.usage {
             usage.count(run, used);
@@ -230,10 +240,10 @@ impl Pacing {
         }
     }
 
-    /// Keeps groups so small that the first cluster waits no longer than `patience` for the others, each of which takes
-    /// `launch`. Returns whether that lowers the limit.
+    /// Records that one cluster takes the time `launch` to start, and limits the group size so that the first cluster
+    /// of a group waits at most `patience` for the rest. Returns whether the limit on concurrent runs was lowered.
     pub(super) fn count_launch(&mut self, launch: Duration, patience: Duration) -> bool {
-        // A longer launch is that of a suspended sweep.
+        // A launch takes longer than `MAX_LAUNCH` only if the sweep was suspended, for example by Ctrl-Z.
         self.launch = launch.min(MAX_LAUNCH);
         let turns = 1.0 + patience.div_duration_f64(launch).floor();
         let most = NonZeroUsize::new((turns * self.concurrent_launches() as f64) as usize)
@@ -250,7 +260,8 @@ impl Pacing {
         self.usage.as_ref()?.cores_of(run)
     }
 
-    /// Chooses the runs of the next group among the `next` ones, of which there is at least one, and sets its size.
+    /// Chooses the runs of the next launch group from the queued runs in `next`, and sets the group size. `next` must
+    /// not be empty.
     pub(super) fn fill_group(&mut self, next: &[&RunSpec], active: usize) -> NextGroup {
         let Some(usage) = &self.usage else {
             return NextGroup {
@@ -268,13 +279,14 @@ impl Pacing {
             };
         }
 
-        let most = self.jobs.most.get().min(self.room_beside(active));
+        let most = self.jobs.most.get().min(self.free_memory_slots(active));
         let mut positions = usage.pack(next.iter().copied());
         positions.truncate(most);
 
         let mut size = positions.len();
         let limit = if size == next.len() {
-            // The last runs of a sweep leave room, which the estimates for the next sweep need to know.
+            // The last runs of a sweep may not fill a group. Store the size of a full group, since the time estimates
+            // for the next sweep use it.
             size = usage.pack(next.iter().copied().cycle().take(most)).len();
             Limit::NoMoreRuns
         } else if size == self.jobs.most.get() {
@@ -298,7 +310,7 @@ impl Pacing {
         }
     }
 
-    /// Notes that a run was late without other runs.
+    /// Records the lateness of a run that was late although no other run was active.
     pub(super) fn count_lateness_alone(&mut self, p99: Duration) {
         self.lateness_alone = self.lateness_alone.max(p99);
     }
@@ -307,20 +319,21 @@ impl Pacing {
     pub(super) fn blames_other_runs(&self, disturbance: Disturbance) -> bool {
         match disturbance {
             Disturbance::Late(p99) => p99 > 2 * self.lateness_alone,
-            // Whoever gives `--jobs` has chosen the pace, and only gets a warning.
+            // A user who gives `--jobs` has chosen the concurrency, so the run causes a warning and is not repeated.
             Disturbance::FewOperations(operations) => {
                 self.start == Start::Together && self.operations_alone.exceed(operations)
             }
             Disturbance::SlowStart => true,
-            Disturbance::Failed => self.excuses_failures,
+            Disturbance::Failed => self.retries_failures_alone,
         }
     }
 
-    /// Makes groups smaller after a disturbed `group`, or ends their overlap if they have only one run. Returns false if runs are strictly
-    /// apart already.
-    pub(super) fn step_back(&mut self, group: &[&RunSpec]) -> bool {
+    /// Reduces concurrency after `group` was disturbed: makes later groups smaller or, if they cannot shrink further,
+    /// stops consecutive groups from overlapping. Returns `false` if runs already execute strictly one at a time.
+    pub(super) fn reduce_concurrency(&mut self, group: &[&RunSpec]) -> bool {
         let size = match self.start {
-            // On a large machine, a sweep has too few groups to find its pace one run at a time.
+            // Shrink by a third. On a large machine, a sweep has too few groups to reach the right size in steps of
+            // one run.
             Start::Together => group.len() * 2 / 3,
             Start::Rolling | Start::InTurn => group.len().min(self.size().get()).saturating_sub(1),
         };
@@ -340,7 +353,7 @@ impl Pacing {
         self.usage.is_some()
     }
 
-    pub(super) fn keep_apart(&mut self) {
+    pub(super) fn disable_concurrency(&mut self) {
         self.overlap = Overlap::Never;
         self.usage = None;
         self.jobs = Jobs::fixed(NonZeroUsize::MIN);

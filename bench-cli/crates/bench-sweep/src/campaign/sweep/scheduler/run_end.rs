@@ -39,7 +39,7 @@ impl<E: Execute> Scheduler<'_, E> {
             job.name,
             finished.outcome.reason()
         );
-        // This precedes the record, so that a full disk is not stored as a failure of the node.
+        // Check before the result is recorded, so that a full disk is not stored as a failure of the node.
         self.ensure_disk_has_space(job, status)?;
 
         let retry_reason = if !events.is_of_one_build(started.index, status == Status::Ok) {
@@ -59,7 +59,7 @@ impl<E: Execute> Scheduler<'_, E> {
             duration: started.clock.elapsed(),
             attempts,
             is_late,
-            retries: started.repeats.map(Disturbance::retry_reason),
+            retries: started.previous_disturbance.map(Disturbance::retry_reason),
         };
         match retry_reason {
             Some(reason) if attempts < MAX_ATTEMPTS => {
@@ -77,7 +77,7 @@ impl<E: Execute> Scheduler<'_, E> {
         Ok(())
     }
 
-    /// Returns what has gone wrong in a run, if concurrent runs can cause that.
+    /// Returns the run's problem, if it is of a kind that concurrent runs can cause.
     fn find_disturbance(
         &mut self,
         job: &Job,
@@ -110,12 +110,13 @@ impl<E: Execute> Scheduler<'_, E> {
             completed.attempts,
             completed.finished.outcome.reason()
         );
-        self.queue.push_back((started.index, started.repeats));
+        self.queue
+            .push_back((started.index, started.previous_disturbance));
         events.discarded(started.index, job, completed, reason)
     }
 
-    /// Saves a result, and adapts the pace to it. A disturbed run is saved before its repetition is queued, so that it
-    /// stays known if the sweep is killed in between.
+    /// Saves a result, and adjusts the number of concurrent runs to it. A disturbed run is saved before its
+    /// repetition is queued, so that its result is not lost if the sweep is killed before the repetition ends.
     fn record(
         &mut self,
         started: &Started,
@@ -128,7 +129,7 @@ impl<E: Execute> Scheduler<'_, E> {
         events.completed(started.index, job, completed)?;
 
         self.count_usage(job, status, started);
-        if started.repeats == Some(Disturbance::Failed) {
+        if started.previous_disturbance == Some(Disturbance::Failed) {
             self.tried_alone(job, status, events)?;
         }
         match disturbance {

@@ -216,7 +216,7 @@ async fn bench_with(timeouts: &[u64], at_once: Jobs, mut log: Log) -> Bench {
     if log.overlap.is_some() || log.has_groups {
         pacing.start = Start::InTurn;
     }
-    pacing.excuses_failures = log.excuses_failures;
+    pacing.retries_failures_alone = log.excuses_failures;
     let schedule = Schedule {
         pacing,
         start_cost: Duration::ZERO,
@@ -289,7 +289,7 @@ fn the_overlap_is_given_up_last() {
         pacing.overlap = overlap;
         [(); 3].map(|()| {
             (
-                pacing.step_back(&[&run_at(10); 2]),
+                pacing.reduce_concurrency(&[&run_at(10); 2]),
                 pacing.size().get(),
                 pacing.overlap,
             )

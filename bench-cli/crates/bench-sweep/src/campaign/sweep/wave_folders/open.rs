@@ -90,7 +90,7 @@ impl<'p> OpenWave<'p> {
             recorder.rule = Some(rule);
         }
         if !has_warned_of_disk {
-            recorders.main.recorder.unsized_runs = jobs.len();
+            recorders.main.recorder.runs_for_space_check = jobs.len();
         }
 
         let scheduled = schedule(jobs, main, engine, &mut recorders).await;
@@ -205,7 +205,7 @@ impl<'p> OpenFolderRuns<'p> {
             options: &self.folder_runs.options,
             keeps_node_logs: self.folder_runs.keeps_node_logs,
             tried,
-            unsized_runs: 0,
+            runs_for_space_check: 0,
             records: std::mem::take(&mut self.folder.records),
             rule: None,
             early_stop: None,
