@@ -308,7 +308,7 @@ fn slow_a_fatal_bug_ends_the_sweep_with_its_line() {
         return;
     }
 
-    for (bug, habit) in [("lock.Lock()", ",hangs"), ("panic(\"a | b\")", ",crashes")] {
+    for (bug, defect) in [("lock.Lock()", ",hangs"), ("panic(\"a | b\")", ",crashes")] {
         let broken = format!("if me == \"n1\" && len(all) > 10 {{ {bug} }}; if !resends {{");
         let place = flood(&[("if !resends {", &broken), NO_RESENDING, NO_EMPTY_BATCHES]);
         let sweep = format!("sweep {NODE} --node-count 4 --limit 3e --topology line");
@@ -316,7 +316,7 @@ fn slow_a_fatal_bug_ends_the_sweep_with_its_line() {
 
         let causes = fs::read_to_string(place.path("out/causes.csv")).unwrap();
         assert!(
-            causes.contains(habit) && causes.contains(".go:50"),
+            causes.contains(defect) && causes.contains(".go:50"),
             "{causes}"
         );
         assert!(said.contains(".go:50"), "{said}");

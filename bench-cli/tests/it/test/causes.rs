@@ -9,22 +9,22 @@ use crate::common::{Place, fixture_node, stdout};
 const RUN: &str = "test -w broadcast --seed 1 --node-count 3 --rate 40 --time-limit 2 --recovery 2 --latency 100 --no-plots -q";
 
 /// Returns the defects that a run of `habits.py` proves, and what `test` has printed.
-fn run(habit: &str, flags: &str) -> (Vec<Defect>, String) {
+fn run(defect: &str, flags: &str) -> (Vec<Defect>, String) {
     let place = Place::new();
-    let line = format!("{RUN} --node-args {habit} {flags}");
+    let line = format!("{RUN} --node-args {defect} {flags}");
     let mut command = place.bench(&line.split_whitespace().collect::<Vec<_>>());
     let output = command
         .arg("--bin")
         .arg(fixture_node("workloads/habits.py"))
         .output()
         .unwrap();
-    let habits = Causes::read(&place.path("store/latest"))
+    let defects = Causes::read(&place.path("store/latest"))
         .0
         .iter()
         .map(|cause| cause.defect)
         .collect();
     (
-        habits,
+        defects,
         stdout(&output)
             .split_whitespace()
             .collect::<Vec<_>>()
@@ -37,7 +37,7 @@ fn slow_a_broken_node_gets_its_cause_in_the_verdict() {
     if !has(Tool::Python) {
         return;
     }
-    for (node, flags, habit, phrase) in [
+    for (node, flags, defect, phrase) in [
         (
             "silent",
             "",
@@ -106,12 +106,12 @@ fn slow_a_broken_node_gets_its_cause_in_the_verdict() {
             "from nodes to themselves",
         ),
     ] {
-        let (habits, said) = run(node, flags);
+        let (defects, said) = run(node, flags);
         assert!(
-            habits.first() == Some(&habit)
-                && (habit == Defect::RepeatsEarly || !habits.contains(&Defect::RepeatsEarly))
+            defects.first() == Some(&defect)
+                && (defect == Defect::RepeatsEarly || !defects.contains(&Defect::RepeatsEarly))
                 && said.contains(phrase),
-            "{node}: {habits:?}\n{said}"
+            "{node}: {defects:?}\n{said}"
         );
     }
     assert_eq!(run("polite", "").0, [Defect::ClientWaits]);
@@ -127,13 +127,13 @@ fn slow_an_odd_but_correct_node_gets_none() {
         return;
     }
     for node in ["ring", "state", "batches", "sleepy", "thrice", "patient"] {
-        let (habits, said) = run(
+        let (defects, said) = run(
             node,
             "--time-limit 3 --recovery 3 --max-msgs-per-op 0.01 --max-latency 1ms",
         );
         assert!(
-            habits.is_empty() && said.contains("missed"),
-            "{node}: {habits:?}\n{said}"
+            defects.is_empty() && said.contains("missed"),
+            "{node}: {defects:?}\n{said}"
         );
     }
 }

@@ -91,7 +91,7 @@ pub(crate) fn deviation_of_operations(planned: f64) -> f64 {
 }
 
 impl RunRecord {
-    /// Returns the tally of a run that was ended because of its messages.
+    /// Returns the message count of a run that was ended because of its messages.
     #[doc(hidden)]
     pub fn storm(&self) -> Option<MessageCount> {
         MessageCount::of(self).copied().filter(|message_count| {
