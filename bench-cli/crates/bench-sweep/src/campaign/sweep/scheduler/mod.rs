@@ -46,6 +46,9 @@ use crate::supervise::stop::{Stop, StopSignal};
 /// as a result. Separately, a run that concurrent runs may have disturbed is normally repeated once.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
 
+/// The start and the end of a run are logged under one name, which users filter by.
+const LOG_TARGET: &str = module_path!();
+
 /// The result and timing of a finished run.
 #[derive(Clone, Debug)]
 pub(super) struct Completed {

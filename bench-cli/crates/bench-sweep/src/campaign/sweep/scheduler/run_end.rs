@@ -5,7 +5,7 @@ use bench_runner::runner::budget;
 use tokio::task::{Id, JoinError};
 
 use super::pacing::Disturbance;
-use super::{Completed, Event, Events, Job, MAX_ATTEMPTS, Scheduler, Started};
+use super::{Completed, Event, Events, Job, LOG_TARGET, MAX_ATTEMPTS, Scheduler, Started};
 use crate::analysis::lateness::is_late;
 use crate::engine::{Backend, EngineResult, Execute, Interrupted};
 use crate::preflight::machine;
@@ -34,8 +34,7 @@ impl<E: Execute> Scheduler<'_, E> {
 
         let attempts = self.attempts[started.index];
         let status = finished.outcome.status();
-        log::info!(
-            "run {} has ended, attempts: {attempts}, {status} {}",
+        log::info!(target: LOG_TARGET, "run {} has ended, attempts: {attempts}, {status} {}",
             job.name,
             finished.outcome.reason()
         );
@@ -104,8 +103,7 @@ impl<E: Execute> Scheduler<'_, E> {
         events: &mut impl Events,
     ) -> anyhow::Result<()> {
         let job = &self.jobs[started.index];
-        log::warn!(
-            "run {} starts again after attempt {}: {}",
+        log::warn!(target: LOG_TARGET, "run {} starts again after attempt {}: {}",
             job.name,
             completed.attempts,
             completed.finished.outcome.reason()
@@ -146,7 +144,7 @@ fn failed_by_panic(panic: &JoinError) -> EngineResult {
 
 /// Tells the user how far a run had got when it was stopped, if it has left a note about that.
 fn report_interruption(index: usize, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
-    log::info!("run {} was stopped", job.name);
+    log::info!(target: LOG_TARGET, "run {} was stopped", job.name);
     if let Ok(so_far) = std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE)) {
         let note = format!("{} was stopped: {}", job.name, so_far.trim());
         events.on(Event::Noted(&note))?;
