@@ -27,7 +27,9 @@ use crate::cli::container;
 pub struct EngineArgs {
     #[command(flatten)]
     pub(crate) clock: ClockArgs,
-    /// Maelstrom's script, folder or jar [default: MAELSTROM, then that of the stored sweep, then PATH, then ./maelstrom/maelstrom]
+    /// Maelstrom's script, folder or jar
+    ///
+    /// [default: MAELSTROM, then that of the stored sweep, then PATH, then ./maelstrom/maelstrom]
     #[arg(long, value_name = "PATH", hide_short_help = true)]
     pub(crate) maelstrom: Option<PathBuf>,
     /// What `--maelstrom` named for the stored sweep that this command continues.

@@ -39,9 +39,19 @@ use super::output::summary::Summary;
 use super::sweeps::Sweeps;
 use super::{compare, latest, output};
 
+const GATES: &str = "Gates for CI";
+
 /// Plot the fitted lines of one or more sweeps, and write the report
 #[derive(Clone, Debug, Args)]
-#[command(after_help = "Examples:
+#[command(
+    mut_arg("fail_if", |arg| arg.help_heading(GATES)),
+    mut_arg("subset", |arg| arg.help_heading(GATES)),
+    after_help = "Examples:
+  bench-cli plot results/grid -o fit.png
+  bench-cli plot results/both --y median --series hub,tree -o median.png
+  bench-cli plot results/both --no-limits --format markdown
+  bench-cli plot results/before results/after -o both.png",
+    after_long_help = "Examples:
   bench-cli plot results/hub
   bench-cli plot results/hub -o hub.png
   bench-cli plot results/both --y median --series hub,tree -o median.png
@@ -63,30 +73,27 @@ use super::{compare, latest, output};
   bench-cli plot results/hub --format benchmark
 
 Exit status: 0 if the plots are drawn; 1 if a sweep cannot be read or has no run that passed; 2 if the flags are wrong. \
-With --fail-if, as for sweep; with --fail-on-regression, as for compare.")]
+With --fail-if, as for sweep; with --fail-on-regression, as for compare."
+)]
 pub struct PlotArgs {
     /// The folder of a sweep, its CSV, or a table that you typed; several are drawn together, and compared with the first
     /// [default: the latest in results or this folder]
     #[arg(value_name = "SWEEP")]
     csvs: Vec<PathBuf>,
-    /// Compare all versions of your node, each at its best timeout
-    #[arg(long)]
-    versions: bool,
-    /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
-    #[arg(long)]
-    fail_on_regression: bool,
-    #[command(flatten)]
-    subset: SubsetArgs,
-    #[command(flatten)]
-    fail_if: FailIfArgs,
-    /// Draw only this file, .svg, .png or .pdf [default: every plot and report.html, next to the CSV;
-    /// comparison.svg and the folder comparison, next to the last of several]
+    /// Write one figure into this .png, .svg or .pdf file [default: all figures, into the sweep's folder]
+    ///
+    /// Without -o, the figures and report.html are written beside the sweep's CSV file. If a flag changes what the
+    /// figures show, they go into the subfolder figures instead, and the report stays as it is. A comparison of several
+    /// sweeps goes into the last one's folder, as comparison.svg and the subfolder comparison.
     #[arg(short, long, alias = "out", value_name = "FILE")]
     output: Option<PathBuf>,
     /// The plot that -o writes [default: latency-fit, or the comparison of several sweeps]
     #[arg(long, alias = "picture", value_name = "NAME", requires = "output")]
     #[arg(value_parser = PossibleValuesParser::new(plot::PLOTS.iter().map(|(name, ..)| *name)))]
     plot: Option<String>,
+    /// Compare all versions of your node, each at its best timeout
+    #[arg(long)]
+    versions: bool,
     /// Print all tables, warnings and recommendations
     #[arg(short, long)]
     verbose: bool,
@@ -98,6 +105,13 @@ pub struct PlotArgs {
     view: ViewArgs,
     #[command(flatten)]
     limits: LimitArgs,
+    /// With several sweeps: exit with status 3 if a later one is significantly worse than the first
+    #[arg(long, help_heading = GATES)]
+    fail_on_regression: bool,
+    #[command(flatten)]
+    subset: SubsetArgs,
+    #[command(flatten)]
+    fail_if: FailIfArgs,
 }
 
 impl PlotArgs {

@@ -8,9 +8,7 @@ use bench_runner::options::usage::UsageError;
 use clap::Args;
 
 #[derive(Clone, Debug, Args)]
-#[command(
-    next_help_heading = "What the figure shows (written to -o, or else into the folder figures)"
-)]
+#[command(next_help_heading = "What the figure shows")]
 pub(super) struct ViewArgs {
     /// Show only these metrics: median, p95, p99, max or msgs
     ///
@@ -32,7 +30,7 @@ pub(super) struct ViewArgs {
     /// Leave out the title, how to read the plot, and the settings of the runs
     #[arg(long)]
     no_title: bool,
-    /// Leave out the limits, the stars and the verdicts
+    /// Leave out the limits, the stars, and whether a row has passed
     ///
     /// With --format markdown, print the whole grid of each sweep, and its fitted lines.
     #[arg(long)]

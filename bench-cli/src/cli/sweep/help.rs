@@ -11,6 +11,12 @@ const FIRST: [&str; 5] = [
     "answer-only",
 ];
 
+/// Flags that other commands leave out of `-h`, but that a first grid needs.
+const IN_SHORT_HELP: [&str; 2] = ["maelstrom", "node-env"];
+
+/// The sweep suggests this flag when it needs it, so `-h` can use its line for another.
+const ONLY_IN_LONG_HELP: &str = "vary";
+
 /// The headings of the flags that `sweep` shares with other commands, where they have none.
 const GROUPS: [(&str, &[&str]); 4] = [
     (
@@ -60,6 +66,12 @@ const GROUPS: [(&str, &[&str]); 4] = [
 
 /// Moves `arg` to the top if the README has it, and else into its group.
 pub(super) fn arrange(arg: Arg) -> Arg {
+    let arg = match arg.get_long().unwrap_or_default() {
+        ONLY_IN_LONG_HELP => arg.hide_short_help(true),
+        flag if IN_SHORT_HELP.contains(&flag) => arg.hide_short_help(false),
+        _ => arg,
+    };
+
     let flag = arg.get_long().unwrap_or_default();
     let position = FIRST.iter().position(|first| *first == flag);
     let order = position.unwrap_or(FIRST.len() + arg.get_display_order());

@@ -120,7 +120,7 @@ pub struct SweepArgs {
     /// Repeat the failed runs of an earlier sweep in the same folder
     #[arg(long, conflicts_with = "force", hide_short_help = true)]
     retry_failed: bool,
-    /// Find the best timeout, and skip the runs for plots
+    /// Find the best timeout; skip the runs for plots
     ///
     /// This flag needs --source or --batcher, and the default timeouts. With --param, the sweep searches the timeout for
     /// each value, including the one in your code, and proves the best combination. To add the runs for the plots later,

@@ -108,6 +108,29 @@ fn short_help_fits_a_screen() {
 }
 
 #[test]
+fn short_help_has_what_a_first_grid_and_its_figure_need() {
+    let help = |command| {
+        stdout(
+            &cli_with(&[command, "-h"])
+                .env("COLUMNS", "200")
+                .output()
+                .unwrap(),
+        )
+    };
+
+    let of_sweep = help("sweep");
+    for flag in ["--maelstrom <", "--node-env <", "--node-args <", "--bin <"] {
+        assert!(of_sweep.contains(flag), "{flag}: {of_sweep}");
+    }
+
+    let of_plot = help("plot");
+    let (_, options) = of_plot.split_once("Options:\n").unwrap();
+    assert!(options.starts_with("  -o, --output"), "{of_plot}");
+    let position = |flag| options.find(flag).unwrap();
+    assert!(position("--title") < position("--fail-if"), "{of_plot}");
+}
+
+#[test]
 fn the_overview_names_all_commands_and_describes_the_main_ones() {
     let overview = stdout(&cli_with(&["--help"]).env("COLUMNS", "80").output().unwrap());
     let (_, list) = overview.split_once("Commands:\n").unwrap();
@@ -218,10 +241,7 @@ fn help_headings_have_only_their_own_flags() {
     }
     assert_eq!(group("sweep", "Clusters"), ["on", "shards", "sbatch"]);
     assert_eq!(
-        group(
-            "plot",
-            "What the figure shows (written to -o, or else into the folder figures)"
-        ),
+        group("plot", "What the figure shows"),
         [
             "y",
             "series",

@@ -24,7 +24,9 @@ pub struct LaunchArgs {
     /// 50ms, {batch_timeout_ms} 50 and {batch_timeout_s} 0.05.
     #[arg(long, value_name = "ARGS", allow_hyphen_values = true, value_parser = words)]
     pub node_args: Option<String>,
-    /// An environment variable of the node, with placeholders as in --node-args; repeatable
+    /// Environment variable of your node
+    ///
+    /// The value may have placeholders, as in --node-args: 'TIMEOUT={batch_timeout_ms}'. Repeatable.
     #[arg(long, value_name = "NAME=VALUE", value_parser = variable, hide_short_help = true)]
     pub node_env: Vec<(String, String)>,
 }
@@ -70,7 +72,7 @@ pub struct VerbosityArgs {
 /// The flags that choose between real time and simulated time.
 #[derive(Clone, Copy, Debug, Args)]
 pub struct ClockArgs {
-    /// maelstrom, simulated, embedded (real time) or auto
+    /// maelstrom, simulated, embedded (real time), auto
     #[arg(long, value_parser = one_of(&ENGINES), ignore_case = true, hide_possible_values = true)]
     engine: Option<EngineChoice>,
     /// Run the nodes in real time, as --engine embedded does
@@ -102,7 +104,7 @@ impl ClockArgs {
 /// The flags for limits of the user's own.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct OwnLimitArgs {
-    /// Limit on msgs/op, the messages between nodes per operation
+    /// Limit on messages between nodes per operation
     #[arg(long, value_name = "N", value_parser = messages)]
     max_msgs_per_op: Option<f64>,
     /// Limit on the median latency, the time until no read lacks a value
