@@ -29,7 +29,7 @@ use super::output::{artifacts, invocation};
   bench-cli merge results/mine host1/shards/1-of-2 host2/shards/2-of-2
 
 merge refuses shards of another sweep, and shards that another build of your node made. If a run has \
-several records, it keeps one that passed. If there are more, or none, it prefers one from a shard, and then the \
+several rows, it keeps one that passed. If there are more, or none, it prefers one from a shard, and then the \
 one that began first. \
 The result is a folder like that of any sweep. Merge again after further runs. Logs stay with their shards.
 

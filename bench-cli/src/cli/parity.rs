@@ -34,7 +34,7 @@ use super::usage::one_of;
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("engine", |arg| arg.long_help(engine_help("embedded"))))]
 #[command(after_help = "Examples:
-  # Sweep the tree on the embedded runner, and compare
+  # Sweep the tree in real time, and compare
   bench-cli parity
   bench-cli parity --engine simulated --runs 25 --reference tree
   # The same program under both runners

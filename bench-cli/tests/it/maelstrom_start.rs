@@ -187,7 +187,7 @@ fn runs_that_never_started_rule_out_no_candidate_of_tune() {
         install_java(&place, "echo 'Error: no class a.B'; exit 1");
         let said = ends_with(1, command(&place, words).arg("--skip-preflight"));
         assert!(
-            said.contains(&format!("the {subject} has no verdict")),
+            said.contains(&format!("the {subject} is undecided")),
             "{said}"
         );
         assert!(

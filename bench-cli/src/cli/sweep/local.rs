@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use bench_report::sentences::heading::engine_name;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
@@ -165,7 +166,8 @@ impl LocalSweep {
         }
         screen.progress(&format!(
             "engine: {} ({})",
-            self.spec.engine, self.engine_reason
+            engine_name(self.spec.engine),
+            self.engine_reason
         ));
 
         if !args.runs.verbosity.quiet

@@ -7,6 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_harness::plural::count;
+use bench_report::sentences::heading::engine_name;
 use bench_runner::options::usage::random_seed;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::SweepRuns;
@@ -103,7 +104,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         return print_scripts(args, &options, &sweep).map(|()| ExitCode::SUCCESS);
     }
     let mut screen = Screen::new(args.runs.detail());
-    screen.note(&format!("engine: {} ({why})", spec.engine));
+    screen.note(&format!("engine: {} ({why})", engine_name(spec.engine)));
     let jobs = match active_jobs(&directory)? {
         Some(jobs) if replaces => bail!(
             "jobs {0} still execute the sweep in {1}; to cancel them: {2}",

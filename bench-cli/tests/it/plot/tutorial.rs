@@ -60,7 +60,7 @@ fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
     ));
 
     let row = screen.lines().find(|line| line.contains(" 200 ")).unwrap();
-    assert!(row.ends_with("within limits"), "{row}");
+    assert!(row.ends_with("needs more runs"), "{row}");
     let ending: Vec<&str> = screen.lines().rev().take(4).map(str::trim).collect();
     assert_eq!(
         ending[..3],

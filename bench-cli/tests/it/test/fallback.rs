@@ -294,7 +294,7 @@ fn slow_doctor_and_auto_predict_a_fallback_at_the_first_operation() {
         "sweep -w echo --bin node.py --node-count 2 --time-limit 1s --batch-timeout 1 --runs 1",
     );
     assert!(
-        stderr(&swept).starts_with("node: node.py\nengine: embedded ("),
+        stderr(&swept).starts_with("node: node.py\nengine: real time ("),
         "{}",
         stderr(&swept)
     );

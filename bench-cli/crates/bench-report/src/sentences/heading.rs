@@ -27,6 +27,24 @@ pub fn node_and_engine(records: &[RunRecord]) -> Option<String> {
     Some(format!("{nodes} {}", engines.join(" and ")))
 }
 
+/// Names an engine for people. `embedded` is only its name in flags and files.
+#[doc(hidden)]
+pub fn engine_name(engine: EngineKind) -> String {
+    match engine {
+        EngineKind::Embedded => "real time".to_owned(),
+        other => other.to_string(),
+    }
+}
+
+/// Names the engine of `record` with its version, for the settings of a report.
+pub(crate) fn engine_and_version(record: &RunRecord) -> String {
+    if record.run.has_engine() && record.run.engine == EngineKind::Embedded {
+        format!("bench-cli {} in real time", record.measured.engine_version)
+    } else {
+        record.engine()
+    }
+}
+
 fn engine(record: &RunRecord) -> Option<&'static str> {
     match record.run.engine {
         _ if !record.run.has_engine() => None,

@@ -14,7 +14,10 @@ use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};
 
 /// The title of the column that compares measured messages with the message model.
-pub const ABOVE_MODEL: &str = "above model";
+pub const ABOVE_MODEL: &str = "vs. predicted";
+
+/// The title of the column with the largest share of the messages that one node sends or receives.
+pub(crate) const TOP_NODE_SHARE: &str = "top node's share";
 
 /// The title of the column that counts the runs in which the node was correct.
 pub(crate) const CORRECT: &str = "correct";
@@ -72,7 +75,7 @@ fn build(
     let mut sheet = Sheet::new(&["series", &axis_title(series)]);
     sheet
         .header
-        .extend(metrics.iter().map(|metric| metric.label.to_owned()));
+        .extend(metrics.iter().map(|metric| column_title(metric).to_owned()));
     let model_column = 3.min(sheet.header.len());
     sheet.header.insert(model_column, ABOVE_MODEL.to_owned());
     sheet.header.push(CORRECT.to_owned());
@@ -195,12 +198,20 @@ pub(crate) fn verdict_in_a_word(row: &RowVerdict, is_forecast: bool) -> &'static
     }
 }
 
+fn column_title(metric: &'static MetricDef) -> &'static str {
+    if metric == MetricDef::BUSIEST_SHARE {
+        TOP_NODE_SHARE
+    } else {
+        metric.label
+    }
+}
+
 /// Returns a better word than "undecided", if there is one.
 fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
     } else if row.judgement == ConfigurationVerdict::WithinSoFar && !row.has_unfit_design {
-        Some("within limits")
+        Some("too few runs")
     } else {
         None
     }
@@ -236,9 +247,8 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     let mut legend = format!("Latencies in ms; medians over the {runs}, and their range");
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
-            "; above model: excess messages over the model for this hop count and timeout. The model \
-             ignores that requests queued behind a message in flight are batched for free, so short \
-             timeouts beat it",
+            "; vs. predicted: how many more messages the node sent than a model predicts for its hops and timeout. \
+             Short timeouts beat the prediction, because requests that queue behind a message are batched for free",
         );
     }
     if series
@@ -247,7 +257,7 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
         .any(|record| record.busiest_share().is_some())
     {
         legend.push_str(
-            "; busiest: the largest share of the messages that one node sends or receives",
+            "; top node's share: the largest share of the messages that one node sends or receives",
         );
     }
     legend.push('.');
@@ -256,8 +266,8 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     }
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); within limits: every run met them, \
-             but more runs are needed; missed: the next run would miss \
+            " passed: the next run would meet the limits (95 % confidence); too few runs: every run met them, \
+             but the runs cannot predict the next; missed: the next run would miss \
              this limit, or every run did; failed: a run was not correct. Limits:",
         );
     }

@@ -154,7 +154,7 @@ impl<'a> GatedSweep<'a> {
         if missing_data.unknown_attempts > 0 {
             let attempts = count(missing_data.unknown_attempts, "earlier attempt");
             checks.uncovered.push(format!(
-                "{attempts} without a record, which may have failed"
+                "{attempts} without a stored result, which may have failed"
             ));
         }
         if missing_data.may_lack_answer {

@@ -336,7 +336,7 @@ pub(crate) fn warnings(folder: &Path, records: &[RunRecord]) -> Vec<String> {
         .map(|warning| format!("{warning}; plots leave those runs out"));
     let of_causes = side_table::read::<Causes>(folder, records).warning;
     of_plots
-        .chain(of_causes.map(|warning| format!("{warning}; verdicts name no cause for those runs")))
+        .chain(of_causes.map(|warning| format!("{warning}; reports name no cause for those runs")))
         .chain(side_table::read::<MessageCount>(folder, records).warning)
         .collect()
 }

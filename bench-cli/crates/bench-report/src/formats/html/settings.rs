@@ -12,6 +12,7 @@ use bench_sweep::spec::{Parameter, SweepSpec};
 use maud::{Markup, html};
 
 use super::location::{Location, where_to_run};
+use crate::sentences::heading::engine_and_version;
 use crate::{Sweep, SweepReport};
 
 pub(super) fn render(report: &SweepReport<'_>) -> Markup {
@@ -32,7 +33,7 @@ pub(super) fn render(report: &SweepReport<'_>) -> Markup {
         ("Node", values(&|record| record.run.node.shown())),
         ("Series", values(&RunRecord::series)),
         ("Parameters", parameters(records)),
-        ("Engine", values(&RunRecord::engine)),
+        ("Engine", values(&engine_and_version)),
         (
             "bench-cli",
             values(&|record| record.measured.bench_version.clone()),

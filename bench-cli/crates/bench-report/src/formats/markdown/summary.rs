@@ -11,6 +11,7 @@ use super::{escape, list, table};
 use crate::formats::html::runs;
 use crate::sentences::failures::{self, FailureGroup, Section};
 use crate::sentences::findings::{self, Answer};
+use crate::sentences::heading::engine_and_version;
 use crate::tables::{self, Part};
 
 /// Renders `summary.md`: the result, the tables, the failed runs and the settings.
@@ -51,7 +52,7 @@ pub fn render(conclusions: &Conclusions<'_>, first: Option<&Answer>) -> String {
     if records.iter().all(|record| !record.run.has_settings()) && !records.is_empty() {
         return text + "## Settings\n\nUnknown.\n";
     }
-    let engines = distinct(records.iter().map(RunRecord::engine)).join(", ");
+    let engines = distinct(records.iter().map(engine_and_version)).join(", ");
     let _ = writeln!(
         text,
         "## Settings\n\nEngine: {}; {}.",

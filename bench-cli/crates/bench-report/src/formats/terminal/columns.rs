@@ -4,7 +4,7 @@ use bench_runner::output::sheet::Sheet;
 use bench_sweep::spec::Parameter;
 
 use crate::plot::{Metrics, Selection};
-use crate::tables::medians::CORRECT;
+use crate::tables::medians::{CORRECT, TOP_NODE_SHARE};
 
 /// Moves the user's parameters out of the series names, into columns of their own. `sheet` has a row for
 /// each table row of each curve.
@@ -45,7 +45,7 @@ pub(crate) fn keep_essential(sheet: &mut Sheet, is_forecast: bool) {
         sheet.remove("series");
     }
     if sheet.header.iter().any(|title| title == "max") {
-        ["p95", "p99", "busiest"]
+        ["p95", "p99", TOP_NODE_SHARE]
             .into_iter()
             .for_each(|title| sheet.remove(title));
     }
@@ -57,7 +57,7 @@ fn has_one_series(sheet: &Sheet) -> bool {
 
 /// Removes the least important columns until the table fits in `width` characters.
 pub(crate) fn narrow(sheet: &mut Sheet, metrics: Metrics, width: usize) {
-    for title in ["p99", "busiest", "p95", "series", "bytes/op"] {
+    for title in ["p99", TOP_NODE_SHARE, "p95", "series", "bytes/op"] {
         // One node needs no name.
         if title == "series" && !has_one_series(sheet) {
             continue;

@@ -368,7 +368,7 @@ fn draw_published(panel: &mut FrontierPanel<'_>, published: &[Published]) {
             ..
         } = one;
         let by = if by == "us" {
-            "measured side by side"
+            "measured with bench-cli"
         } else {
             "published by its author"
         };

@@ -18,7 +18,7 @@ pub(super) fn ensure_results(subject: &str, records: &[RunRecord]) -> anyhow::Re
     };
 
     bail!(
-        "{subject} has no verdict, because {} of {} gave no result: {}\n\
+        "{subject} is undecided, because {} of {} gave no result: {}\n\
          Fix that, and repeat the command; finished runs are saved.",
         spoiled.len(),
         count(records.len(), "run"),

@@ -209,6 +209,6 @@ fn an_older_folder_says_what_it_cannot_tell() {
     assert_all_say(
         &runs,
         "Pass",
-        "1 earlier attempt without a record, which may have failed",
+        "1 earlier attempt without a stored result, which may have failed",
     );
 }

@@ -28,7 +28,7 @@ impl<E: Execute> Scheduler<'_, E> {
         {
             self.pacing.disable_concurrency();
             events.on(Event::Noted(&format!(
-                "your node holds {resource}, so runs stay apart; --jobs sets another number"
+                "your node holds {resource}, so runs are made one at a time; --jobs sets another number"
             )))?;
             events.on(Event::Paced(
                 self.pacing.size(),
@@ -131,8 +131,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         self.pacing.disable_concurrency();
         events.on(Event::Warned(&format!(
-            "warning: {} passed alone, so runs stay apart from now on. Unless your nodes share a file or a port, \
-             they may have a rare bug",
+            "warning: {} passed when run alone, so runs are made one at a time from now on. Unless your nodes \
+             share a file or a port, they may have a rare bug",
             job.name
         )))
     }
@@ -159,7 +159,7 @@ impl<E: Execute> Scheduler<'_, E> {
             });
             return if self.queue.len() < before {
                 events.on(Event::Noted(
-                    "that happens to a run alone too, so no more are repeated",
+                    "that also happens without parallel runs, so no more runs are repeated",
                 ))
             } else {
                 Ok(())
@@ -170,8 +170,8 @@ impl<E: Execute> Scheduler<'_, E> {
             && (!is_blamed_on_others || run.previous_disturbance.is_some())
         {
             events.on(Event::Warned(&format!(
-                "warning: {} made only {made} of about {planned} operations beside other runs, so its msgs/op may \
-                 be too high; --jobs 1 keeps the runs apart",
+                "warning: {} made only {made} of about {planned} operations in parallel with other runs, so its \
+                 msgs/op may be too high; --jobs 1 makes one run at a time",
                 job.name
             )))?;
         }
@@ -181,7 +181,7 @@ impl<E: Execute> Scheduler<'_, E> {
         if disturbance == Disturbance::Failed {
             self.queue.push_front((run.index, Some(disturbance)));
             return events.on(Event::Warned(&format!(
-                "{} failed beside other runs, and is tried alone, as with --jobs 1",
+                "{} failed in parallel with other runs, and is repeated alone, as with --jobs 1",
                 job.name
             )));
         }
