@@ -64,9 +64,8 @@ tuned: build ## Tune for 3d in simulated time, then confirm with 30 embedded run
 	$(BENCH) confirm results/tuned --limit 3d --engine embedded --repetitions 30 --jobs 6 --out results/tuned/embedded --force
 
 .PHONY: tables
-tables: ## Interrupt sweeps and run misbehaving nodes, for interruptions.md and parity/misbehaviour.md
-	MISBEHAVIOUR_TABLE=$(CURDIR)/results/parity/misbehaviour.md \
-		$(CARGO) test --locked --workspace --test it -- --include-ignored --nocapture sweep::interruption_table:: test::misbehaviour::
+tables: ## Interrupt sweeps, and print the table of interruptions.md
+	$(CARGO) test --locked --workspace --test it -- --include-ignored --nocapture sweep::interruption_table::
 
 # On an idle machine this takes 40 minutes, without the runs of real Maelstrom.
 .PHONY: results

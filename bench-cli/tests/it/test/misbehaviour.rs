@@ -1,9 +1,8 @@
 //! Misbehaving nodes and command lines: each recorded run of real Maelstrom repeated by `bench-cli test`.
 //!
 //! Both must end with the same exit status and results of the same class: the same verdicts, and the same
-//! kinds of outcome among the operations. `make tables` writes the comparison to `results`.
+//! kinds of outcome among the operations.
 
-use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 use std::process::{Child, Stdio};
@@ -124,11 +123,6 @@ fn slow_recorded_misbehaviour_is_repeated() {
         .iter()
         .map(|(case, said)| (case, said, start(case)))
         .collect();
-    let mut table = "# Misbehaving nodes and command lines\n\nEach recorded run of real Maelstrom v0.2.4, \
-                     and the same command line with bench-cli, in simulated time.\n\n\
-                     | case | exit status, recorded | bench-cli | class of result, recorded | bench-cli \
-                     | the terminal says |\n|---|---|---|---|---|---|\n"
-        .to_owned();
     let mut different = Vec::new();
     for (case, said, (child, directory)) in runs {
         let recorded = fixtures().join("maelstrom").join(case);
@@ -146,28 +140,11 @@ fn slow_recorded_misbehaviour_is_repeated() {
             class_of(&recorded),
             class_of(&directory.path().join("store/latest")),
         );
-        let line = stdout
-            .lines()
-            .find(|line| line.contains(said.lines().last().unwrap_or(said)));
-        let shown: String = line.unwrap_or("").trim().chars().take(120).collect();
-        let shown = shown
-            .replace(&directory.path().display().to_string(), "…")
-            .replace('|', "\\|");
-        let ours_shown = if ours == theirs { "the same" } else { &ours };
-        let _ = writeln!(
-            table,
-            "| {case} | {expected} | {status} | {theirs} | {ours_shown} | `{shown}` |"
-        );
         if status != expected || ours != theirs || !stdout.contains(said) {
             different.push(format!(
                 "{case}: {status} not {expected}, {ours} not {theirs}, {said:?} in:\n{stdout}"
             ));
         }
-    }
-    if let Some(path) = std::env::var_os("MISBEHAVIOUR_TABLE") {
-        // The path is relative to the workspace, but tests run in their package's directory.
-        let workspace = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        fs::write(workspace.join(path), table).expect("a written table");
     }
     assert!(different.is_empty(), "{}", different.join("\n\n"));
 }

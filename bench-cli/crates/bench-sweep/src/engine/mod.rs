@@ -140,7 +140,7 @@ pub struct Engine {
 }
 
 /// The number of parallel runs per core for the embedded engine. In a measurement on 2 cores, 99 % of timers
-/// were less than 1 ms late even with twice this number; see `results/parity/parallelism.md`.
+/// were less than 1 ms late even with twice this number; see `bench-cli/benches/parallelism.md`.
 const EMBEDDED_JOBS_PER_CORE: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
 impl Engine {

@@ -51,8 +51,8 @@ mod tests {
 
     use super::*;
 
-    /// Counts the alarms in 1,000 pairs of a run alone and a run beside others, which go at these shares of their rate.
-    fn alarms(alone: f64, beside_others: f64) -> usize {
+    /// Counts the alarms in 1,000 pairs of a lone run and a parallel run, which reach these shares of their rate.
+    fn alarms(alone: f64, in_parallel: f64) -> usize {
         let mut random = chacha20::ChaCha8Rng::seed_from_u64(1);
         let mut draw_run = |speed: f64| {
             let mut run = Operations {
@@ -71,12 +71,20 @@ mod tests {
         for _ in 0..1000 {
             let mut baseline = OperationsAlone::default();
             baseline.count(draw_run(alone));
-            alarms += usize::from(baseline.exceed(draw_run(beside_others)));
+            alarms += usize::from(baseline.exceed(draw_run(in_parallel)));
         }
-        println!("{alone} alone, {beside_others} beside others: {alarms} alarms");
+        println!("{alone} alone, {in_parallel} in parallel: {alarms} alarms");
         alarms
     }
 
+    /// With `--nocapture`, this prints how many of 1,000 parallel runs would be repeated:
+    ///
+    /// | share of the rate alone | in parallel | repeated |
+    /// |--:|--:|--:|
+    /// | 100 % | 100 % | 0 |
+    /// | 85 %, as on a Mac | 85 % | 0 |
+    /// | 100 % | 93 % | 832 |
+    /// | 100 % | 90 % | 999 |
     #[test]
     #[ignore = "a statistical test"]
     fn statistical_lost_operations_are_found_and_a_slow_machine_is_not_blamed() {

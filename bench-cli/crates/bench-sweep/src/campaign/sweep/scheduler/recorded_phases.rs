@@ -198,6 +198,13 @@ async fn sweep_jobs(pacing: Pacing, machine: Machine, jobs: &[Job]) -> Swept {
     }
 }
 
+/// With `--nocapture`, this prints how long the sweeps take in the model, whose runs are never late:
+///
+/// | runs | 2 cores | 8 cores | 32 cores |
+/// |--:|--:|--:|--:|
+/// | 8 | 186 s | 79 s | 77 s |
+/// | 18 | 377 s | 147 s | 79 s |
+/// | 60 | 1179 s | 338 s | 113 s |
 #[tokio::test(start_paused = true)]
 async fn groups_grow_with_the_cores() {
     for (cores, largest_groups) in [
