@@ -39,9 +39,8 @@ TUTORIAL := $(or $(OUT),results/tutorial-$(shell date +%Y%m%d-%H%M%S)/ours)
 .PHONY: tutorial
 tutorial: ## Sweep the tutorial's timeouts, and compare our figures with its published table
 	$(QUICK) sweep --out $(TUTORIAL) --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --challenge 3e --seed 1 $(SWEEP_FLAGS)
-	$(QUICK) plot results/tutorial/published/table.csv $(TUTORIAL) --plot trade-off --log-x --log-y -o $(TUTORIAL)/tutorial.png \
-		--rename "table, unknown settings (published)=the tutorial's table (Maelstrom)"
-	@echo "The published 5.44 msgs/op at 200 ms include the clients' messages; see results/tutorial/README.md."
+	$(QUICK) plot results/tutorial/between-servers/table.csv $(TUTORIAL) --plot trade-off --log-x --log-y -o $(TUTORIAL)/tutorial.png \
+		--rename "table, unknown settings (between-servers)=the tutorial's figures (Maelstrom)"
 
 .PHONY: plot
 plot: ## Redraw plots and report: make plot OUT=results/NAME

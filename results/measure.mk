@@ -11,7 +11,7 @@ REFERENCE_FLAGS ?= --engine embedded --strategy tree,hub,direct --batch-timeout 
 SIMULATED_FLAGS ?= --engine simulated --strategy tree,hub,direct --batch-timeout 0,25,50..=800:50,1000..=1800:200 --repetitions 25 --seed 1
 
 .PHONY: reference
-reference: build ## Sweep all strategies, embedded and simulated, into results/reference*
+reference: build ## Sweep all strategies in real and in simulated time, into results/reference*
 	$(BENCH) sweep --out results/reference --force $(REFERENCE_FLAGS)
 	$(BENCH) sweep --out results/reference-simulated --force $(SIMULATED_FLAGS)
 
@@ -19,11 +19,11 @@ reference: build ## Sweep all strategies, embedded and simulated, into results/r
 RECORD_FLAGS ?= --engine embedded --strategy hub,direct --batch-timeout 0,485,1740 --repetitions 20 --seed 1 --jobs 10
 
 .PHONY: records
-records: build ## Run the node's best configurations, embedded, into results/records
+records: build ## Run the node's best configurations in real time, into results/records
 	$(BENCH) sweep --out results/records --force $(RECORD_FLAGS)
 
 .PHONY: records-maelstrom
-records-maelstrom: build ## Measure the node's records under Maelstrom: make records-maelstrom MAELSTROM=FOLDER
+records-maelstrom: build ## Measure the node's best configurations under Maelstrom: make records-maelstrom MAELSTROM=FOLDER
 	$(BENCH) sweep --out results/records-maelstrom --force --maelstrom $(or $(MAELSTROM),./maelstrom) \
 		--strategy hub --batch-timeout 380,450,1740 --runs 10
 
@@ -59,7 +59,7 @@ kafka: build ## Sweep the batch timeout of the replicated log in node/examples, 
 	$(BENCH) sweep --out results/kafka --force $(KAFKA_FLAGS)
 
 .PHONY: tuned
-tuned: build ## Tune for 3d in simulated time, then confirm with 30 embedded runs of each recommendation, into results/tuned
+tuned: build ## Tune for 3d in simulated time, then confirm with 30 runs of each recommendation in real time, into results/tuned
 	$(BENCH) tune --engine simulated --limit 3d --seed 2 --out results/tuned --force
 	$(BENCH) confirm results/tuned --limit 3d --engine embedded --repetitions 30 --jobs 6 --out results/tuned/embedded --force
 

@@ -18,9 +18,7 @@ use crate::common::tool::{Tool, has};
 use crate::common::{Place, called, fixture_node, program, repository, stderr, stdout, tools};
 
 /// The prefixes of commands that are not run, with the reason.
-const NOT_RUN: [(&str, &str); 5] = [
-    ("cargo build", "it builds"),
-    ("maelstrom/maelstrom test", "it is Maelstrom's own command"),
+const NOT_RUN: [(&str, &str); 3] = [
     (
         "make sweep",
         "it builds; a test below runs it with the built program",
@@ -158,10 +156,11 @@ fn commands_run_as_they_are_and_print_the_shown_output() {
         )
         .unwrap();
         program(&folder.path().join("maelstrom"), MAELSTROM);
-        run_examples("README.md", &folder, &[]);
+        run_examples("README.md", &folder, |command| in_small(command, &[]));
     }
 }
 
+/// Sweeps of the bundled node have their full size, so that the page's figures are compared too.
 #[cfg(simulated)]
 #[test]
 fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
@@ -169,17 +168,71 @@ fn the_first_page_leads_from_a_grid_to_a_csv_and_a_figure() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    run_examples("bench-cli/docs/grid.md", &folder, &[]);
+    for timeout_ms in [100, 200, 400] {
+        save_output_of_a_run(timeout_ms, folder.path());
+    }
 
-    for (sweep, runs) in [("grid", 9), ("both", 18), ("example", 9)] {
+    run_examples("bench-cli/docs/grid.md", &folder, |command| {
+        if command.starts_with("bench-cli sweep") && !command.contains("--bin") {
+            format!("{command} --seed 1")
+        } else {
+            in_small(command, &[])
+        }
+    });
+
+    for (sweep, runs) in [("grid", 40), ("both", 18), ("example", 9), ("by-hand", 3)] {
         let path = folder.path().join(format!("results/{sweep}/sweep.csv"));
         let csv = fs::read_to_string(path).unwrap();
         assert_eq!(csv.matches(",ok,true,").count(), runs, "{csv}");
     }
-    for figure in ["fit.png", "nodes.png", "post.png"] {
+    for figure in ["fit.png", "nodes.png", "post.png", "by-hand.png"] {
         let bytes = fs::read(folder.path().join(figure)).unwrap();
         assert!(bytes.starts_with(b"\x89PNG"), "{figure}");
     }
+}
+
+/// Writes a file such as `100.log` into `folder`. `bench-cli test` prints its results as Maelstrom does.
+#[cfg(simulated)]
+fn save_output_of_a_run(timeout_ms: u64, folder: &std::path::Path) {
+    let output = Command::new(called())
+        .args(
+            "test -w broadcast --node-count 3 --time-limit 2 --recovery 1 --seed 1 --no-plots"
+                .split(' '),
+        )
+        .args(["--bin", &called(), "--", "node", "--batch-timeout"])
+        .arg(format!("{timeout_ms}ms"))
+        .current_dir(folder)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", stderr(&output));
+    fs::write(folder.join(format!("{timeout_ms}.log")), output.stdout).unwrap();
+}
+
+/// The README's first sweep was made under Maelstrom, so no seed repeats it. Its stored runs must give what is shown.
+#[test]
+fn the_first_sweep_of_the_readme_is_the_stored_one() {
+    let place = Place::new();
+    let stored = repository().join("results/hub-maelstrom");
+    fs::create_dir(place.path("out")).unwrap();
+    for file in ["sweep.toml", "sweep.csv", "all-runs.csv"] {
+        fs::copy(stored.join(file), place.path("out").join(file)).unwrap();
+    }
+    let output = place.bench(&["plot", "out"]).output().unwrap();
+
+    let readme = read("README.md");
+    let shown: Vec<String> = readme
+        .lines()
+        .skip_while(|line| *line != "The bundled hub under Maelstrom")
+        .take_while(|line| *line != "…")
+        .map(str::to_owned)
+        .collect();
+    assert!(shown.len() >= 10, "{shown:?}");
+    assert_eq!(
+        first_difference(&shown, &stdout(&output)),
+        None,
+        "{}",
+        stdout(&output)
+    );
 }
 
 /// Needs simulated time, since only stalls expose the node's race.
@@ -190,12 +243,13 @@ fn slow_the_walkthrough_leads_from_a_broken_node_to_a_gate() {
         run_examples(
             "bench-cli/docs/walkthrough.md",
             &tempfile::tempdir().unwrap(),
-            &SMALL_LIMITS,
+            |command| in_small(command, &SMALL_LIMITS),
         );
     }
 }
 
-fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
+/// Runs the commands of `page` in `folder`, each as `adapt` has rewritten it.
+fn run_examples(page: &str, folder: &TempDir, adapt: impl Fn(&str) -> String) {
     let programs = folder.path().join(".programs");
     fs::create_dir(&programs).unwrap();
     symlink(
@@ -238,7 +292,7 @@ fn run_examples(page: &str, folder: &TempDir, limits: &[(&str, &str)]) {
             }
             let mut shell = Command::new("sh");
             shell
-                .args(["-c", &in_small(command, limits)])
+                .args(["-c", &adapt(command)])
                 .current_dir(&current)
                 .envs(GIT_USER);
             let output = shell

@@ -9,11 +9,22 @@ use crate::common::{Place, bench, bench_with_plots, repository, stdout};
 
 const SWEEP: &str = "sweep --engine simulated --strategy tree --batch-timeout 10,20,50,100,200,500,1000,2000 --seed 1 --out out";
 
-/// At 200 ms, the table includes the clients' messages. The tutorial's text has this figure between servers.
-const BETWEEN_SERVERS_AT_200_MS: f64 = 3.391;
-
 fn published_table() -> PathBuf {
     repository().join("results/tutorial/published/table.csv")
+}
+
+fn table_between_servers() -> PathBuf {
+    repository().join("results/tutorial/between-servers/table.csv")
+}
+
+/// At 200 ms, the published table includes the clients' messages. The tutorial's text has the figure between servers.
+#[test]
+fn the_plotted_table_differs_from_the_published_one_in_one_cell() {
+    let published = fs::read_to_string(published_table()).unwrap();
+    let plotted = fs::read_to_string(table_between_servers()).unwrap();
+
+    assert_ne!(plotted, published);
+    assert_eq!(plotted, published.replace("\n200,5.441,", "\n200,3.391,"));
 }
 
 #[test]
@@ -22,15 +33,10 @@ fn simulated_medians_and_messages_are_within_a_tenth_of_the_published_ones() {
     let screen = stdout(&bench(&place.path(""), &format!("{SWEEP} --limit 3e")));
     let records = place.records();
 
-    let mut table = csv::Reader::from_path(published_table()).unwrap();
+    let mut table = csv::Reader::from_path(table_between_servers()).unwrap();
     let rows: Vec<(u64, f64, f64, f64)> = table.deserialize().map(Result::unwrap).collect();
     assert_eq!(rows.len(), 8);
     for (timeout, messages, _, median) in rows {
-        let messages = if timeout == 200 {
-            BETWEEN_SERVERS_AT_200_MS
-        } else {
-            messages
-        };
         for (metric, published) in [
             (MetricDef::MSGS_PER_OP, messages),
             (MetricDef::MEDIAN, median),
@@ -60,7 +66,7 @@ fn single_runs_end_in_advice_for_the_last_challenge_and_in_their_files() {
     ));
 
     let row = screen.lines().find(|line| line.contains(" 200 ")).unwrap();
-    assert!(row.ends_with("needs more runs"), "{row}");
+    assert!(row.ends_with("too few runs"), "{row}");
     let ending: Vec<&str> = screen.lines().rev().take(4).map(str::trim).collect();
     assert_eq!(
         ending[..3],
