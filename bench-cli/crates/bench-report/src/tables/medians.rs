@@ -14,7 +14,7 @@ use super::cells::axis_title;
 use crate::plot::{Metrics, Selection};
 
 /// The title of the column that compares measured messages with the message model.
-pub const ABOVE_MODEL: &str = "vs. predicted";
+pub const ABOVE_MODEL: &str = "vs. theory";
 
 /// The title of the column with the largest share of the messages that one node sends or receives.
 pub(crate) const TOP_NODE_SHARE: &str = "top node's share";
@@ -247,7 +247,7 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     let mut legend = format!("Latencies in ms; medians over the {runs}, and their range");
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
-            "; vs. predicted: how many more messages the node sent than a model predicts for its hops and timeout. \
+            "; vs. theory: how many more messages the node sent than a model predicts for its hops and timeout. \
              Short timeouts beat the prediction, because requests that queue behind a message are batched for free",
         );
     }
