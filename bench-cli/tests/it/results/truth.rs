@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use bench_sweep::analysis::MetricDef;
+use bench_sweep::record::csv_file;
 use serde_json::Value;
 
 use super::record::{assert_copy_agrees, assert_copy_resumes};
@@ -173,6 +175,16 @@ pub(super) fn answer(place: &Place, folder: &str) -> Value {
     serde_json::from_slice::<Value>(&text).unwrap()[0].take()
 }
 
+/// Returns whether `confirm` has made a correct run whose latency exceeds a limit of 3e.
+fn has_fresh_run_beyond_limits(place: &Place) -> bool {
+    let rows = csv_file::read(&place.path("swept/confirm/sweep.csv")).unwrap();
+    rows.records.iter().filter(|run| run.is_ok()).any(|run| {
+        let [median, max] =
+            [MetricDef::MEDIAN, MetricDef::MAX].map(|metric| metric.of(run).unwrap());
+        median >= 1000.0 || max >= 2000.0
+    })
+}
+
 fn check(truth: Truth) {
     if !has(Tool::Go) {
         return;
@@ -205,8 +217,14 @@ fn check(truth: Truth) {
     }
     status(place, "plot swept --max-latency 9s");
     truth.assert_answer(place, "swept");
-    assert_eq!(status(place, "confirm swept --runs 2") == 0, has_passed);
-    truth.assert_answer(place, "swept");
+    let confirmed = status(place, "confirm swept --runs 2");
+    // `confirm` draws new seeds, and a pass promises only 95 % of such runs.
+    if has_passed && has_fresh_run_beyond_limits(place) {
+        assert_eq!(confirmed, 1);
+    } else {
+        assert_eq!(confirmed == 0, has_passed);
+        truth.assert_answer(place, "swept");
+    }
 
     assert_eq!(
         status(
