@@ -71,7 +71,7 @@ impl OpenFolder {
         };
         open.update_series_names(directory)?;
         folder::add_distributions(&mut open.records, directory);
-        open.write_description(spec, is_whole_grid, options)?;
+        open.write_description(is_whole_grid, options)?;
 
         if let Some(warning) = &open.pending.node.upgrade_warning {
             open.warnings.push(format!("warning: {warning}"));
@@ -98,14 +98,9 @@ impl OpenFolder {
     }
 
     /// Writes the files that say which runs belong to the sweep, and which code has made them.
-    fn write_description(
-        &self,
-        spec: &SweepSpec,
-        is_whole_grid: bool,
-        options: &Options,
-    ) -> anyhow::Result<()> {
+    fn write_description(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
         let directory = &options.directory;
-        self.write_spec(spec, is_whole_grid, options)?;
+        self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.node.origin {
             origin.write(directory)?;
         }
@@ -113,17 +108,18 @@ impl OpenFolder {
         // A receipt records which node produced a row. It takes the node's digest from the two files written above, so
         // it must be added after them. Rows that an earlier release of bench-cli wrote get their receipts here.
         let source_digest = stored_provenance(directory).map(|stored| stored.digest());
-        if has_measured(directory, &self.records) {
+        let has_runs = has_measured(directory, &self.records);
+        if has_runs {
             let of_rows = self.records.iter().map(receipts::fingerprint);
             receipts::add(directory, of_rows.chain(source_digest))?;
         }
         // The old `source.toml` has its receipt by now. If the process crashes before replacing that file, the next
         // command will therefore not mistake it for the description of other code.
         if let Some(source) = options.kept_node.source() {
-            store_provenance(source, directory, has_measured(directory, &self.records))?;
+            store_provenance(source, directory, has_runs)?;
         }
 
-        if spec.backend().spawns_process() {
+        if self.pending.spec.backend().spawns_process() {
             hide_from_git(directory);
         }
 
@@ -136,12 +132,7 @@ impl OpenFolder {
     }
 
     /// Replaces `sweep.toml`, and carries over what the old file says about the build and about earlier attempts.
-    fn write_spec(
-        &self,
-        spec: &SweepSpec,
-        is_whole_grid: bool,
-        options: &Options,
-    ) -> anyhow::Result<()> {
+    fn write_spec(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
         let directory = &options.directory;
         let replaces = options.existing == Existing::Replace;
 
@@ -164,7 +155,7 @@ impl OpenFolder {
 
         let node_digest = match &self.pending.node.origin {
             Some(origin) => origin.node_digest(),
-            None if spec.node == Node::Bundled => None,
+            None if self.pending.spec.node == Node::Bundled => None,
             None => Origin::claimed(directory)?.and_then(|origin| origin.node_digest()),
         };
         folder::write_spec(

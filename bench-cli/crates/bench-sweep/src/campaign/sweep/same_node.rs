@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::{bail, ensure};
+use anyhow::bail;
 use bench_source::Source;
 
 use super::siblings::{ensure_siblings_match, siblings};
@@ -65,12 +65,13 @@ pub(super) fn check_node(
     })
 }
 
-/// Returns whether the folder, whose grid has these `rows`, has any run.
+/// Returns whether the folder has any run, either among the `rows` of its grid or in its subfolder `answer`.
 pub(super) fn has_measured(directory: &Path, rows: &[RunRecord]) -> bool {
     !rows.is_empty() || has_runs_of_answer(directory)
 }
 
-/// Returns the origin of runs of `source`, in the digest that the folder or its sibling shards have.
+/// Returns the origin for new runs of `source`. If the folder or another shard has measured that source already, the
+/// origin has the stored digest, so that all runs have the same one.
 ///
 /// # Errors
 /// If the folder's `records` have measured another source.
@@ -79,24 +80,24 @@ pub(super) fn origin_of_source(
     options: &Options,
     records: &[RunRecord],
 ) -> anyhow::Result<Origin> {
-    let now = source.provenance();
-    let own = Origin::claimed(&options.directory)
-        .ok()
-        .flatten()
-        .filter(|_| has_measured(&options.directory, records));
-    let changed = stored_provenance(&options.directory).map(|stored| stored.differences(&now));
-    if let Some(own) = own {
-        let names = changed
-            .as_ref()
-            .map(|files| format!(" ({})", first_names(files, 3)))
-            .unwrap_or_default();
-        ensure!(
-            own.is_of(source, &options.directory),
-            "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo the \
-             change to resume, or give another --out or --name"
-        );
-        return Ok(Origin::of_digest(own.node.unwrap_or(own.build)));
+    let directory = &options.directory;
+    let current = source.provenance();
+    if let Ok(Some(claimed)) = Origin::claimed(directory)
+        && has_measured(directory, records)
+    {
+        if !claimed.is_of(source, directory) {
+            let names = match stored_provenance(directory) {
+                Some(stored) => format!(" ({})", first_names(&stored.differences(&current), 3)),
+                None => String::new(),
+            };
+            bail!(
+                "the node's source has changed since its first run{names}; runs of two builds are not one sweep\nUndo \
+                 the change to resume, or give another --out or --name"
+            );
+        }
+        return Ok(Origin::of_digest(claimed.node.unwrap_or(claimed.build)));
     }
+
     let sibling = siblings(options).find_map(|other| {
         Origin::read(&other)
             .ok()?
@@ -105,7 +106,7 @@ pub(super) fn origin_of_source(
     Ok(Origin::of_digest(
         sibling
             .and_then(|other| other.node)
-            .unwrap_or_else(|| now.digest()),
+            .unwrap_or_else(|| current.digest()),
     ))
 }
 
