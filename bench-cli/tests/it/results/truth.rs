@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use bench_sweep::analysis::MetricDef;
 use bench_sweep::record::csv_file;
+use bench_sweep::spec::Limits;
 use serde_json::Value;
 
 use super::record::{assert_copy_agrees, assert_copy_resumes};
@@ -178,10 +178,12 @@ pub(super) fn answer(place: &Place, folder: &str) -> Value {
 /// Returns whether `confirm` has made a correct run whose latency exceeds a limit of 3e.
 fn has_fresh_run_beyond_limits(place: &Place) -> bool {
     let rows = csv_file::read(&place.path("swept/confirm/sweep.csv")).unwrap();
-    rows.records.iter().filter(|run| run.is_ok()).any(|run| {
-        let [median, max] =
-            [MetricDef::MEDIAN, MetricDef::MAX].map(|metric| metric.of(run).unwrap());
-        median >= 1000.0 || max >= 2000.0
+    let goal = Limits::CHALLENGES[1].goal();
+    let mut correct_runs = rows.records.iter().filter(|run| run.is_ok());
+    correct_runs.any(|run| {
+        goal.missed_by(&[run])
+            .iter()
+            .any(|metric| metric.is_latency())
     })
 }
 

@@ -15,7 +15,7 @@ use super::scheduler::{Completed, Job};
 use super::stopping::{EarlyStop, StoppingRule};
 use super::{Event, Observer, Options, kept_node, space};
 use crate::engine::EngineResult;
-use crate::engine::child::{LOG_FILE, STORE_FOLDER};
+use crate::engine::child::{LOG_FILE, latest_store};
 use crate::record::attempts::{Replaced, RetryReason};
 use crate::record::csv_file::CsvFile;
 use crate::record::distribution::LatencyFile;
@@ -125,8 +125,7 @@ impl<O: Observer> Recorder<'_, O> {
         if leaves_files && kept && record.is_ok() {
             if !self.keeps_node_logs && record.warning().is_none() {
                 // Ignore errors, since the result is valid even if the node logs cannot be removed.
-                let _ =
-                    fs::remove_dir_all(job.directory.join(STORE_FOLDER).join("latest/node-logs"));
+                let _ = fs::remove_dir_all(latest_store(&job.directory).join("node-logs"));
             }
             self.check_space(&job.directory)?;
         }
@@ -282,7 +281,7 @@ impl<O: Observer> Recorder<'_, O> {
 /// Writes the HTML page that explains a failed run, unless the page exists. The embedded runner writes its
 /// own page, but Maelstrom does not.
 fn explain(directory: &Path, name: &str, record: &RunRecord) -> anyhow::Result<()> {
-    let store = directory.join(STORE_FOLDER).join("latest");
+    let store = latest_store(directory);
     let page = store.join(EXPLANATION_FILE);
     if page.exists() {
         return Ok(());

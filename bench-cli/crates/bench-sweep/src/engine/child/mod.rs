@@ -20,6 +20,8 @@ mod phases;
 mod spawn_maelstrom;
 pub(crate) mod stored;
 
+use std::path::{Path, PathBuf};
+
 pub(super) use self::spawn_maelstrom::default_deadline;
 
 /// The file in a run's directory that captures the child's stdout and stderr.
@@ -29,3 +31,13 @@ pub const LOG_FILE: &str = "log.txt";
 pub const DATA_FOLDER: &str = "data";
 /// The folder in a run's directory where the engine writes the history and results.
 pub const STORE_FOLDER: &str = "store";
+
+/// Returns the folder with the history and results of the finished run in `directory`.
+pub(crate) fn latest_store(directory: &Path) -> PathBuf {
+    directory.join(STORE_FOLDER).join("latest")
+}
+
+/// Returns the folder into which the engine writes while the run in `directory` is in progress.
+fn current_store(directory: &Path) -> PathBuf {
+    directory.join(STORE_FOLDER).join("current")
+}

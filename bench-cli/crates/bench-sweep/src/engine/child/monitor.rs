@@ -14,7 +14,7 @@ use super::exit_outcome::RunFiles;
 use super::footprint::Meter;
 use super::heartbeat::Heartbeat;
 use super::phases::PhaseReader;
-use super::{LOG_FILE, STORE_FOLDER, default_deadline};
+use super::{LOG_FILE, current_store, default_deadline, latest_store};
 use crate::engine::{Backend, Engine, EngineResult, Phase, Progress, RunRequest, StopSignal};
 use crate::record::{Outcome, Status};
 use crate::supervise::process::{Exit, TICK, children_cpu, deprioritise, supervise_until};
@@ -45,10 +45,7 @@ impl<'a> Monitor<'a> {
         progress.enter(Phase::Starting);
 
         let settings = &request.run.settings;
-        let jepsen_log = request
-            .directory
-            .join(STORE_FOLDER)
-            .join("current/jepsen.log");
+        let jepsen_log = current_store(&request.directory).join("jepsen.log");
         let has_deadline = request.deadline != Duration::MAX;
         Ok(Monitor {
             engine,
@@ -148,7 +145,7 @@ impl<'a> Monitor<'a> {
             "killed after {} s without {what}; --run-timeout sets another limit",
             limit.as_secs()
         );
-        let files = RunFiles::new(self.request.directory.join(STORE_FOLDER).join("latest"));
+        let files = RunFiles::new(latest_store(&self.request.directory));
         EngineResult {
             fallback: files.fallback(),
             ..Outcome::failed(Status::TimedOut, reason).into()
@@ -157,7 +154,7 @@ impl<'a> Monitor<'a> {
 
     /// Returns whether this is a Maelstrom run whose history and messages show no misbehaviour of the node.
     fn is_analysing_faultless_run(&self) -> bool {
-        let store = self.request.directory.join(STORE_FOLDER).join("current");
+        let store = current_store(&self.request.directory);
         self.backend == Backend::Maelstrom
             && !RunFiles::new(store).show_fault(&self.request.run.settings)
     }
@@ -172,10 +169,7 @@ fn is_jvm(engine: &Engine, child: u32, directory: &Path) -> bool {
 
 /// Returns whether Maelstrom has created the folder of node logs, which it does just before it launches a node.
 fn has_node_logs(directory: &Path) -> bool {
-    directory
-        .join(STORE_FOLDER)
-        .join("current/node-logs")
-        .exists()
+    current_store(directory).join("node-logs").exists()
 }
 
 /// Returns the result of a run whose deadline expired while no node was running, so that the node is not to blame.

@@ -24,7 +24,7 @@ use tokio::process::Command;
 use super::arguments::{node_arguments, test_arguments};
 use super::exit_outcome::{self, RunFiles};
 use super::monitor::Monitor;
-use super::{DATA_FOLDER, LOG_FILE, STORE_FOLDER, lost_replies};
+use super::{DATA_FOLDER, LOG_FILE, latest_store, lost_replies};
 use crate::engine::environment::Environment;
 use crate::engine::locate::Launcher;
 use crate::engine::{
@@ -178,7 +178,7 @@ impl Engine {
     ) -> Result<EngineResult, NoResult> {
         let RunRequest { run, directory, .. } = request;
         let log = directory.join(LOG_FILE);
-        let store = directory.join(STORE_FOLDER).join("latest");
+        let store = latest_store(directory);
         let files = RunFiles::new(store.clone());
         let output = maelstrom_log::tail(&log)?;
 
