@@ -289,7 +289,7 @@ fn a_row_that_was_cut_short_still_proves_its_miss() {
     );
 }
 
-/// `sweeps/message_counts` and `sweeps/storm` were written by b1f6f35f.
+/// `sweeps/tallies` and `sweeps/storm` were written by b1f6f35f.
 #[test]
 fn slow_a_forecast_and_a_storm_of_the_last_release_open_and_resume() {
     const FORECAST: &str = "send each peer one message every";

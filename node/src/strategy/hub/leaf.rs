@@ -69,8 +69,8 @@ impl Leaf {
 
         let nearest = next_point(target, self.period, sample - self.period / 2);
         let error = sample.max(nearest).saturating_since(sample.min(nearest));
-        // A large error after a small one comes from a stall, so the smaller of the last two errors counts. The leaf
-        // corrects only a quarter of that, since latencies may vary.
+        // A single large error is probably due to a stall, so the leaf uses the smaller of its last two errors. It moves
+        // its flush by only a quarter of that error, since latencies may vary.
         let step = error.min(self.last_error) / 4;
         self.last_error = error;
         self.target = Some(if sample > nearest {

@@ -51,12 +51,12 @@ pub enum Defect {
     Crashes,
 }
 
-/// A defect that the messages of a run prove.
+/// A defect that was found in a run's messages, with its cost and its description.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Explanation {
     #[serde(rename = "habit")]
     pub defect: Defect,
-    /// The share of the messages that mending the defect would save. It is 0 for a defect that costs none.
+    /// The percentage of messages that fixing the defect would save, or 0 if the defect causes no extra messages.
     pub percent: u8,
     /// Whole sentences, with the figure and the change that removes the defect.
     pub text: String,

@@ -33,7 +33,7 @@ pub(super) struct Row {
     defect: Defect,
     count: fn(&Run<'_>) -> Option<Count>,
     min_percent: f64,
-    /// Whether the count is of messages that mending the defect would save.
+    /// Whether the count is of messages that fixing the defect would save.
     costs_messages: bool,
 }
 

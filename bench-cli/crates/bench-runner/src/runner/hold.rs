@@ -24,7 +24,7 @@ const MAX_WAIT: Duration = Duration::from_secs(60);
 #[doc(hidden)]
 pub fn patience(settings: &Settings) -> Duration {
     const MAX_SHARE: f64 = 1.0 / 30.0;
-    // A shorter run is a trial, whose launch groups should be no smaller for that.
+    // Short trial runs should get launch groups as large as those of full runs.
     (settings.time_limit + settings.recovery)
         .mul_f64(MAX_SHARE)
         .max(Duration::from_secs(1))

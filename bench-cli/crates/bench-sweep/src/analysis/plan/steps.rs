@@ -344,7 +344,8 @@ impl<'a> Planner<'a> {
             })
     }
 
-    /// Searches the most promising series of each decision on the finished grid of `variant`.
+    /// Searches for a better timeout after the grid of `variant` is finished. For each set of limits and settings, only
+    /// the series that promises the fewest messages is searched.
     pub(super) fn search_after_grid(
         &mut self,
         variant: NodeVariant,

@@ -1,4 +1,4 @@
-//! One execution of a run, with its purpose and its variant of the node.
+//! An *attempt* is one execution of a run. It records why the run was made, and which variant of the node it measured.
 
 use std::time::Duration;
 

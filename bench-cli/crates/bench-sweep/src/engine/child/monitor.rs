@@ -27,7 +27,8 @@ pub(super) struct Monitor<'a> {
     phases: PhaseReader,
     last_phase: Option<Phase>,
     meter: Meter,
-    /// Applies only to Maelstrom. Other children have their deadline from the moment of the spawn.
+    /// The deadline under Maelstrom, which counts from the launch of the first node. With our own runner, the deadline
+    /// counts from the spawn, and `supervise_until` enforces it.
     deadline: Deadline,
     heartbeat: Heartbeat,
     /// For a run without a deadline: how long its log may stay unchanged before it counts as hung.

@@ -205,7 +205,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The source's own timeout needs no room. It yields only to a better one, or if a run misses.
+    /// Returns where a safety margin below the limits can be had. The source's own timeout needs no margin: it is
+    /// rejected only if a run misses a limit, or if another timeout is better.
     pub fn room(&self, ms: u64, line: &Line) -> Room {
         match self.aim(line) {
             _ if self.source_timeout_ms == Some(ms) || line.load_at(ms) < 1.0 => Room::Here,

@@ -34,7 +34,7 @@ pub(super) struct Search<'a> {
     pub source_timeout_ms: Option<u64>,
     /// The answer of the version before. It stays unless another is clearly better, so that equal code gets equal figures.
     pub earlier_ms: Option<u64>,
-    /// Where simulated time has ended. If that is confirmed, the search is over.
+    /// The timeout that the search in simulated time has found. If a check confirms it, the search is over.
     pub proposed_ms: Option<u64>,
     /// The listed timeouts, if the search must stay between them.
     pub range_ms: Option<(u64, u64)>,

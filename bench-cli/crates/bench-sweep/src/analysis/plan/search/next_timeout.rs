@@ -8,7 +8,8 @@ use crate::analysis::runs::{Check, Purpose};
 use crate::record::RunRecord;
 
 impl Search<'_> {
-    /// Returns the messages by which timeouts compete. The source's own wins a tie.
+    /// Returns the expected msgs/op at `ms`, by which timeouts are ranked. The source's own timeout gets a small
+    /// advantage, so that it wins a tie.
     pub(super) fn score(&self, line: &Line, ms: u64) -> f64 {
         let handicap = if self.source_timeout_ms == Some(ms) {
             1.0 - MIN_GAIN
@@ -58,7 +59,8 @@ impl Search<'_> {
         (share < 1.0 - 2.0 * MIN_GAIN).then_some(next)
     }
 
-    /// Returns whether the first whole run at the source's own timeout leaves it open that `messages` are no saving.
+    /// Returns whether the first full run at the source's own timeout met the limits, and had so few msgs/op that
+    /// `messages` may not be a real saving.
     fn may_be_as_good(&self, source_timeout_ms: u64, messages: f64) -> bool {
         let rows = self.samples(&[Purpose::Grid, Purpose::AsWritten]);
         full_runs_at(&rows, source_timeout_ms)

@@ -114,7 +114,8 @@ impl<'a> Search<'a> {
         )
     }
 
-    /// Returns a whole run at the most promising timeout, if `probes` point to none that passes. They cannot decide that.
+    /// Returns a full run at the most promising timeout if `probes` suggest that no timeout passes. Short runs alone
+    /// are not enough to conclude that.
     pub fn second_opinion(&self, probes: &[Sample<'a>]) -> Result<Option<Sample<'a>>, Halt> {
         let line = Line::new(probes, &self.limits);
         let aim = self.aim(&line);

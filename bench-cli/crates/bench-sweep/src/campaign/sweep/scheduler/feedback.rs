@@ -81,7 +81,7 @@ impl<E: Execute> Scheduler<'_, E> {
             && self.groups.is_undisturbed(group)
             && self.groups.has_present_pace(group)
         {
-            self.pacing.count_punctual_group();
+            self.pacing.count_undisturbed_group();
         }
     }
 

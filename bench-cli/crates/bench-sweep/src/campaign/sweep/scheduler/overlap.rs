@@ -37,7 +37,7 @@ impl Overlap {
         }
     }
 
-    /// Returns how much of a run the next group can share.
+    /// Returns for how long the next launch group can overlap the end of a run.
     pub(crate) fn saving(self, settings: &Settings) -> Duration {
         let wait = self
             .wait_after(Phase::Recovery, settings)

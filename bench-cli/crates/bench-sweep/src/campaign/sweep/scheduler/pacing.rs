@@ -180,17 +180,19 @@ impl Pacing {
     ) -> Option<usize> {
         let started = runs.len();
         let is_over = |run: &Active| matches!(run.phase, Phase::Recovery | Phase::Checking);
-        let own = || active.iter().filter(|run| run.group == latest);
+        let in_latest = || active.iter().filter(|run| run.group == latest);
         if self.start == Start::Rolling {
             return (active.len() < self.size().get())
                 .then_some(latest + usize::from(started >= self.size().get()));
         }
 
         if (1..self.size().get()).contains(&started)
-            && own().count() == started
-            && !own().any(is_over)
+            && in_latest().count() == started
+            && !in_latest().any(is_over)
         {
-            let launching = own().filter(|run| run.phase == Phase::Starting).count();
+            let launching = in_latest()
+                .filter(|run| run.phase == Phase::Starting)
+                .count();
             let may_join = match self.start {
                 // A JVM that comes later would load its classes during the operations of the others.
                 Start::Together => launching == started && self.free_memory_slots(active.len()) > 0,
@@ -304,9 +306,9 @@ impl Pacing {
         NextGroup { positions, limit }
     }
 
-    pub(super) fn count_punctual_group(&mut self) {
+    pub(super) fn count_undisturbed_group(&mut self) {
         if let Some(usage) = &mut self.usage {
-            usage.count_punctual_group();
+            usage.count_undisturbed_group();
         }
     }
 
@@ -341,7 +343,7 @@ impl Pacing {
             return std::mem::replace(&mut self.overlap, Overlap::Never) != Overlap::Never;
         };
         match &mut self.usage {
-            Some(usage) => usage.step_back(group, size),
+            Some(usage) => usage.lower_budget(group, size),
             None => self.jobs.most = self.jobs.most.min(fewer),
         }
         self.jobs.now = Some(fewer.min(self.size()));

@@ -142,7 +142,7 @@ fn failed_by_panic(panic: &JoinError) -> EngineResult {
     Outcome::failed(Status::Crashed, format!("bench-cli itself failed: {panic}")).into()
 }
 
-/// Tells the user how far a run had got when it was stopped, if it has left a note about that.
+/// Reports an interrupted run, with its numbers of messages and operations if the runner has saved them.
 fn report_interruption(index: usize, job: &Job, events: &mut impl Events) -> anyhow::Result<()> {
     log::info!(target: LOG_TARGET, "run {} was stopped", job.name);
     if let Ok(so_far) = std::fs::read_to_string(job.directory.join(budget::INTERRUPTED_FILE)) {

@@ -7,7 +7,7 @@ use bench_harness::settings::Settings;
 
 use crate::spec::RunSpec;
 
-/// No run is free, so that a smaller budget always ends in smaller groups.
+/// The minimum cost of a run. Without it, lowering the budget might never make the launch groups smaller.
 const MIN_CORES: f64 = 0.01;
 
 /// The cores that runs with the same settings have used, by their batch timeout.
@@ -28,26 +28,26 @@ pub(super) struct Usage {
     measured: HashMap<Settings, CoresByTimeout>,
     /// The cores that a group may use.
     budget: f64,
-    /// The budgets that late groups have given up, the latest last.
+    /// The budgets from before each reduction, with the most recent one last.
     earlier: Vec<f64>,
-    /// The number of punctual groups since the budget last changed.
-    punctual: u32,
-    /// The number of punctual groups after which the budget rises again.
+    /// The number of undisturbed groups since the budget last changed.
+    undisturbed: u32,
+    /// The number of undisturbed groups after which the budget rises again.
     needed: u32,
     /// Whether the last change has raised the budget.
-    has_returned: bool,
+    was_raised: bool,
 }
 
 impl Usage {
-    /// Creates the account of groups that may use `budget` cores.
+    /// Starts without measurements. A launch group may use `budget` cores.
     pub fn new(budget: f64) -> Usage {
         Usage {
             measured: HashMap::new(),
             budget,
             earlier: Vec::new(),
-            punctual: 0,
+            undisturbed: 0,
             needed: 1,
-            has_returned: false,
+            was_raised: false,
         }
     }
 
@@ -96,29 +96,29 @@ impl Usage {
         chosen
     }
 
-    /// Lowers the budget to that of `fewer` runs of a `group` that was too much.
-    pub fn step_back(&mut self, group: &[&RunSpec], fewer: usize) {
+    /// Lowers the budget after `group` was disturbed, so that only `fewer` runs of that cost fit into a group.
+    pub fn lower_budget(&mut self, group: &[&RunSpec], fewer: usize) {
         let cores: f64 = group.iter().filter_map(|run| self.cores_of(run)).sum();
         // Half a run is to spare, or the noise in the estimates would cost a second run.
         let share = (fewer as f64 + 0.5) / group.len() as f64;
         self.earlier.push(self.budget);
         self.budget = cores.min(self.budget) * share;
-        self.punctual = 0;
-        if std::mem::take(&mut self.has_returned) {
+        self.undisturbed = 0;
+        if std::mem::take(&mut self.was_raised) {
             self.needed *= 4;
         }
     }
 
-    /// Takes back the last step after enough punctual groups, since other programs come and go. Each return that ends in
-    /// a late group makes the next one rarer.
-    pub fn count_punctual_group(&mut self) {
-        self.punctual += 1;
-        if self.punctual >= self.needed
+    /// Undoes the last reduction of the budget after enough undisturbed groups, since the load from other programs may
+    /// have ended. Whenever the restored budget causes another disturbance, the next attempt waits four times as long.
+    pub fn count_undisturbed_group(&mut self) {
+        self.undisturbed += 1;
+        if self.undisturbed >= self.needed
             && let Some(budget) = self.earlier.pop()
         {
             self.budget = budget;
-            self.punctual = 0;
-            self.has_returned = true;
+            self.undisturbed = 0;
+            self.was_raised = true;
         }
     }
 }
@@ -159,12 +159,12 @@ mod tests {
             [0, 1, 3]
         );
 
-        usage.step_back(&[&run_at(300); 6], 5);
+        usage.lower_budget(&[&run_at(300); 6], 5);
         assert_eq!(fitting(&usage, 300), 5);
-        for (punctual_groups, size) in [(1, 6), (3, 5)] {
-            (0..punctual_groups).for_each(|_| usage.count_punctual_group());
+        for (undisturbed_groups, size) in [(1, 6), (3, 5)] {
+            (0..undisturbed_groups).for_each(|_| usage.count_undisturbed_group());
             assert_eq!(fitting(&usage, 300), size);
-            usage.step_back(&[&run_at(300); 6], 5);
+            usage.lower_budget(&[&run_at(300); 6], 5);
         }
     }
 
