@@ -82,7 +82,7 @@ impl FailIfArgs {
 /// `--subset`.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub(super) struct SubsetArgs {
-    /// Gate only those configurations of the baseline that the other sweep has, too
+    /// Check for regressions only in the configurations that both sweeps have
     #[arg(long)]
     pub subset: bool,
 }

@@ -80,7 +80,7 @@ pub struct DescriptionArgs {
 /// The flags that select and label the node.
 #[derive(Clone, Debug, Args)]
 pub struct NodeArgs {
-    /// Bundled node: hub, direct or the baseline tree
+    /// The bundled node's strategy: hub, direct or tree
     #[arg(long, value_name = "LIST", conflicts_with_all = ["bin", "source"], value_delimiter = ',', action = ArgAction::Set)]
     #[arg(value_parser = strategy, long_help = strategies_help("hub"))]
     strategy: Vec<StrategyKind>,

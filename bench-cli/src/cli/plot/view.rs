@@ -21,13 +21,13 @@ pub(super) struct ViewArgs {
     /// A part of a name, such as "fanout 2", or the name of a sweep chooses all series that have it. Repeatable.
     #[arg(long, value_name = "LIST")]
     series: Vec<String>,
-    /// Give a series another name, or a part of its name such as "fanout 2", or one of several sweeps; repeatable
+    /// Rename a series, a part of its name such as "fanout 2", or one of several sweeps; repeatable
     #[arg(long, value_name = "OLD=NEW")]
     pub rename: Vec<Rename>,
     /// Replace the title
     #[arg(long, value_name = "TEXT", conflicts_with = "no_title", value_parser = parse_title)]
     title: Option<&'static str>,
-    /// Leave out the title, how to read the plot, and the settings of the runs
+    /// Leave out the title, the subtitle and the settings of the runs
     #[arg(long)]
     no_title: bool,
     /// Leave out the limits, the stars, and whether a row has passed

@@ -248,7 +248,7 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     if series.iter().any(|series| series.message_model().is_some()) {
         legend.push_str(
             "; vs. theory: how many more messages the node sent than a model predicts for its hops and timeout. \
-             Short timeouts beat the prediction, because requests that queue behind a message are batched for free",
+             At short timeouts, the node can send fewer, because requests that reach it together share a batch",
         );
     }
     if series

@@ -131,8 +131,8 @@ impl<E: Execute> Scheduler<'_, E> {
         }
         self.pacing.disable_concurrency();
         events.on(Event::Warned(&format!(
-            "warning: {} passed when run alone, so runs are made one at a time from now on. Unless your nodes \
-             share a file or a port, they may have a rare bug",
+            "warning: {} failed in parallel but passed alone, so runs are made one at a time from now on. Parallel \
+             runs may share a file or a port, or your node may have an intermittent bug",
             job.name
         )))
     }
@@ -159,7 +159,7 @@ impl<E: Execute> Scheduler<'_, E> {
             });
             return if self.queue.len() < before {
                 events.on(Event::Noted(
-                    "that also happens without parallel runs, so no more runs are repeated",
+                    "a run had the same problem while it ran alone, so such runs are no longer retried",
                 ))
             } else {
                 Ok(())
