@@ -174,7 +174,7 @@ lint: ## Check formatting and lints as CI does
 	$(CARGO) clippy --locked --workspace --all-targets -- -D warnings
 
 # The latest release.
-RELEASED ?= e53309a9
+RELEASED ?= 660d3480
 
 .PHONY: api
 api: ## Fail if a public Rust item of RELEASED has changed (needs cargo-public-api and jq)
