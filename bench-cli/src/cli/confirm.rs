@@ -81,7 +81,7 @@ pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
         .for_runs(&recorded.records, recorded.spec.as_ref());
     let folder = recorded.csv.with_file_name("");
     let runs = SweepRuns::read(&recorded);
-    args.engine.recall(folder::maelstrom_in(&folder));
+    args.engine.recall(&folder)?;
     let conclusions = conclude(&runs, View::new(&limits));
     let recommended = confirm::chosen(&recorded, &conclusions)?;
     let wanted: Vec<_> = recommended.iter().map(|(_, runs)| &runs[0].run).collect();

@@ -26,6 +26,7 @@ use super::flags::display::PlotsArgs;
 use super::flags::engine::EngineArgs;
 use super::flags::limits::LimitArgs;
 use super::flags::runs::{OutputDirArgs, RunArgs};
+use super::flags::source;
 
 /// Check that this machine and your node are ready for a sweep
 #[derive(Clone, Debug, Args)]
@@ -84,13 +85,10 @@ pub fn run(args: &DoctorArgs) -> anyhow::Result<ExitCode> {
     let mut description = args
         .description
         .merged(&args.settings, &args.limits, &args.build)?;
-    let kept = args.description.open_node(
-        &mut description,
-        &args.build,
-        false,
-        None,
-        args.runs.mode(false),
-    )?;
+    let given = args.description.about_source(&args.build);
+    let mode = args.runs.mode(false);
+    let source = source::read(&description, &given, mode)?;
+    let kept = source::prepare(&mut description, source, &given, mode)?;
     let Description { file, build, .. } = description;
     let engine = flags.clock.engine().unwrap_or(file.engine);
     let has_workload = file.parameters.contains_key("workload");

@@ -283,6 +283,17 @@ impl Source {
         Ok(())
     }
 
+    /// Returns whether the source has a constant for `parameter`: one of its `stored` anchors, or a namesake.
+    pub fn has_constant(&self, parameter: &str, stored: &[Anchor]) -> bool {
+        let mut anchors = stored.iter().filter(|anchor| anchor.parameter == parameter);
+        anchors.any(|anchor| self.has_anchor(anchor)) || self.namesakes(parameter).len() == 1
+    }
+
+    /// Returns whether the constant that a sweep has stored can still be found.
+    pub fn has_anchor(&self, anchor: &Anchor) -> bool {
+        self.relocate(anchor).is_ok()
+    }
+
     /// Returns whether a constant is varied for `parameter`.
     pub fn varies(&self, parameter: &str) -> bool {
         self.varied

@@ -9,10 +9,9 @@ use bench_runner::options::engine::EngineKind;
 use bench_runner::options::usage::UsageError;
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, outln};
-use bench_source::Source;
 use bench_sweep::analysis::plan::PlanningOptions;
 use bench_sweep::campaign::sweep::KeptNode;
-use bench_sweep::spec::defaults::includes_default_timeouts;
+use bench_sweep::spec::defaults::{TypedCommand, includes_default_timeouts};
 use bench_sweep::spec::description::{Build, Description, SourceTable};
 use bench_sweep::spec::file::{
     DEFAULT_BATCH_TIMEOUTS, DEFAULT_REPETITIONS, NodeTable, SPEC_FILE, SpecFile,
@@ -21,7 +20,6 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY, strategy};
 use bench_sweep::spec::template::{ArgsTemplate, EnvTemplate};
 use bench_sweep::spec::{Parameter, SweepSpec};
 use bench_sweep::store::folder;
-use bench_sweep::store::versions::History;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::{BatcherArgs, BuildArgs, LaunchArgs, SourceArgs};
 use clap::builder::NonEmptyStringValueParser;
@@ -29,10 +27,9 @@ use clap::{ArgAction, Args};
 use node::StrategyKind;
 
 use super::display::AxisArgs;
-use super::engine::{EngineArgs, EngineReason};
+use super::engine::EngineArgs;
 use super::limits::LimitArgs;
 use super::resumed::Resumed;
-use super::source::Mode;
 use super::{challenges, no_effect, source};
 
 /// The flags that describe a sweep.
@@ -93,6 +90,7 @@ pub struct NodeArgs {
 
 /// The flags that say how to start the user's node.
 #[derive(Clone, Debug, Args)]
+#[command(mut_arg("node_env", |flag| flag.value_parser(variable_or_nothing)))]
 struct ProgramArgs {
     #[command(flatten)]
     source: SourceArgs,
@@ -130,7 +128,20 @@ pub(crate) fn strategies_help(default: &str) -> String {
     )
 }
 
+/// Parses the value of `--node-env`. An empty one clears the stored variables, and gets an empty name.
+fn variable_or_nothing(text: &str) -> Result<(String, String), &'static str> {
+    match text.split_once('=') {
+        _ if text.is_empty() => Ok(Default::default()),
+        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
+        _ => Err("write NAME=VALUE, or '' to clear the variables of a stored sweep"),
+    }
+}
+
 impl ProgramArgs {
+    fn clears_variables(&self) -> bool {
+        self.launch.node_env.iter().any(|(name, _)| name.is_empty())
+    }
+
     /// Converts these flags into the node table of a `sweep.toml`.
     fn node(&self, label: Option<String>) -> anyhow::Result<NodeTable> {
         let ProgramArgs {
@@ -155,7 +166,7 @@ impl ProgramArgs {
         if *batcher {
             env.push(batcher::template());
         }
-        for (name, value) in node_env {
+        for (name, value) in node_env.iter().filter(|(name, _)| !name.is_empty()) {
             let template = EnvTemplate::from_str(&format!("{name}={value}"))
                 .map_err(|error| invalid_flag("--node-env", error))?;
             env.push(template);
@@ -172,15 +183,6 @@ impl ProgramArgs {
 
 fn invalid_flag(flag: &str, error: anyhow::Error) -> UsageError {
     UsageError::new(format!("invalid {flag}: {error:#}"))
-}
-
-/// Resolves `file` as if it named `engine`. Returns `None` if the result is not a valid sweep.
-fn spec_on_engine(file: &SpecFile, engine: EngineKind) -> Option<SweepSpec> {
-    let file = SpecFile {
-        engine: Some(engine),
-        ..file.clone()
-    };
-    file.resolve(engine, 0).ok()
 }
 
 fn timeouts(text: &str) -> Result<ValueList, String> {
@@ -201,149 +203,38 @@ fn parameter(text: &str) -> Result<(String, ValueList), String> {
     Ok((name.to_owned(), ValueList(values.to_owned())))
 }
 
-/// What a command asks for, before the defaults are filled in.
-pub(crate) struct ResolvedFlags {
-    pub description: Description,
-    pub node: KeptNode,
-    pub engine_reason: EngineReason,
-    /// The build command of `--spec`, if the sweep is new and has no `--build`. A resumed sweep must keep the program
-    /// that it began with.
-    pub rebuild: BuildArgs,
-    /// Whether `--batch-timeout` or `--spec` lists the timeouts.
-    names_timeouts: bool,
-}
-
-impl ResolvedFlags {
-    /// Adds the current value of each constant in the source to its `--param` list, so that no patch is worse than the
-    /// code that it changes. Also keeps the values of the `stored` sweep, because the user may have applied a patch
-    /// since that sweep, which changes the values in the source.
-    pub(crate) fn add_source_values(&mut self, stored: Option<&Description>) {
-        let Description { file, build, .. } = &mut self.description;
-        for (name, own) in build.constants() {
-            let (Ok(parameter @ Parameter::User(_)), Some(list)) =
-                (Parameter::named(name), file.parameters.get_mut(name))
-            else {
-                continue;
-            };
-            let earlier = stored.and_then(|stored| stored.file.parameters.get(name));
-            for values in earlier.map(|list| list.0.as_str()).into_iter().chain([own]) {
-                add_values(list, &parameter, values);
-            }
-        }
-    }
-
-    /// Adds the source's own batch timeout to the default ones, so that no patch is worse than the code that it changes.
-    pub(crate) fn with_source_timeout(mut self) -> ResolvedFlags {
-        let Some(source_ms) = self.node.source().and_then(Source::own_timeout_ms) else {
-            return self;
-        };
-        let timeouts = self
-            .description
-            .file
-            .parameters
-            .entry(BATCH_TIMEOUT.to_owned())
-            .or_insert_with(|| ValueList(DEFAULT_BATCH_TIMEOUTS.to_owned()));
-
-        if !self.names_timeouts && includes_default_timeouts(timeouts) {
-            // Whole microseconds, since 0.07 s is not exactly 70 ms.
-            let source_ms = (source_ms * 1e3).round() / 1e3;
-            add_values(timeouts, &Parameter::BatchTimeout, &source_ms.to_string());
-        }
-        self
-    }
-}
-
-/// Appends those of `values` that `list` lacks.
-fn add_values(list: &mut ValueList, parameter: &Parameter, values: &str) {
-    for choice in parameter.read(values).unwrap_or_default() {
-        let listed = parameter.read(&list.0);
-        if listed.is_ok_and(|listed| !listed.contains(&choice)) {
-            list.0 = format!("{},{}", list.0, choice.text);
-        }
-    }
-}
-
 impl DescriptionArgs {
-    /// Lays the flags over the `resumed` sweep, and chooses the engine.
-    pub(crate) fn resolve(
+    /// Collects what the user has typed.
+    pub(crate) fn typed_command(
         &self,
         settings: &SettingsArgs,
         limits: &LimitArgs,
         build: &BuildArgs,
-        resumed: Resumed,
-        mode: Mode,
-    ) -> anyhow::Result<ResolvedFlags> {
-        let description = self.merged(settings, limits, build)?;
-        self.engine.recall(
-            resumed
-                .maelstrom
-                .clone()
-                .or_else(|| folder::maelstrom_in(&self.spec_folder()?)),
-        );
-
-        let is_resumed = resumed.defaults.is_some();
-        let is_rebuilt =
-            build.command.is_none() && !is_resumed && description.build.source.is_none();
-        let command = if is_rebuilt {
-            description.build.command().map(str::to_owned)
-        } else {
-            None
-        };
-
-        let names_timeouts = description.file.parameters.contains_key(BATCH_TIMEOUT);
-        let named_engine = self.engine.named().or(description.file.engine);
-        let mut description = resumed.complete(description, self.challenge(), named_engine)?;
-
-        let node = self.open_node(
-            &mut description,
-            build,
-            is_resumed,
-            resumed.history.as_ref(),
-            mode,
-        )?;
-
-        let file = &description.file;
-        let (engine, engine_reason) =
-            self.engine
-                .choose_for_folder(file.engine, resumed.engine, |engine| {
-                    spec_on_engine(file, engine)
-                })?;
-        if let Some(spec) = spec_on_engine(file, engine) {
-            self.warn_of_ignored_flags(&spec, settings);
-        }
-        description.file.engine = Some(engine);
-
-        Ok(ResolvedFlags {
+        resumed: &Resumed,
+    ) -> anyhow::Result<TypedCommand> {
+        let mut description = self.merged(settings, limits, build)?;
+        description.file.engine = self.engine.named().or(description.file.engine);
+        Ok(TypedCommand {
+            engine: description.file.engine,
             description,
-            node,
-            engine_reason,
-            rebuild: BuildArgs { command },
-            names_timeouts,
+            changes_challenge: resumed.has_other_challenge(self.challenge()),
+            clears_variables: self.node.program.clears_variables(),
+            wants_search: false,
+            chooses_grid: false,
         })
     }
 
-    /// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
-    pub(crate) fn open_node(
-        &self,
-        description: &mut Description,
-        build: &BuildArgs,
-        is_resumed: bool,
-        history: Option<&History>,
-        mode: Mode,
-    ) -> anyhow::Result<KeptNode> {
-        source::open(
-            description,
-            &source::Given {
-                vary: &self.node.program.source.vary,
-                challenges: self.challenges(),
-                has_command: build.command.is_some(),
-                is_resumed,
-                has_timeouts: self.batch_timeout.is_some(),
-                spec: self.spec.as_deref(),
-                history,
-            },
-            mode,
-        )
+    /// Returns what the command line says about the node's source.
+    pub(crate) fn about_source<'a>(&'a self, build: &BuildArgs) -> source::Given<'a> {
+        source::Given {
+            vary: &self.node.program.source.vary,
+            challenges: self.challenges(),
+            has_command: build.command.is_some(),
+            is_resumed: false,
+            has_timeouts: self.has_timeouts(),
+            spec: self.spec.as_deref(),
+            history: None,
+        }
     }
 
     /// Returns the build command to run in the user's own folder. There is none for a node that is built from source,
@@ -384,7 +275,14 @@ impl DescriptionArgs {
         limits: &LimitArgs,
         build: &BuildArgs,
     ) -> anyhow::Result<Description> {
-        let described = self.described()?;
+        let mut described = self.described()?;
+        if self.node.program.clears_variables() {
+            described
+                .file
+                .node
+                .env
+                .retain(|variable| !variable.is_from_user());
+        }
         let challenge = self.challenge.clone().unwrap_or_default().1.into();
         let flags = self.flags(settings, limits, build)?;
         let merged = described
@@ -482,6 +380,10 @@ impl DescriptionArgs {
         self.node.label.as_deref()
     }
 
+    pub(crate) fn has_timeouts(&self) -> bool {
+        self.batch_timeout.is_some()
+    }
+
     pub(crate) fn has_seed(&self) -> bool {
         self.seed.is_some()
     }
@@ -502,7 +404,7 @@ impl DescriptionArgs {
         }
     }
 
-    fn warn_of_ignored_flags(&self, spec: &SweepSpec, settings: &SettingsArgs) {
+    pub(super) fn warn_of_ignored_flags(&self, spec: &SweepSpec, settings: &SettingsArgs) {
         let runs: Vec<_> = spec
             .outline()
             .into_iter()
@@ -573,11 +475,7 @@ impl DescriptionArgs {
 
         Ok(Description {
             file,
-            build: Build {
-                command: build.command.clone(),
-                source,
-                start_date: None,
-            },
+            build: Build::new(build.command.clone(), source),
             order,
         })
     }

@@ -16,9 +16,10 @@ pub struct FormatArgs {
     /// one narrow table instead of its summary.
     #[arg(long, value_name = "LIST", value_enum, value_delimiter = ',', action = ArgAction::Set, hide_short_help = true)]
     format: Vec<ResultFormat>,
-    /// Fit lines only to these batch timeouts, such as 300..800 [default: all]
+    /// Fit lines only to these batch timeouts, such as 300..800
     ///
-    /// With --x, these are values of that parameter. The range includes both ends, and you may omit one of them.
+    /// With --x, these are values of that parameter. The range includes both ends, and you may omit either. A sweep
+    /// stores its range, and --fit-range .. fits all timeouts again. [default: that of the sweep, else all]
     #[arg(
         long,
         value_name = "FROM..TO",
@@ -46,8 +47,8 @@ impl FormatArgs {
         self.format.contains(&ResultFormat::Markdown)
     }
 
-    pub(crate) fn fit_range(&self) -> FitRange {
-        self.fit_range.unwrap_or(FitRange::ALL)
+    pub(crate) fn fit_range(&self) -> Option<FitRange> {
+        self.fit_range
     }
 
     /// Returns the arguments that pass these formats on to another `bench-cli` process.

@@ -1,11 +1,12 @@
 //! The flags that choose the engine.
 
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::{fmt, io};
 
 use anyhow::ensure;
 use bench_harness::settings::Faults;
+use bench_report::sentences::heading::engine_name;
 use bench_runner::options::engine::{ClockKind, EngineKind};
 use bench_runner::options::usage::UsageError;
 use bench_runner::output::terminal;
@@ -16,6 +17,7 @@ use bench_sweep::engine::locate::Places;
 use bench_sweep::engine::programs::Programs;
 use bench_sweep::preflight::maelstrom;
 use bench_sweep::spec::{Node, SweepSpec};
+use bench_sweep::store::folder;
 use bench_test::flags::shared::ClockArgs;
 use clap::Args;
 
@@ -50,20 +52,23 @@ pub(crate) fn engine_help(default: &str) -> String {
 /// The reason why an engine was chosen.
 #[derive(Debug)]
 pub(crate) struct EngineReason {
+    /// Empty for the engine of a stored sweep, which is announced with the other stored flags.
     text: String,
     source: EngineSource,
 }
 
 impl EngineReason {
+    /// Formats the line that names `engine`, with this reason.
+    pub(crate) fn line(&self, engine: EngineKind) -> String {
+        match self.text.as_str() {
+            "" => format!("engine: {}", engine_name(engine)),
+            reason => format!("engine: {} ({reason})", engine_name(engine)),
+        }
+    }
+
     /// Returns the reason, if bench-cli itself has chosen `engine` in place of Maelstrom.
     pub(crate) fn fallback(&self, engine: EngineKind) -> Option<&str> {
         (self.source == EngineSource::Auto && engine != EngineKind::Maelstrom).then_some(&self.text)
-    }
-}
-
-impl fmt::Display for EngineReason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }
 
@@ -83,7 +88,7 @@ impl EngineArgs {
         self.clock.engine().flatten().or(of_launcher)
     }
 
-    /// Chooses the engine. `--engine` takes precedence over `described`, the engine named in the sweep's
+    /// Chooses the engine. `--engine` and `--maelstrom` take precedence over `described`, the engine named in the sweep's
     /// spec. If neither is given, the engine is chosen automatically.
     ///
     /// `on_engine` builds the sweep for a candidate engine, or returns `None` if that is impossible. Fails if
@@ -103,9 +108,12 @@ impl EngineArgs {
         earlier: Option<EngineKind>,
         on_engine: impl Fn(EngineKind) -> Option<SweepSpec>,
     ) -> anyhow::Result<(EngineKind, EngineReason)> {
-        let asked = self.clock.engine().unwrap_or(described).or(earlier);
+        let asked = self
+            .named()
+            .or(self.clock.engine().unwrap_or(described))
+            .or(earlier);
         let source = match asked {
-            _ if self.clock.engine().flatten().is_some() => EngineSource::Flag,
+            _ if self.named().is_some() => EngineSource::Flag,
             None => EngineSource::Auto,
             _ if asked == earlier => EngineSource::EarlierRuns,
             _ => EngineSource::Description,
@@ -118,16 +126,17 @@ impl EngineArgs {
                 let why = match source {
                     EngineSource::Flag if self.clock.real_time => "as --real-time says",
                     EngineSource::Flag => "as --engine says",
-                    _ => "as in sweep.toml",
+                    EngineSource::Description => "as --spec says",
+                    _ => "",
                 };
                 (kind, why.to_owned())
             }
-            None if self.maelstrom.is_none() => auto(on_engine)?,
+            None => auto(on_engine)?,
             _ => match self.programs()?.maelstrom() {
                 Ok(launcher) => (EngineKind::Maelstrom, launcher.shown),
                 // The stored sweep may be finished. If not, its next run fails with this error.
                 Err(_) if earlier == Some(EngineKind::Maelstrom) => {
-                    (EngineKind::Maelstrom, "as in sweep.toml".to_owned())
+                    (EngineKind::Maelstrom, String::new())
                 }
                 Err(error) => return Err(error),
             },
@@ -231,14 +240,25 @@ impl EngineArgs {
             .with_maelstrom(self.maelstrom.as_ref().or(self.recalled.get()).cloned()))
     }
 
-    /// Uses the `stored` Maelstrom of an earlier sweep, unless the user names another.
-    pub(crate) fn recall(&self, stored: Option<PathBuf>) {
-        if let Some(stored) = stored
-            && Places::of_process(None).variable.is_none()
-        {
+    /// Uses the Maelstrom of the earlier sweep in `folder`, unless the user names another or one was recalled before.
+    pub(crate) fn recall(&self, folder: &Path) -> anyhow::Result<()> {
+        let is_chosen = self.maelstrom.is_some()
+            || self.recalled.get().is_some()
+            || Places::of_process(None).variable.is_some();
+        if !is_chosen && let Some(stored) = folder::maelstrom_in(folder)? {
             self.recalled.get_or_init(|| stored);
         }
+        Ok(())
     }
+
+    pub(crate) fn recalled(&self) -> Option<&Path> {
+        self.recalled.get().map(PathBuf::as_path)
+    }
+}
+
+/// Returns the engine that a new sweep would get on this machine, unless looking for Maelstrom fails.
+pub(super) fn default(on_engine: impl Fn(EngineKind) -> Option<SweepSpec>) -> Option<EngineKind> {
+    auto(on_engine).ok().map(|(engine, _)| engine)
 }
 
 /// Returns whether Maelstrom is installed, and can repeat the runs of `spec`, which has another engine.

@@ -7,6 +7,7 @@ pub mod engine;
 pub mod limits;
 mod new_folder;
 pub(crate) mod no_effect;
+pub mod resolve;
 pub mod resumed;
 pub mod runs;
 pub(super) mod source;

@@ -3,9 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
+use bench_source::Source;
 use bench_sweep::campaign::sweep::{CSV_FILE, CannotResume, Existing};
-use bench_sweep::spec::defaults::{Continuation, StoredDefaults};
+use bench_sweep::spec::defaults::{CodeChange, Inheritance, StoredDefaults, TypedCommand};
 use bench_sweep::spec::description::Description;
 use bench_sweep::store::folder;
 use bench_sweep::store::versions::{History, Version};
@@ -22,36 +24,34 @@ pub(crate) struct Resumed {
     pub history: Option<History>,
     /// The challenge that it was made for.
     challenge: Option<String>,
-    /// The value of `--maelstrom` with which its runs were made.
-    pub maelstrom: Option<PathBuf>,
-    /// See [`Continuation::chooses_grid`].
-    pub command_chooses_grid: bool,
+    /// Whether the screen says what the command takes from the sweep.
+    pub is_announced: bool,
 }
 
 impl Resumed {
     /// Reads the first of `folders` that holds a sweep, unless that is to be replaced.
-    pub(crate) fn read(folders: &[&Path], existing: Existing) -> anyhow::Result<Resumed> {
+    pub(crate) fn read(
+        folders: &[&Path],
+        existing: Existing,
+        history: Option<History>,
+    ) -> anyhow::Result<Resumed> {
+        let mut resumed = Resumed::default();
         if existing == Existing::Replace {
-            return Ok(Resumed::default());
+            return Ok(resumed);
         }
 
-        let mut resumed = Resumed {
-            engine: folders.iter().find_map(|folder| folder::engine_in(folder)),
-            maelstrom: folders
-                .iter()
-                .find_map(|folder| folder::maelstrom_in(folder)),
-            challenge: folders
-                .iter()
-                .find_map(|folder| Version::challenge_in(folder)),
-            ..Resumed::default()
-        };
+        let mut folders = folders.to_vec();
+        folders.extend(history.as_ref().and_then(History::version_being_replaced));
+        resumed.engine = folders.iter().find_map(|folder| folder::engine_in(folder));
         for folder in folders {
             if let Some(defaults) = StoredDefaults::read(folder)? {
                 resumed.defaults = Some(defaults);
+                resumed.challenge = Version::challenge_in(folder);
                 resumed.folder = folder.to_path_buf();
                 break;
             }
         }
+        resumed.history = history;
         Ok(resumed)
     }
 
@@ -59,29 +59,49 @@ impl Resumed {
         Some(&self.defaults.as_ref()?.description)
     }
 
-    /// Fills in what `command` leaves out. `challenge` and `engine` are those that it names.
+    pub(super) fn folder(&self) -> Option<&Path> {
+        self.defaults.as_ref().map(|_| self.folder.as_path())
+    }
+
+    pub(super) fn has_other_challenge(&self, named: Option<&str>) -> bool {
+        let both = named.zip(self.challenge.as_deref());
+        both.is_some_and(|(named, stored)| named != stored)
+    }
+
+    /// Fills in what `command` leaves out.
     pub(super) fn complete(
         &self,
-        command: Description,
-        challenge: Option<&str>,
-        engine: Option<EngineKind>,
-    ) -> anyhow::Result<Description> {
+        command: &TypedCommand,
+        change: &CodeChange,
+    ) -> anyhow::Result<(Description, Inheritance)> {
         let Some(defaults) = &self.defaults else {
-            return Ok(command);
-        };
-
-        let both_challenges = challenge.zip(self.challenge.as_deref());
-        let mut earlier_versions = self.history.iter().flat_map(|history| &history.earlier);
-        let continuation = Continuation {
-            engine,
-            changes_challenge: both_challenges.is_some_and(|(now, before)| now != before),
-            has_version_without_parameters: earlier_versions.any(|version| {
-                version.is_moved_aside && version.spec.grid.users().next().is_none()
-            }),
-            chooses_grid: self.command_chooses_grid,
+            return Ok((command.description.clone(), Inheritance::default()));
         };
         defaults
-            .complete(command, continuation)
+            .complete(command, change)
             .with_context(|| CannotResume(self.folder.join(CSV_FILE)))
     }
+
+    /// Compares the node's `source`, or else its program, with what the sweep has measured. A command that cannot start
+    /// a new version treats the code as unchanged, and is refused later if it is not.
+    pub(super) fn compare_code(&self, source: Option<&mut Source>) -> anyhow::Result<CodeChange> {
+        let (Some(defaults), Some(history)) = (&self.defaults, &self.history) else {
+            return Ok(CodeChange::default());
+        };
+        match source {
+            Some(source) => Ok(defaults.compare_source(&self.folder, history, source)),
+            None => CodeChange::of_program(&self.folder),
+        }
+    }
+
+    pub(super) fn announce(&self, inheritance: &Inheritance) {
+        if self.is_announced {
+            for line in inheritance.lines(&self.folder) {
+                errln!("{line}");
+            }
+        }
+    }
 }
+
+#[cfg(test)]
+mod tests;

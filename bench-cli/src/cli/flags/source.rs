@@ -10,8 +10,7 @@ use bench_runner::options::usage::{PROGRAM, SOURCE_VARIABLE, UsageError};
 use bench_runner::options::value_list::ValueList;
 use bench_runner::{errln, signals};
 use bench_source::{
-    Conditions, Effort, Found, Profile, Purpose, Recipe, RepeatedCrash, Repository, Source, Timer,
-    Vary,
+    Conditions, Effort, Found, Profile, Purpose, RepeatedCrash, Repository, Source, Timer, Vary,
 };
 use bench_sweep::analysis::plan::varies_only_timeout;
 use bench_sweep::campaign::sweep::KeptNode;
@@ -37,7 +36,7 @@ pub(crate) struct Mode {
 }
 
 /// What the command line says about the source, beyond the description.
-pub(super) struct Given<'a> {
+pub(crate) struct Given<'a> {
     pub vary: &'a [Vary],
     /// The sweep measures the program of the last one.
     pub challenges: &'a [String],
@@ -51,24 +50,20 @@ pub(super) struct Given<'a> {
     pub history: Option<&'a History>,
 }
 
-/// Opens the node's source, if it has one, and completes `description` with the constants that are varied.
-pub(super) fn open(
-    description: &mut Description,
+/// Reads the node's source, if it has one. This builds nothing.
+pub(crate) fn read(
+    description: &Description,
     given: &Given<'_>,
     mode: Mode,
-) -> anyhow::Result<KeptNode> {
+) -> anyhow::Result<Option<Source>> {
     let Description { file, build, .. } = description;
-    file.node
-        .env
-        .retain(|variable| variable.name() != SOURCE_VARIABLE);
     let path = file.node.bin.clone().unwrap_or_default();
-    let mut lacked_timeout = restore_timeouts(file, build, given);
-    let (Some(recipe), Some(table)) = (build.recipe(&path), &build.source) else {
+    let Some(recipe) = build.recipe(&path) else {
         ensure!(
             given.vary.is_empty(),
             UsageError::new("--vary names a constant in the node's source; add --source FOLDER")
         );
-        return Ok(KeptNode::new(build.clone(), None));
+        return Ok(None);
     };
     // The first build shows it otherwise. A stored command may be someone else's, so --quiet does not hide it.
     if let Some(command) = recipe
@@ -95,12 +90,31 @@ pub(super) fn open(
         warn_of_other_programs(&path, given.challenges, purpose);
     }
     source.set_description(given.spec);
-    let path = source.chosen().unwrap_or(&path).to_owned();
-    let recipe = Recipe {
-        path: &path,
-        ..recipe
+    Ok(Some(source))
+}
+
+/// Finds the constants to vary in the `source` that [`read`] has returned, and completes `description` with them.
+pub(crate) fn prepare(
+    description: &mut Description,
+    source: Option<Source>,
+    given: &Given<'_>,
+    mode: Mode,
+) -> anyhow::Result<KeptNode> {
+    let Description { file, build, .. } = description;
+    file.node
+        .env
+        .retain(|variable| variable.name() != SOURCE_VARIABLE);
+    let mut lacked_timeout = restore_timeouts(file, build, given);
+
+    if let Some(chosen) = source.as_ref().and_then(Source::chosen) {
+        file.node.bin = Some(chosen.to_owned());
+    }
+    let path = file.node.bin.clone().unwrap_or_default();
+    let (Some(mut source), Some(recipe), Some(table)) =
+        (source, build.recipe(&path), &build.source)
+    else {
+        return Ok(KeptNode::new(build.clone(), None));
     };
-    file.node.bin = Some(path.clone());
 
     let mut is_resumed = given.is_resumed;
     let mut anchors = table.vary.clone();
@@ -111,6 +125,15 @@ pub(super) fn open(
         let findings = findings.unwrap_or_default();
         lacked_timeout = findings.batcher_timeouts.is_some();
         anchors = findings.vary;
+        // A constant of `--param` stays as long as the code has it, even if its name differs from the parameter's.
+        for anchor in &table.vary {
+            let is_known = anchors
+                .iter()
+                .any(|known| known.parameter == anchor.parameter);
+            if anchor.parameter != BATCH_TIMEOUT && !is_known && source.has_anchor(anchor) {
+                anchors.push(anchor.clone());
+            }
+        }
         // That version may have varied further constants.
         anchors.retain(|anchor| {
             anchor.parameter == BATCH_TIMEOUT || file.parameters.contains_key(&anchor.parameter)

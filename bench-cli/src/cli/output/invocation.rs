@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use bench_runner::options::command_line::{end_of_flags, with_flags, without_options};
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
-use bench_sweep::spec::command;
+use bench_sweep::spec::{Parameter, SweepSpec, command};
 use bench_sweep::store::folder::free_folder_beside;
 
 /// The flags that name the output folder.
@@ -91,6 +91,8 @@ pub(crate) struct Commands {
     pub resume: String,
     /// Starts over in a new folder, and so deletes nothing.
     pub restart: String,
+    /// The advice that adds the command's values as further series, if they would replace stored ones.
+    pub add_series: Option<String>,
 }
 
 impl Commands {
@@ -107,6 +109,42 @@ impl Commands {
         Commands {
             resume: resume(&words, directory),
             restart: shell::join(&with_output_dir(restart, &free_folder_beside(directory))),
+            add_series: None,
+        }
+    }
+
+    /// Derives the alternatives to a refused command from its spec, `wanted`, because its words leave out all that it has
+    /// taken from the `stored` sweep in `folder`. Both commands end with `other_flags`, which no spec has.
+    pub fn with_stored_sweep(
+        self,
+        wanted: &SweepSpec,
+        stored: &SweepSpec,
+        folder: &Path,
+        other_flags: &[String],
+    ) -> Commands {
+        let complete = |command: String| {
+            let command = format!("{command} {}", shell::join(other_flags));
+            as_typed(command.trim_end(), None)
+        };
+
+        let add_series = wanted.command_adding_series(stored, folder).map(|command| {
+            let introduction = match &wanted.replaced_values(stored)[..] {
+                [(Parameter::Strategy, before, now)] => {
+                    format!("{} has only {before}. To add {now}", folder.display())
+                }
+                [(_, _, now)] => format!("To add {now} as a series"),
+                _ => "To add these values as series".to_owned(),
+            };
+            format!("{introduction}:\n  {}", complete(command))
+        });
+        Commands {
+            restart: complete(wanted.command_for_new_folder(
+                stored,
+                folder,
+                &free_folder_beside(folder),
+            )),
+            add_series,
+            ..self
         }
     }
 }

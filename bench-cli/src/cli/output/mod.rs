@@ -28,10 +28,11 @@ use bench_report::sentences::findings::Answer;
 use bench_runner::options::shell;
 use bench_runner::output::{terminal, wrap};
 use bench_runner::{out, outln};
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
-use bench_sweep::campaign::sweep::{Options, SweepResult, size_note};
+use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
+use bench_sweep::campaign::sweep::{CSV_FILE, Options, SweepResult, size_note};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::SweepSpec;
+use bench_sweep::store::folder;
 
 use self::earlier::Earlier;
 use self::files::{Outputs, Written, write_all};
@@ -143,7 +144,9 @@ impl Reports<'_> {
             axis: spec.axis.as_ref(),
             limits: &limits,
         };
-        let conclusions = conclude(&runs, sweep.view(self.formats.fit_range()));
+        let stored_range = || folder::fit_range_of(&self.directory.join(CSV_FILE), None);
+        let fit_range = self.formats.fit_range().or_else(stored_range);
+        let conclusions = conclude(&runs, sweep.view(fit_range.unwrap_or(FitRange::ALL)));
         let outputs = Outputs::in_folder(self.directory);
 
         show(&conclusions, &|| {

@@ -15,12 +15,12 @@ use bench_report::{Sweep, plot};
 use bench_runner::options::usage::UsageError;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::conclusions::combined::Combined;
-use bench_sweep::analysis::{Conclusions, SweepRuns, View, conclude};
+use bench_sweep::analysis::{Conclusions, FitRange, SweepRuns, View, conclude};
 use bench_sweep::campaign::sweep::StoredSweep;
 use bench_sweep::gate::{Task, exit_status};
 use bench_sweep::record::RunRecord;
 use bench_sweep::spec::Parameter;
-use bench_sweep::store::folder::{csv_of, has_rows};
+use bench_sweep::store::folder::{csv_of, fit_range_of, has_rows};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 
@@ -126,6 +126,40 @@ impl PlotArgs {
 
     fn choices(&self) -> Result<Choices<'_>, UsageError> {
         self.view.choices(!self.limits.given().is_empty())
+    }
+
+    /// Returns the typed range, or else the one that all the sweeps with these `csvs` have stored, and says so.
+    fn fit_range(&self, csvs: &[PathBuf]) -> FitRange {
+        if let Some(typed) = self.formats.fit_range() {
+            return typed;
+        }
+
+        let axis = self.axis.x.as_deref();
+        let stored: Vec<_> = csvs.iter().map(|csv| fit_range_of(csv, axis)).collect();
+        let is_shared = stored.iter().all(|range| *range == stored[0]);
+        for csv in csvs {
+            let Some(range) = fit_range_of(csv, None) else {
+                continue;
+            };
+            let folder = Outputs::next_to(csv).folder;
+            let folder = folder.display();
+            if fit_range_of(csv, axis).is_none() {
+                errln!(
+                    "Not kept: --fit-range {range} of {folder}, because the horizontal axis has changed"
+                );
+            } else if is_shared {
+                errln!("From {folder}: --fit-range {range}");
+            } else {
+                errln!(
+                    "Not kept: --fit-range {range} of {folder}, because the other sweeps do not have it"
+                );
+            }
+        }
+
+        match stored[0] {
+            Some(range) if is_shared => range,
+            _ => FitRange::ALL,
+        }
     }
 
     /// Warns of flags that the plot of `--plot` ignores.
@@ -289,7 +323,7 @@ fn redraw(
         axis: axis.as_ref(),
         limits: &limits,
     };
-    let conclusions = conclude(runs, sweep.view(args.formats.fit_range()))
+    let conclusions = conclude(runs, sweep.view(args.fit_range(std::slice::from_ref(csv))))
         .with_foreign_limits(are_foreign(&limits, runs));
     let selection = Selection::new(&conclusions, choices)?;
     let figures = Figures::new(&selection);
@@ -432,7 +466,7 @@ fn compare_all(
         })?;
     let view = View {
         axis: axis.as_ref(),
-        fit_range: args.formats.fit_range(),
+        fit_range: args.fit_range(&Vec::from_iter(csvs.iter().map(|path| csv_of(path)))),
         limits: &sweeps.limits(),
     };
     let combined = sweeps.combine(view);

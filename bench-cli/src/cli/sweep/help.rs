@@ -32,7 +32,10 @@ const GROUPS: [(&str, &[&str]); 4] = [
             "label",
         ],
     ),
-    ("Values", &["spec", "param", "runs", "sample", "x"]),
+    (
+        "Values",
+        &["spec", "param", "runs", "sample", "x", "drop-timeout"],
+    ),
     (
         "Output",
         &[

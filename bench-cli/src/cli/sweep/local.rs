@@ -2,14 +2,13 @@
 
 use std::path::PathBuf;
 
-use bench_report::sentences::heading::engine_name;
 use bench_runner::errln;
 use bench_runner::options::shell;
 use bench_runner::options::usage::random_seed;
 use bench_runner::output::terminal;
 use bench_sweep::campaign::sweep::{self, End, Ended, Existing, Options, SweepResult};
 use bench_sweep::spec::description::Description;
-use bench_sweep::spec::parameter::{BATCH_TIMEOUT, NO_BATCH_TIMEOUT};
+use bench_sweep::spec::parameter::BATCH_TIMEOUT;
 use bench_sweep::store::versions::{History, Lock, Version};
 use bench_sweep::store::{SweepFolder, folder};
 
@@ -25,10 +24,10 @@ use bench_sweep::supervise::stop::Stop;
 
 use super::narration::Narration;
 use super::shard::ShardChoice;
-use super::{SweepArgs, done, versions};
-use crate::cli::flags::description::ResolvedFlags;
+use super::{SweepArgs, done, shrink, versions};
 use crate::cli::flags::engine::EngineReason;
 use crate::cli::flags::limits::LimitArgs;
+use crate::cli::flags::resolve::{ResolvedFlags, Resolver};
 use crate::cli::flags::resumed::Resumed;
 use crate::cli::flags::source::Mode;
 use crate::cli::flags::{description, no_effect};
@@ -55,6 +54,8 @@ pub(super) struct LocalSweep {
     /// Describes this version of the user's node. `None` for a shard and for the bundled node.
     pub version: Option<Version>,
     pub earlier: Option<Earlier>,
+    /// The advice on the measured timeouts that the user's list leaves out.
+    pub offer_to_drop: Option<String>,
     _lock: Option<Lock>,
 }
 
@@ -102,6 +103,20 @@ impl OutputFolder {
         may_move.then(|| History::read(&self.whole, args.place.given(), None))
     }
 
+    /// Returns the commands to suggest if the sweep of `spec` ends early, or is refused.
+    fn commands(&self, args: &SweepArgs, spec: &SweepSpec) -> Commands {
+        let commands = Commands::new(std::env::args_os(), &self.whole);
+        let takes_stored_flags = args.existing() != Existing::Replace && self.shard.is_none();
+        match folder::spec_in(&self.whole) {
+            Ok(Some(stored)) if takes_stored_flags => {
+                let mut other_flags = args.formats.words();
+                other_flags.extend(args.plots.words());
+                commands.with_stored_sweep(spec, &stored, &self.whole, &other_flags)
+            }
+            _ => commands,
+        }
+    }
+
     fn default_seed(&self) -> u64 {
         match self.shard {
             Some(_) => SHARD_SEED,
@@ -115,36 +130,47 @@ impl LocalSweep {
     pub fn new(args: &SweepArgs) -> anyhow::Result<LocalSweep> {
         // The lock comes first, so that no other command moves or changes the stored sweep after it has been read.
         let output = OutputFolder::lock(args)?;
-        let build = args.description.in_place_build_args(&args.build);
-        description::build(&build, args.dry_run, args.runs.verbosity.quiet)?;
-
         let movable_versions = output.movable_versions(args);
-        let mut resumed = Resumed::read(&[&output.directory, &output.whole], args.existing())?;
-        resumed.history.clone_from(&movable_versions);
-        let is_resumed = resumed.description().is_some();
+        let dropped = shrink::find_dropped(args, &output.whole)?;
 
-        let flags = resolve_flags(args, resumed)?;
+        let mut resumed =
+            args.read_resumed(&[&output.directory, &output.whole], movable_versions)?;
+        if let (Some(dropped), Some(defaults)) = (&dropped, &mut resumed.defaults) {
+            dropped.remove_from_defaults(defaults);
+        }
+        let flags = resolve_flags(args, &resumed)?;
+        let inheritance = flags.inheritance.clone();
         let mut spec = args
             .description
             .complete(&flags.description, output.default_seed())?;
+        if let Some(dropped) = &dropped {
+            shrink::leave_out(dropped, args, &mut spec)?;
+        }
         let (mut options, engine_reason) = prepare_node(args, flags, &mut spec, &output)?;
 
-        // Folders move last, so that a command that fails before this point leaves the stored sweep in its place.
-        if let Some(history) = &movable_versions {
-            versions::make_way(history, args, &mut spec, &mut options)?;
+        // Folders change last, so that a command that fails before this point leaves the stored sweep as it is.
+        let mut has_moved = false;
+        if let Some(history) = &resumed.history {
+            has_moved = versions::make_way(history, args, &mut spec, &mut options, &inheritance)?;
+        }
+        let mut offer_to_drop = None;
+        if !has_moved && output.shard.is_none() {
+            offer_to_drop = shrink::offer_to_drop(args, &spec, &options)?;
+            shrink::execute(args, dropped.as_ref(), &spec, &options)?;
         }
         let (version, earlier) = read_versions(args, &spec, &options, &output).unzip();
 
         options.shard = output.shard;
         Ok(LocalSweep {
+            commands: output.commands(args, &spec),
             spec,
             options,
-            commands: Commands::new(std::env::args_os(), &output.whole),
             whole: output.whole,
             engine_reason,
-            is_resumed,
+            is_resumed: resumed.description().is_some(),
             version,
             earlier,
+            offer_to_drop,
             _lock: output.lock,
         })
     }
@@ -164,11 +190,7 @@ impl LocalSweep {
         {
             earlier.announce(&screen);
         }
-        screen.progress(&format!(
-            "engine: {} ({})",
-            engine_name(self.spec.engine),
-            self.engine_reason
-        ));
+        screen.progress(&self.engine_reason.line(self.spec.engine));
 
         if !args.runs.verbosity.quiet
             && !args.description.engine.clock.real_time
@@ -306,22 +328,22 @@ impl LocalSweep {
 }
 
 /// Combines the flags with the `resumed` sweep, and adds the values that the node's source has to the grid.
-fn resolve_flags(args: &SweepArgs, resumed: Resumed) -> anyhow::Result<ResolvedFlags> {
-    let stored = resumed.description().cloned();
-    // `--answer-only` needs a batch timeout to vary, but must not add one to a stored sweep that varies none.
-    let wants_timeout = args.answer_only && stored.as_ref().is_none_or(varies_timeout);
-    let mode = Mode {
-        measures_crash: true,
-        wants_timeout,
-        ..args.runs.mode(args.dry_run)
+fn resolve_flags(args: &SweepArgs, resumed: &Resumed) -> anyhow::Result<ResolvedFlags> {
+    let resolver = Resolver {
+        mode: Mode {
+            measures_crash: true,
+            wants_timeout: args.answer_only,
+            ..args.runs.mode(args.dry_run)
+        },
+        builds_in_place: true,
+        ..args.resolver(resumed)
     };
+    let command = args.typed_command(resumed)?;
+    let mut flags = resolver.resolve(&command)?.with_source_timeout();
 
-    let mut flags = args
-        .description
-        .resolve(&args.settings, &args.limits, &args.build, resumed, mode)?
-        .with_source_timeout();
-    if wants_timeout || stored.as_ref().is_some_and(lists_source_values) {
-        flags.add_source_values(stored.as_ref());
+    let stored = resumed.description();
+    if args.answer_only || stored.is_some_and(lists_source_values) {
+        flags.add_source_values(stored);
     }
     Ok(flags)
 }
@@ -373,14 +395,6 @@ fn read_versions(
     let wanted = versions::wanted_runs(args, spec, options);
     let earlier = Earlier::read(&history, wanted, args.existing() == Existing::Replace);
     Some((version, earlier))
-}
-
-fn varies_timeout(stored: &Description) -> bool {
-    stored
-        .file
-        .parameters
-        .get(BATCH_TIMEOUT)
-        .is_some_and(|list| list.0 != NO_BATCH_TIMEOUT)
 }
 
 /// Returns whether the `stored` sweep has the default timeouts, and lists the source's value of each varied constant.

@@ -6,7 +6,7 @@ mod help;
 mod local;
 mod narration;
 mod shard;
-
+mod shrink;
 mod slurm;
 mod versions;
 
@@ -32,7 +32,11 @@ use bench_sweep::campaign::sweep::{
 use bench_sweep::engine::Backend;
 use bench_sweep::gate::unmet;
 
+use bench_sweep::spec::defaults::TypedCommand;
 use bench_sweep::spec::{Parameter, SweepSpec};
+use bench_sweep::store::OtherSettings;
+use bench_sweep::store::shrink::TimeoutSelection;
+use bench_sweep::store::versions::History;
 use bench_test::flags::settings_args;
 use bench_test::flags::settings_args::SettingsArgs;
 use bench_test::flags::shared::BuildArgs;
@@ -44,6 +48,8 @@ use self::slurm::ClusterArgs;
 use super::flags::description::DescriptionArgs;
 use super::flags::display::{Detail, FormatArgs, PlotsArgs};
 use super::flags::limits::LimitArgs;
+use super::flags::resolve::Resolver;
+use super::flags::resumed::Resumed;
 use super::flags::runs::{OutputDirArgs, RunArgs};
 use super::gate::{self, FailIfArgs};
 use super::output::invocation::Commands;
@@ -87,7 +93,8 @@ The output folder contains sweep.toml, which describes the sweep. Pass it to --s
 parameters vary, effects.png shows the effect of each one, and a table says how much of the variance it explains.
 
 A run that fails is recorded with its reason, and the sweep continues. To resume a stopped sweep, repeat the command. \
-To extend a sweep, name it again with more runs or other values; the rest of its grid and its settings stay. If the node or the engine has changed, the \
+To extend a sweep, name it again with more runs or other values; the first line of the output shows the flags that it takes from \
+the stored sweep. A lower --runs or a shorter list cancels runs that were not made yet. If the node or the engine has changed, the \
 earlier sweep moves to NAME.v1, NAME.v2 and so on, and the new one says what has changed. If you return to code that \
 was measured before, its results are reused. With --bin, changes to files that the program starts go unnoticed.
 
@@ -112,6 +119,11 @@ pub struct SweepArgs {
     /// a Slurm array or a Kubernetes indexed job.
     #[arg(long, value_name = "I/N", value_parser = clap::value_parser!(ShardChoice), hide_short_help = true)]
     shard: Option<ShardChoice>,
+    /// Take measured timeouts out of a stored grid, such as 8000 or 2000..8000
+    ///
+    /// Their runs leave the table and the fitted lines. The sweep as it was before stays in NAME.v1, NAME.v2 and so on.
+    #[arg(long, value_name = "LIST", hide_short_help = true, conflicts_with_all = ["force", "shard", "shards", "answer_only"])]
+    drop_timeout: Option<TimeoutSelection>,
     /// Replace an earlier sweep in the same folder
     ///
     /// Without this flag, the earlier sweep is resumed.
@@ -169,7 +181,9 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         }
     })?;
     if args.dry_run {
-        return dry_run::run(&sweep, args);
+        let status = dry_run::run(&sweep, args)?;
+        print_offer(&sweep);
+        return Ok(status);
     }
 
     let LocalSweep {
@@ -194,6 +208,7 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
         screen.note("The sweep has stopped, because your node fails. To make all runs anyway, add --skip-preflight.");
     }
     sweep.report(args, &ended, &screen)?;
+    print_offer(&sweep);
 
     match ended.end {
         End::Finished => finish(args, ended.sweep, directory, None),
@@ -218,6 +233,12 @@ pub fn run(args: &SweepArgs) -> anyhow::Result<ExitCode> {
             );
             finish(args, ended.sweep, directory, Some(anyway))
         }
+    }
+}
+
+fn print_offer(sweep: &LocalSweep) {
+    if let Some(offer) = &sweep.offer_to_drop {
+        errln!("\n{offer}");
     }
 }
 
@@ -329,16 +350,23 @@ pub(super) fn measure<T>(
     })
 }
 
-/// Appends the restart command to a [`CannotResume`] error. The library's message only names flags, which
+/// Appends the commands that work to a [`CannotResume`] error. The library's message only names flags, which
 /// does not help if `make` hides the command line.
 fn with_restart(error: anyhow::Error, commands: &Commands) -> anyhow::Error {
-    if error.is::<CannotResume>() {
-        anyhow!(
-            "{error:#}\nTo keep it, and start in a new folder:\n  {}",
-            commands.restart
-        )
-    } else {
-        error
+    if !error.is::<CannotResume>() {
+        return error;
+    }
+
+    let restart = &commands.restart;
+    match &commands.add_series {
+        Some(add_series) => {
+            let problem = match error.downcast_ref::<OtherSettings>() {
+                Some(settings) => format!("{error}: {}", settings.differences()),
+                None => format!("{error:#}"),
+            };
+            anyhow!("{problem}\n{add_series}\nTo keep it, and start in a new folder:\n  {restart}")
+        }
+        None => anyhow!("{error:#}\nTo keep it, and start in a new folder:\n  {restart}"),
     }
 }
 
@@ -362,6 +390,34 @@ pub(super) fn read_with_axis(path: &Path) -> anyhow::Result<(StoredSweep, Option
 }
 
 impl SweepArgs {
+    fn read_resumed(&self, folders: &[&Path], history: Option<History>) -> anyhow::Result<Resumed> {
+        let mut resumed = Resumed::read(folders, self.existing(), history)?;
+        resumed.is_announced = !self.runs.verbosity.quiet;
+        Ok(resumed)
+    }
+
+    pub(super) fn typed_command(&self, resumed: &Resumed) -> anyhow::Result<TypedCommand> {
+        let mut command =
+            self.description
+                .typed_command(&self.settings, &self.limits, &self.build, resumed)?;
+        command.wants_search = self.answer_only;
+        if let Some(range) = self.formats.fit_range() {
+            command.description.set_fit_range(range);
+        }
+        Ok(command)
+    }
+
+    fn resolver<'a>(&'a self, resumed: &'a Resumed) -> Resolver<'a> {
+        Resolver {
+            flags: &self.description,
+            settings: &self.settings,
+            build: &self.build,
+            resumed,
+            mode: self.runs.mode(self.dry_run),
+            builds_in_place: false,
+        }
+    }
+
     fn reports<'a>(&'a self, directory: &'a Path) -> Reports<'a> {
         Reports {
             directory,

@@ -7,7 +7,6 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
 use bench_harness::plural::count;
-use bench_report::sentences::heading::engine_name;
 use bench_runner::options::usage::random_seed;
 use bench_runner::{errln, out, outln};
 use bench_sweep::analysis::SweepRuns;
@@ -23,8 +22,7 @@ use bench_sweep::store::folder::{self, ORIGIN_FILE};
 use clap::Args;
 
 use super::{SweepArgs, finish};
-use crate::cli::flags::description::ResolvedFlags;
-use crate::cli::flags::resumed::Resumed;
+use crate::cli::flags::resolve::ResolvedFlags;
 use crate::cli::output::artifacts;
 use crate::cli::output::invocation::Commands;
 use crate::cli::output::progress::Screen;
@@ -61,7 +59,8 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         args.existing(),
     );
     let replaces = existing == Existing::Replace;
-    let resumed = Resumed::read(&[&directory], existing)?;
+    let resumed = args.read_resumed(&[&directory], None)?;
+    let command = args.typed_command(&resumed)?;
     let ResolvedFlags {
         description,
         node,
@@ -69,14 +68,8 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         rebuild,
         ..
     } = args
-        .description
-        .resolve(
-            &args.settings,
-            &args.limits,
-            &args.build,
-            resumed,
-            args.runs.mode(args.dry_run),
-        )?
+        .resolver(&resumed)
+        .resolve(&command)?
         .with_source_timeout();
     let engine = &args.description.engine;
     let mut spec = args.description.complete(&description, random_seed())?;
@@ -104,7 +97,7 @@ pub(super) fn run(args: &SweepArgs, shards: NonZeroU32) -> anyhow::Result<ExitCo
         return print_scripts(args, &options, &sweep).map(|()| ExitCode::SUCCESS);
     }
     let mut screen = Screen::new(args.runs.detail());
-    screen.note(&format!("engine: {} ({why})", engine_name(spec.engine)));
+    screen.note(&why.line(spec.engine));
     let jobs = match active_jobs(&directory)? {
         Some(jobs) if replaces => bail!(
             "jobs {0} still execute the sweep in {1}; to cancel them: {2}",

@@ -5,8 +5,11 @@ use std::path::Path;
 use bench_runner::errln;
 use bench_runner::options::engine::EngineKind;
 use bench_source::Source;
-use bench_sweep::campaign::sweep::succession::{Reason, Succession, WantedRuns, ignored_parameter};
+use bench_sweep::campaign::sweep::succession::{
+    Archival, Reason, Succession, WantedRuns, ignored_parameter,
+};
 use bench_sweep::campaign::sweep::{Existing, Options};
+use bench_sweep::spec::defaults::Inheritance;
 use bench_sweep::spec::names::first_names;
 use bench_sweep::spec::{Node, SweepSpec};
 use bench_sweep::store::folder;
@@ -41,14 +44,17 @@ pub(super) fn wanted_runs<'a>(
 }
 
 /// Moves a sweep of other code aside, and brings back one of the node as it is now. `spec` gets the seed of that one.
+/// Returns whether the folder now holds another sweep, or would after a dry run.
 pub(super) fn make_way(
     history: &History,
     args: &SweepArgs,
     spec: &mut SweepSpec,
     options: &mut Options,
-) -> anyhow::Result<()> {
+    inheritance: &Inheritance,
+) -> anyhow::Result<bool> {
     let description = &args.description;
-    let mut succession = Succession::new(history, wanted_runs(args, spec, options))?;
+    let wanted = wanted_runs(args, spec, options);
+    let mut succession = Succession::with_inheritance(history, wanted, inheritance)?;
     // Every change of a source is noticed without a run.
     if succession.is_empty()
         && !args.dry_run
@@ -60,13 +66,13 @@ pub(super) fn make_way(
             "checking whether the node still ignores the {}",
             parameter.words()
         ));
-        succession.notice_indirect_change(wanted_runs(args, spec, options))?;
+        succession.notice_indirect_change(wanted)?;
     }
     if succession.is_empty() {
-        return Ok(());
+        return Ok(false);
     }
-    if let Some(member) = succession.back
-        && succession.kept.is_empty()
+    if let Some(member) = succession.restored
+        && succession.entries_from_git.is_empty()
     {
         spec.seed = member.spec.seed;
         if description.label().is_none() {
@@ -75,10 +81,10 @@ pub(super) fn make_way(
     }
     if args.dry_run {
         pretend(&succession, options);
-        return Ok(());
+        return Ok(true);
     }
     // A sweep that cannot start must not move the one before.
-    if succession.back.is_none() && spec.engine == EngineKind::Maelstrom {
+    if succession.restored.is_none() && spec.engine == EngineKind::Maelstrom {
         options.programs.maelstrom()?;
     }
     // An edit that does not compile is no version.
@@ -86,20 +92,16 @@ pub(super) fn make_way(
         .kept_node
         .source()
         .map_or(Ok(()), |source| source.build(&[]))?;
+
+    succession.successor = version(history, args, options);
     succession.execute(artifacts::is_own)?;
-    if let Some((reason, aside)) = &succession.aside {
-        errln!("{}", describe(reason, aside));
-        if !matches!(reason, Reason::Flaw(_))
-            && let Err(error) = files::rewrite_reports(aside)
-        {
-            errln!(
-                "warning: the report in {} still names {}: {error:#}",
-                aside.display(),
-                options.directory.display()
-            );
+    if let Some(Archival { reason, folder }) = &succession.archival {
+        errln!("{}", describe(reason, folder));
+        if !matches!(reason, Reason::Flaw(_)) {
+            rewrite_reports(folder, &options.directory);
         }
     }
-    if let Some(member) = succession.back {
+    if let Some(member) = succession.restored {
         errln!(
             "This code was measured before; reusing its results ({} is copied to {}).",
             member.folder.display(),
@@ -108,22 +110,33 @@ pub(super) fn make_way(
     }
     // The user's files must not look like a folder that no sweep has claimed.
     if !folder::files_in(&options.directory).is_empty() {
-        version(history, args, options).store_as_latest(&options.directory)?;
+        succession.successor.store_as_latest(&options.directory)?;
     }
-    Ok(())
+    Ok(true)
+}
+
+/// Makes the reports of the earlier version in `folder` name that folder, instead of `latest`.
+pub(super) fn rewrite_reports(folder: &Path, latest: &Path) {
+    if let Err(error) = files::rewrite_reports(folder) {
+        errln!(
+            "warning: the report in {} still names {}: {error:#}",
+            folder.display(),
+            latest.display()
+        );
+    }
 }
 
 /// Says what would move, and lets a dry run read the sweep that it would resume.
 fn pretend(succession: &Succession<'_>, options: &mut Options) {
-    if let Some((_, aside)) = &succession.aside {
+    if let Some(archival) = &succession.archival {
         errln!(
             "{} would move to {}",
             options.directory.display(),
-            aside.display()
+            archival.folder.display()
         );
     }
-    match succession.back {
-        Some(member) if succession.kept.is_empty() => {
+    match succession.restored {
+        Some(member) if succession.entries_from_git.is_empty() => {
             errln!(
                 "{} would be copied to {}",
                 member.folder.display(),
@@ -135,16 +148,19 @@ fn pretend(succession: &Succession<'_>, options: &mut Options) {
     }
 }
 
-fn describe(reason: &Reason, aside: &Path) -> String {
-    let aside = aside.display();
+fn describe(reason: &Reason, archive: &Path) -> String {
+    let archive = archive.display();
     let change = match reason {
-        Reason::Flaw(flaw) => return format!("{flaw}; the files of that sweep are now in {aside}"),
+        Reason::Flaw(flaw) => {
+            return format!("{flaw}; the files of that sweep are now in {archive}");
+        }
         Reason::Node(files) if files.is_empty() => "the node has changed".to_owned(),
         Reason::Node(files) => format!("the node has changed ({})", first_names(files, 3)),
+        Reason::Launch => "the node is now started in another way".to_owned(),
         Reason::Constants => "other constants of the node are now varied".to_owned(),
         Reason::Ignored(parameter) => format!("the node ignored the {}", parameter.words()),
         Reason::Engine => "the node now runs on another engine".to_owned(),
         Reason::Challenge => "the node is now measured for another challenge".to_owned(),
     };
-    format!("{change}; its earlier sweep is now {aside}")
+    format!("{change}; its earlier sweep is now {archive}")
 }

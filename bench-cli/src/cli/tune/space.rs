@@ -13,7 +13,8 @@ use bench_sweep::spec::parameter::{BATCH_TIMEOUT, STRATEGY};
 use bench_sweep::spec::{Limits, Parameter};
 
 use super::{DEFAULT_LIMIT, STRATEGIES, TuneArgs};
-use crate::cli::flags::description::{self, ResolvedFlags};
+use crate::cli::flags::description;
+use crate::cli::flags::resolve::{ResolvedFlags, Resolver};
 use crate::cli::flags::resumed::Resumed;
 
 impl TuneArgs {
@@ -32,27 +33,32 @@ impl TuneArgs {
         directory: &Path,
         existing: Existing,
     ) -> anyhow::Result<(TuneSpec, KeptNode)> {
-        let mut resumed = Resumed::read(&[directory], existing)?;
-        resumed.command_chooses_grid = true;
+        let mut resumed = Resumed::read(&[directory], existing, None)?;
         // A search has one set of limits, so it cannot keep several of a sweep in its folder.
         if let Some(stored) = &mut resumed.defaults
             && stored.description.file.limits.len() > 1
         {
             stored.description.file.limits.clear();
         }
+        let mut command =
+            self.description
+                .typed_command(&self.settings, &self.limits, &self.build, &resumed)?;
+        command.chooses_grid = true;
+        let resolver = Resolver {
+            flags: &self.description,
+            settings: &self.settings,
+            build: &self.build,
+            resumed: &resumed,
+            mode: self.runs.mode(self.dry_run),
+            builds_in_place: false,
+        };
         let ResolvedFlags {
             mut description,
             node,
             engine_reason,
             rebuild,
             ..
-        } = self.description.resolve(
-            &self.settings,
-            &self.limits,
-            &self.build,
-            resumed,
-            self.runs.mode(self.dry_run),
-        )?;
+        } = resolver.resolve(&command)?;
         let file = &mut description.file;
         if node.batcher_timeouts().is_some() && file.parameters.keys().all(|name| !is_of_user(name))
         {
@@ -96,8 +102,7 @@ impl TuneArgs {
         description::build(&rebuild, self.dry_run, false)?;
         self.description
             .engine
-            .probe_node(&mut sweep, &node, engine_reason, self.dry_run)?
-            .to_string();
+            .probe_node(&mut sweep, &node, engine_reason, self.dry_run)?;
         if sweep.grid.repetitions < 2 {
             bail!(UsageError::new(
                 "--runs 1 is not enough for a check; give at least 2"

@@ -3,6 +3,8 @@
 mod attempts;
 mod bundled_node;
 mod bytes;
+#[cfg(simulated)]
+mod damaged_files;
 mod disk;
 mod engines;
 mod grid;
@@ -18,11 +20,14 @@ mod no_locks;
 mod node_flags;
 mod parameters;
 mod rebuilt_node;
+#[cfg(simulated)]
+mod remembered_flags;
 mod results_edn;
 mod resume;
 mod runs;
 mod saved_folders;
 mod shards;
+mod shrinking;
 mod simulated_time;
 #[cfg(linux)]
 mod slurm;

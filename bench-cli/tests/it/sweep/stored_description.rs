@@ -145,8 +145,11 @@ fn the_arguments_of_a_program_are_remembered_only_where_it_has_run() {
         stderr(&unnamed)
     );
 
-    // Git does not bring this folder.
+    // A copy of the record has none of these.
     fs::remove_dir_all(place.path("out/runs")).unwrap();
+    for name in [".measured", ".gitignore"] {
+        fs::remove_file(place.path("out").join(name)).unwrap();
+    }
     let said = stderr(&run(&["--runs", "3"]));
     assert!(
         said.contains("add --node-env 'WAIT={batch_timeout_ms}'"),

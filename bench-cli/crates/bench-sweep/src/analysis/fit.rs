@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use bench_runner::options::durations::{DefaultUnit, milliseconds, parse_duration};
+use serde::Deserialize;
 
 use super::series::Series;
 use crate::model::LatencyModel;
@@ -23,7 +24,8 @@ pub type Fits = [(Quantile, Result<Fit, FitError>); Quantile::ALL.len()];
 
 /// The inclusive range on the horizontal axis within which lines are fitted. Durations are in milliseconds.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "String")]
 pub struct FitRange {
     from: f64,
     to: f64,
@@ -34,6 +36,10 @@ impl FitRange {
         from: f64::NEG_INFINITY,
         to: f64::INFINITY,
     };
+
+    pub fn contains(self, x: f64) -> bool {
+        (self.from..=self.to).contains(&x)
+    }
 }
 
 impl FromStr for FitRange {
@@ -54,6 +60,14 @@ impl FromStr for FitRange {
     }
 }
 
+impl TryFrom<String> for FitRange {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<FitRange, String> {
+        text.parse()
+    }
+}
+
 /// Parses one end of a range: a number or a duration. Returns `default` if the end is left out.
 fn parse_bound(text: &str, default: f64) -> Option<f64> {
     let text = text.trim();
@@ -70,7 +84,14 @@ fn parse_bound(text: &str, default: f64) -> Option<f64> {
 
 impl fmt::Display for FitRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}..{}", self.from, self.to)
+        if self.from.is_finite() {
+            write!(f, "{}", self.from)?;
+        }
+        write!(f, "..")?;
+        if self.to.is_finite() {
+            write!(f, "{}", self.to)?;
+        }
+        Ok(())
     }
 }
 

@@ -21,6 +21,7 @@ use crate::spec::file::SPEC_FILE;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::{self, AttemptsTable};
+use crate::store::extension;
 use crate::store::folder::{
     add_distributions, build_in, files_in, relocate_log, spec_in, write_spec,
 };
@@ -182,6 +183,7 @@ pub fn merge_reporting(
     } else {
         AttemptsTable::read(out)?
     };
+    extension::replace(out, None)?;
     write_spec(
         out,
         &spec,

@@ -12,10 +12,23 @@ use super::file::DEFAULT_BATCH_TIMEOUTS;
 use super::limits::Limits;
 use super::parameter::{NO_BATCH_TIMEOUT, Parameter};
 use super::sweep::{Grid, SweepSpec};
+use crate::store::resume::differences;
 
 /// Prefixes `command` with a `cd` to `start`.
 pub fn from(start: &Path, command: &str) -> String {
     format!("cd {} && {command}", shell::path(start))
+}
+
+/// Returns the flag that gives `parameter` the values of `list`, and its value.
+pub(crate) fn parameter_flag(parameter: &Parameter, list: &str) -> [String; 2] {
+    match parameter {
+        Parameter::BatchTimeout => ["--batch-timeout".to_owned(), list.replace("ms", "")],
+        Parameter::User(name) => ["--param".to_owned(), format!("{name}={list}")],
+        _ => [
+            format!("--{}", parameter.name().replace('_', "-")),
+            list.to_owned(),
+        ],
+    }
 }
 
 impl SweepSpec {
@@ -72,15 +85,134 @@ impl SweepSpec {
         };
 
         words.extend(self.grid_flags(stored));
+        words.extend(["--runs".to_owned(), self.grid.repetitions.to_string()]);
+        words.extend(self.limit_flags(stored));
+        if stored.is_none() && self.has_batcher() {
+            words.push("--batcher".to_owned());
+        }
+        shell::join(&words)
+    }
+
+    /// Returns the command that adds the values of this sweep to the `stored` one in `folder`, as further series.
+    /// Returns `None` if the two differ in more than their values.
+    #[doc(hidden)]
+    pub fn command_adding_series(&self, stored: &SweepSpec, folder: &Path) -> Option<String> {
+        let mut both = self.clone();
+        for (parameter, _, _) in self.replaced_values(stored) {
+            let mut values = stored.grid.values(&parameter).to_vec();
+            for value in self.grid.values(&parameter) {
+                if !values.contains(value) {
+                    values.push(value.clone());
+                }
+            }
+            both.grid.set(parameter, values);
+        }
+        if both == *self || !differences(stored, &both, true).is_empty() {
+            return None;
+        }
+
+        let mut words = resume_words(Some(stored), folder);
+        words.extend(both.flags_that_differ(stored));
+        Some(shell::join(&words))
+    }
+
+    /// Lists the parameters of which this sweep lacks a `stored` value and has another, with the stored and the new values.
+    #[doc(hidden)]
+    pub fn replaced_values(&self, stored: &SweepSpec) -> Vec<(Parameter, String, String)> {
+        let mut replaced = Vec::new();
+        for (name, before, now) in differences(stored, self, true) {
+            if let Some((parameter, _)) = stored
+                .grid
+                .axes
+                .iter()
+                .find(|(parameter, _)| parameter.name() == name)
+            {
+                replaced.push((parameter.clone(), before, now));
+            }
+        }
+        replaced
+    }
+
+    /// Returns the command that measures this sweep in `new_folder`. It starts from the `stored` sweep in `folder`, unless
+    /// that has another node.
+    #[doc(hidden)]
+    pub fn command_for_new_folder(
+        &self,
+        stored: &SweepSpec,
+        folder: &Path,
+        new_folder: &Path,
+    ) -> String {
+        let has_same_parameters = self
+            .grid
+            .users()
+            .map(|(parameter, _)| parameter)
+            .eq(stored.grid.users().map(|(parameter, _)| parameter));
+        let has_same_node = self.node == stored.node
+            && self.args == stored.args
+            && self.env == stored.env
+            && self.engine == stored.engine
+            && has_same_parameters;
+
+        let mut words;
+        let start = if has_same_node {
+            words = self.flags_that_differ(stored);
+            shell::join(
+                &[PROGRAM, "sweep", "--spec", &shell::path_argument(folder)].map(String::from),
+            )
+        } else {
+            words = self.flags_beyond_grid(None);
+            self.command(None)
+        };
+        words.extend(folder_flag(new_folder));
+        format!("{start} {}", shell::join(&words))
+    }
+
+    /// Returns the flags that turn the `stored` sweep of the same node into this one.
+    fn flags_that_differ(&self, stored: &SweepSpec) -> Vec<String> {
+        let mut words = self.grid_flags(Some(stored));
+        if self.grid.repetitions != stored.grid.repetitions {
+            words.extend(["--runs".to_owned(), self.grid.repetitions.to_string()]);
+        }
+        words.extend(self.limit_flags(Some(stored)));
+        if let Some(label) = self
+            .label
+            .as_ref()
+            .filter(|&label| stored.label.as_ref() != Some(label))
+        {
+            words.extend(["--label".to_owned(), label.clone()]);
+        }
+        words.extend(self.flags_beyond_grid(Some(stored)));
+        words
+    }
+
+    /// Returns the sample, the seed and the axis, as far as they differ from those of the `stored` sweep.
+    fn flags_beyond_grid(&self, stored: Option<&SweepSpec>) -> Vec<String> {
+        let mut words = Vec::new();
+        if let Some(sample) = self.grid.sample
+            && stored.is_none_or(|stored| stored.grid.sample != Some(sample))
+        {
+            words.extend(["--sample".to_owned(), sample.to_string()]);
+        }
+        let uses_seed = self.engine.takes_seed() || self.grid.sample.is_some();
+        if stored.map_or(uses_seed, |stored| stored.seed != self.seed) {
+            words.extend(["--seed".to_owned(), self.seed.to_string()]);
+        }
+        if let Some(axis) = &self.axis
+            && stored.is_none_or(|stored| stored.axis != self.axis)
+        {
+            words.extend(["--x".to_owned(), axis.name().to_owned()]);
+        }
+        words
+    }
+
+    fn limit_flags(&self, stored: Option<&SweepSpec>) -> Vec<String> {
+        let mut words = Vec::new();
         if stored.is_none_or(|stored| stored.limits != self.limits) {
             for (name, value) in Limits::flags(&self.limits) {
                 words.extend([format!("--{name}"), value]);
             }
         }
-        if stored.is_none() && self.has_batcher() {
-            words.push("--batcher".to_owned());
-        }
-        shell::join(&words)
+        words
     }
 
     /// Returns the start of a command, which names the engine and the node.
@@ -129,24 +261,18 @@ impl SweepSpec {
         let known = stored.map_or(&defaults, |stored| &stored.grid);
 
         let mut words = Vec::new();
-        let mut flag = |name: &str, value: String| words.extend([format!("--{name}"), value]);
         for (parameter, values) in self.grid.own_first() {
-            let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
-            let list = texts.join(",");
-            match parameter {
-                _ if values == known.values(parameter) => {}
-                Parameter::BatchTimeout => flag("batch-timeout", list.replace("ms", "")),
-                Parameter::User(name) => flag("param", format!("{name}={list}")),
-                _ => flag(&parameter.name().replace('_', "-"), list),
+            if values != known.values(parameter) {
+                let texts: Vec<&str> = values.iter().map(|value| value.text.as_str()).collect();
+                words.extend(parameter_flag(parameter, &texts.join(",")));
             }
         }
         if stored.is_none()
             && self.grid.users().next().is_none()
             && self.grid.values(&Parameter::BatchTimeout).is_empty()
         {
-            flag("batch-timeout", NO_BATCH_TIMEOUT.to_owned());
+            words.extend(parameter_flag(&Parameter::BatchTimeout, NO_BATCH_TIMEOUT));
         }
-        flag("runs", self.grid.repetitions.to_string());
         words
     }
 
@@ -176,17 +302,20 @@ pub fn resume(stored: Option<&SweepSpec>, folder: &Path) -> String {
 }
 
 fn resume_words(stored: Option<&SweepSpec>, folder: &Path) -> Vec<String> {
-    let path = shell::path_argument(folder);
     let mut words = vec![PROGRAM.to_owned(), "sweep".to_owned()];
     match stored.and_then(SweepSpec::flag_naming_node) {
         Some(node) => words.extend(node),
-        None => words.extend(["--spec".to_owned(), path.clone()]),
+        None => words.extend(["--spec".to_owned(), shell::path_argument(folder)]),
     }
-    match name_in_results(folder) {
-        Some(name) => words.extend(["--name".to_owned(), name.to_owned()]),
-        None => words.extend(["--out".to_owned(), path]),
-    }
+    words.extend(folder_flag(folder));
     words
+}
+
+fn folder_flag(folder: &Path) -> [String; 2] {
+    match name_in_results(folder) {
+        Some(name) => ["--name".to_owned(), name.to_owned()],
+        None => ["--out".to_owned(), shell::path_argument(folder)],
+    }
 }
 
 /// Returns the value of `--name` that means `folder`, if there is one.

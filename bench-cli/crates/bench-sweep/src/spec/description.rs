@@ -23,10 +23,12 @@ use toml::Spanned;
 
 use super::file::SpecFile;
 use super::{Parameter, RunSpec, SweepSpec};
+use crate::analysis::FitRange;
 use crate::recent;
 
-/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level key `start_date`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The `[build]` table of `sweep.toml`: how the node's program is made. It also carries the top-level keys `start_date`
+/// and `fit_range`, because [`SpecFile`] is public and cannot gain a field.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(
     default,
     deny_unknown_fields,
@@ -40,6 +42,9 @@ pub struct Build {
     /// The date on which simulated clocks start; `None` if no file has decided it.
     #[serde(skip)]
     pub start_date: Option<StartDate>,
+    /// The value of `--fit-range`. [`FitRange::ALL`] cancels that of a lower layer.
+    #[serde(skip)]
+    pub fit_range: Option<FitRange>,
 }
 
 /// The `[build.source]` table of `sweep.toml`.
@@ -59,11 +64,20 @@ pub struct SourceTable {
 }
 
 impl Build {
+    pub fn new(command: Option<String>, source: Option<SourceTable>) -> Build {
+        Build {
+            command,
+            source,
+            ..Build::default()
+        }
+    }
+
     fn overlaid(self, over: Build) -> Build {
         let Build {
             command,
             source,
             start_date,
+            fit_range,
         } = over;
         let source = match (self.source, source) {
             (
@@ -86,6 +100,7 @@ impl Build {
             command: command.or(self.command),
             source,
             start_date: start_date.or(self.start_date),
+            fit_range: fit_range.or(self.fit_range),
         }
     }
 
@@ -138,11 +153,7 @@ impl Build {
 
     /// Serializes the table, to be appended to a [`SpecFile`]. An empty table is left out.
     pub(crate) fn to_toml(&self) -> anyhow::Result<String> {
-        let build = Build {
-            command: self.command().map(str::to_owned),
-            source: self.source.clone(),
-            start_date: None,
-        };
+        let build = Build::new(self.command().map(str::to_owned), self.source.clone());
         Ok(if build == Build::default() {
             String::new()
         } else {
@@ -189,16 +200,19 @@ impl Description {
         struct Rest {
             build: Build,
             start_date: Option<StartDate>,
+            fit_range: Option<FitRange>,
             parameters: BTreeMap<Spanned<String>, IgnoredAny>,
         }
         let file = SpecFile::from_toml(text)?;
         let Rest {
             build,
             start_date,
+            fit_range,
             parameters,
         } = toml::from_str(text)?;
         let build = Build {
             start_date: start_date.or(Some(StartDate::UNDATED)),
+            fit_range,
             ..build
         };
         let mut names: Vec<Spanned<String>> = parameters.into_keys().collect();
@@ -208,6 +222,25 @@ impl Description {
             build,
             order: names.into_iter().map(Spanned::into_inner).collect(),
         })
+    }
+
+    /// Returns the range within which lines are fitted, unless that is the whole axis.
+    pub fn fit_range(&self) -> Option<FitRange> {
+        self.build.fit_range.filter(|range| *range != FitRange::ALL)
+    }
+
+    pub fn set_fit_range(&mut self, range: FitRange) {
+        self.build.fit_range = Some(range);
+    }
+
+    /// Returns whether the parameter `name` is the horizontal axis of this stored sweep, by choice or by default.
+    pub fn has_axis(&self, name: &str) -> bool {
+        let Ok(spec) = self.resolve(EngineKind::Simulated, 0) else {
+            return false;
+        };
+        let default = Parameter::default_axis(&spec.outline().unwrap_or_default());
+        let axis = spec.axis.unwrap_or(default);
+        axis.name() == name || axis.name() == name.replace('-', "_")
     }
 
     /// Lays `over` over this description.
@@ -222,6 +255,7 @@ impl Description {
         } else {
             Build {
                 start_date: self.build.start_date,
+                fit_range: self.build.fit_range,
                 ..Build::default()
             }
         };
@@ -302,6 +336,7 @@ mod tests {
             command: Some("echo \"it's\" \\\n[node]".to_owned()),
             source: None,
             start_date: Some(StartDate::UNDATED),
+            fit_range: None,
         };
         let text = read(STORED).file.to_toml().unwrap() + &build.to_toml().unwrap();
         assert_eq!(read(&text).build, build);

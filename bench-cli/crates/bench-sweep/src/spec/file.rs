@@ -77,6 +77,8 @@ struct Keys {
     extends: IgnoredAny,
     #[serde(rename = "start_date")]
     _start_date: IgnoredAny,
+    #[serde(rename = "fit_range")]
+    _fit_range: IgnoredAny,
     #[serde(rename = "node_digest")]
     _node_digest: IgnoredAny,
     #[serde(rename = "attempts")]

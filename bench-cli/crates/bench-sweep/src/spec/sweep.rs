@@ -21,6 +21,7 @@ use super::run::RunSpec;
 use super::sample::{coordinates, sample};
 use super::template::{ArgsTemplate, EnvTemplate};
 use crate::spec::backend::Backend;
+use crate::store::MAX_RUNS;
 
 /// A complete description of a sweep, which determines its runs and their seeds.
 #[derive(Clone, Debug, PartialEq)]
@@ -412,6 +413,45 @@ impl SweepSpec {
             Some(count) => sample(&self.lengths(), count as usize, self.seed),
             None => (0..self.size()).collect(),
         }
+    }
+
+    /// Returns this sweep with the smallest sample that includes every configuration of `parts`. Returns `None` if that
+    /// sample would have more runs than a sweep may have.
+    pub(crate) fn with_sample_including(mut self, parts: &[&SweepSpec]) -> Option<SweepSpec> {
+        let mut required = Vec::new();
+        for part in parts {
+            for point in part.points() {
+                required.push(self.index_of_point(part, point)?);
+            }
+        }
+
+        // A larger sample includes every smaller one, so a binary search finds the smallest.
+        let lengths = self.lengths();
+        let largest = self.size().min(MAX_RUNS / self.grid.repetitions as usize);
+        let counts: Vec<usize> = (1..=largest).collect();
+        let too_small = counts.partition_point(|&count| {
+            let points = sample(&lengths, count, self.seed);
+            required
+                .iter()
+                .any(|point| points.binary_search(point).is_err())
+        });
+
+        let count = *counts.get(too_small)?;
+        self.grid.sample = (count < self.size()).then_some(count as u32);
+        Some(self)
+    }
+
+    /// Returns the row-major index in this grid of the point that has `index` in the grid of `other`.
+    fn index_of_point(&self, other: &SweepSpec, index: usize) -> Option<usize> {
+        let point = coordinates(&other.lengths(), index);
+        let mut own_index = 0;
+        for (parameter, values) in self.axes() {
+            let axis = other.axes().position(|(own, _)| own == parameter)?;
+            let choice = &other.grid.values(parameter)[point[axis]];
+            own_index =
+                own_index * values.len() + values.iter().position(|value| value == choice)?;
+        }
+        Some(own_index)
     }
 
     /// Returns the number of values on each axis, slowest-varying first.

@@ -210,6 +210,21 @@ pub(crate) fn set_record(folder: &Path, record: Option<Index>) -> anyhow::Result
     }
 }
 
+/// Removes the attempts for which `is_forgotten` holds from the table, after their files have been removed.
+pub(super) fn forget(
+    folder: &Path,
+    is_forgotten: impl Fn(&StoredAttempt) -> bool,
+) -> anyhow::Result<()> {
+    let Some(mut table) = AttemptsTable::read(folder)? else {
+        return Ok(());
+    };
+    for entries in [&mut table.failed, &mut table.controls, &mut table.missed] {
+        entries.retain(|entry| !entry.attempt().is_ok_and(|attempt| is_forgotten(&attempt)));
+    }
+    table.files.retain(|file| folder.join(file).exists());
+    replace(folder, Some(&table))
+}
+
 /// Reads the sweep in `folder`, lets `change` amend it, and writes its table.
 pub(crate) fn update(folder: &Path, change: impl FnOnce(&mut SweepRuns)) -> anyhow::Result<()> {
     let mut runs = SweepRuns::read_so_far(folder)?;

@@ -3,66 +3,99 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use bench_source::TrackedFiles;
+use bench_source::Source;
 
 use super::attempts_table::AttemptsTable;
-use super::folder::{self, RUNS_FOLDER};
-use super::{SweepFolder, extension};
-use crate::spec::defaults::StoredDefaults;
-use crate::spec::file::DEFAULT_REPETITIONS;
+use super::versions::History;
+use super::versions::history::has_measured_source;
+use super::{extension, folder, locality, todays_code};
+use crate::spec::Node;
+use crate::spec::backend::Backend;
+use crate::spec::defaults::{CodeChange, StoredDefaults};
 
 impl StoredDefaults {
     /// Returns `None` if `folder` has no `sweep.toml`.
     ///
     /// # Errors
-    /// If that file does not describe a sweep.
+    /// If one of the files that describe the sweep is damaged.
     pub fn read(folder: &Path) -> anyhow::Result<Option<StoredDefaults>> {
         let Some(mut description) = folder::description_in(folder)? else {
             return Ok(None);
         };
-        if let Some(runs) = runs_of_every_configuration(folder) {
+        if let Some(runs) = runs_of_every_configuration(folder)? {
             description.file.repetitions = Some(runs);
         }
 
-        // Resuming reports a damaged table of attempts.
-        let attempts_table = AttemptsTable::read(folder)
-            .ok()
-            .flatten()
-            .unwrap_or_default();
+        let file = &description.file;
+        let is_in_process = file.node.bin.is_none()
+            && file
+                .engine
+                .is_some_and(|engine| !Backend::new(engine, &Node::Bundled).spawns_process());
+        let attempts_table = AttemptsTable::read(folder)?.unwrap_or_default();
         Ok(Some(StoredDefaults {
-            is_cloned: !has_run_here(folder),
+            is_cloned: !locality::has_run_here(folder, !is_in_process),
             description,
             former_timeouts_ms: attempts_table.former_timeouts_ms,
         }))
     }
+
+    /// Compares today's `source` with the one that this sweep, in `folder`, has measured.
+    pub fn compare_source(
+        &self,
+        folder: &Path,
+        history: &History,
+        source: &mut Source,
+    ) -> CodeChange {
+        let table = self.description.build.source.as_ref();
+        let anchors = table.map_or(&[][..], |table| &table.vary);
+
+        let mut constants = self.constants();
+        let version_without_constants = if constants.is_empty() {
+            None
+        } else {
+            history.version_without_constants(source)
+        };
+        constants.retain(|name| !source.has_constant(name, anchors));
+
+        CodeChange {
+            is_edited: has_measured_source(folder, source) == Some(false),
+            removed_constants: constants.into_iter().collect(),
+            version_without_constants,
+        }
+    }
 }
 
-/// Returns whether a node has been started in `sweep`. That leaves a folder `runs`, which git does not bring.
-fn has_run_here(sweep: &Path) -> bool {
-    let parts = SweepFolder::on_disk(sweep).parts_of_answer();
-    let has_runs_folder = sweep.join(RUNS_FOLDER).is_dir()
-        || parts
-            .iter()
-            .any(|part| part.path().join(RUNS_FOLDER).is_dir());
-    has_runs_folder && !has_committed_runs(sweep)
+impl CodeChange {
+    /// Compares today's program with the one that the sweep in `folder` has measured.
+    ///
+    /// # Errors
+    /// If `sweep.toml` is damaged.
+    pub fn of_program(folder: &Path) -> anyhow::Result<CodeChange> {
+        let is_edited = match folder::spec_in(folder)? {
+            Some(spec) => match &spec.node {
+                Node::Program(program) if !spec.has_source() => {
+                    !todays_code::replaced_programs(folder, &spec, program).is_empty()
+                }
+                _ => false,
+            },
+            None => false,
+        };
+        Ok(CodeChange {
+            is_edited,
+            ..CodeChange::default()
+        })
+    }
 }
 
-fn has_committed_runs(sweep: &Path) -> bool {
-    TrackedFiles::in_folder(sweep).is_some_and(|tracked| {
-        let mut files = tracked.unchanged.iter().chain(&tracked.changed);
-        files.any(|file| Path::new(file).iter().any(|name| name == RUNS_FOLDER))
-    })
-}
-
-/// Returns the number of runs that the whole grid has, after a command has finished runs for only a part of it.
-///
-/// `sweep.toml` then has the largest number, which nobody has asked of the other configurations.
-fn runs_of_every_configuration(folder: &Path) -> Option<u32> {
-    let extension = extension::read(folder).ok()??;
-    let whole = folder::spec_in(folder).ok()??;
-    let records = folder::records_in(folder).ok()?;
-    if extension::missing_runs(&extension, &records).ok()? > 0 {
-        return None;
+/// Returns the number of runs that every measured configuration has, after a command has finished runs for only a part
+/// of the grid. `sweep.toml` then has the largest number, which nobody has asked of the other configurations.
+fn runs_of_every_configuration(folder: &Path) -> anyhow::Result<Option<u32>> {
+    let Some(extension) = extension::read(folder)? else {
+        return Ok(None);
+    };
+    let records = folder::records_in(folder)?;
+    if extension::missing_runs(&extension, &records)? > 0 {
+        return Ok(None);
     }
 
     let mut repetitions = HashMap::new();
@@ -70,13 +103,6 @@ fn runs_of_every_configuration(folder: &Path) -> Option<u32> {
         let highest = repetitions.entry(record.run.configuration()).or_insert(0);
         *highest = record.run.repetition.max(*highest);
     }
-
-    let configurations = whole.run_count() / whole.grid.repetitions as usize;
-    let mut fewest = whole.grid.repetitions;
-    for run in whole.first_runs(configurations).ok()? {
-        // A sweep skips configurations only if it was not given --runs for them.
-        let runs = repetitions.get(&run.configuration()).copied();
-        fewest = fewest.min(runs.unwrap_or(DEFAULT_REPETITIONS));
-    }
-    Some(fewest)
+    let planned = folder::spec_in(folder)?.map(|whole| whole.grid.repetitions);
+    Ok(repetitions.into_values().chain(planned).min())
 }

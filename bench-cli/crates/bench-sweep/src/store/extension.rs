@@ -5,6 +5,9 @@
 //! the grid that must be complete for the sweep to be finished.
 
 use std::path::Path;
+use std::{fs, io};
+
+use anyhow::{Context as _, anyhow};
 
 use super::folder::{self, EXTENSION_FILE};
 use super::resume;
@@ -18,7 +21,12 @@ use crate::spec::file::SpecFile;
 /// # Errors
 /// If the file exists but does not describe a sweep.
 pub fn read(directory: &Path) -> anyhow::Result<Option<SweepSpec>> {
-    folder::read_spec(&directory.join(EXTENSION_FILE))
+    folder::read_spec(&directory.join(EXTENSION_FILE)).map_err(|error| {
+        anyhow!(
+            "{}\nRestore that file, or delete it to ask for all runs of sweep.toml",
+            format!("{error:#}").trim_end()
+        )
+    })
 }
 
 /// Counts the runs of `spec` that have not ended.
@@ -71,9 +79,19 @@ pub(crate) fn after(
     Ok(Some(asked).filter(is_part))
 }
 
-pub(crate) fn write(directory: &Path, extension: &SweepSpec) -> anyhow::Result<()> {
+/// Writes the extension, or removes it. Call this before `sweep.toml` grows: a process that is killed in between then
+/// leaves no plan with runs that nobody has asked for.
+pub(crate) fn replace(directory: &Path, extension: Option<&SweepSpec>) -> anyhow::Result<()> {
+    let path = directory.join(EXTENSION_FILE);
+    let Some(extension) = extension else {
+        return match fs::remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.with_context(|| format!("cannot remove {}", path.display())),
+        };
+    };
+
     let heading =
         "# The runs with which this sweep was last extended; sweep.toml has all its values.";
     let text = format!("{heading}\n{}", SpecFile::from(extension).to_toml()?);
-    folder::replace_file(&directory.join(EXTENSION_FILE), &text)
+    folder::replace_file(&path, &text)
 }

@@ -18,10 +18,10 @@ use super::attempts_table::AttemptsTable;
 use super::code::Code;
 use super::receipts::RECEIPTS_FILE;
 use super::versions::{IsReport, VERSION_FILE};
-use super::{SESSION_FILE, SweepFolder, add_recorded_figures, removal, series_names};
-use crate::analysis::SweepRuns;
+use super::{SESSION_FILE, SweepFolder, add_recorded_figures, locality, removal, series_names};
 use crate::analysis::plan::SkipReason;
 use crate::analysis::runs::{Check, NodeVariant};
+use crate::analysis::{FitRange, SweepRuns};
 use crate::engine::child::{DATA_FOLDER, LOG_FILE, STORE_FOLDER};
 use crate::record::attempts::ATTEMPTS_FILE;
 use crate::record::csv_file::Rows;
@@ -32,14 +32,6 @@ use crate::spec::file::{SPEC_FILE, SpecFile};
 use crate::spec::names::first_names;
 use crate::spec::shard::Shard;
 use crate::spec::{SweepSpec, command};
-
-fn remove_extension(directory: &Path) -> anyhow::Result<()> {
-    let path = directory.join(EXTENSION_FILE);
-    match fs::remove_file(&path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        removed => removed.with_context(|| format!("cannot remove {}", path.display())),
-    }
-}
 
 /// The file that records which build and shard produced a folder's runs.
 pub const ORIGIN_FILE: &str = "origin.toml";
@@ -544,18 +536,41 @@ struct MaelstromFile {
     path: PathBuf,
 }
 
-/// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine.
+/// Returns the range within which the sweep with the table `csv` fits its lines. `axis` is the value of `--x`, and the
+/// range does not apply to another axis than the sweep's own.
 #[doc(hidden)]
-pub fn maelstrom_in(folder: &Path) -> Option<PathBuf> {
-    let MaelstromFile { path } = read_toml(&folder.join(MAELSTROM_FILE)).ok()??;
-    path.exists().then_some(path)
+pub fn fit_range_of(csv: &Path, axis: Option<&str>) -> Option<FitRange> {
+    if !csv.ends_with(CSV_FILE) {
+        return None;
+    }
+    // Whoever has read the sweep's rows has reported a damaged `sweep.toml`.
+    let description = description_in(&csv.with_file_name("")).ok()??;
+    let range = description.fit_range()?;
+    axis.is_none_or(|name| description.has_axis(name))
+        .then_some(range)
+}
+
+/// Returns the Maelstrom that `--maelstrom` named for the sweep in `folder`, if it is on this machine. A file that git has
+/// brought from another machine chooses no program.
+///
+/// # Errors
+/// If the file is damaged.
+#[doc(hidden)]
+pub fn maelstrom_in(folder: &Path) -> anyhow::Result<Option<PathBuf>> {
+    let file = folder.join(MAELSTROM_FILE);
+    if !file.exists() || locality::is_from_elsewhere(folder, MAELSTROM_FILE) {
+        return Ok(None);
+    }
+    let stored: Option<MaelstromFile> = read_toml(&file).map_err(|error| {
+        anyhow::anyhow!("{error:#}\nRestore that file, or give --maelstrom again")
+    })?;
+    Ok(stored
+        .map(|stored| stored.path)
+        .filter(|path| path.exists()))
 }
 
 pub(crate) fn write_maelstrom(folder: &Path, given: &Path) -> anyhow::Result<()> {
     let path = std::path::absolute(given)?;
-    if maelstrom_in(folder).as_ref() == Some(&path) {
-        return Ok(());
-    }
     replace_file(
         &folder.join(MAELSTROM_FILE),
         &toml::to_string(&MaelstromFile { path })?,
@@ -574,7 +589,7 @@ pub(crate) fn read_spec(path: &Path) -> anyhow::Result<Option<SweepSpec>> {
 }
 
 /// Writes `sweep.toml` atomically. `is_whole` selects the header comment: true if the sweep runs the whole
-/// grid, false if `tune` chooses runs from it. Removes the [`EXTENSION_FILE`] of the previous spec.
+/// grid, false if `tune` chooses runs from it.
 pub(crate) fn write_spec(
     folder: &Path,
     spec: &SweepSpec,
@@ -583,7 +598,6 @@ pub(crate) fn write_spec(
     attempts_table: Option<&AttemptsTable>,
     node_digest: Option<&str>,
 ) -> anyhow::Result<()> {
-    remove_extension(folder)?;
     let path = folder.join(SPEC_FILE);
     let heading = if is_whole {
         format!(
@@ -597,6 +611,10 @@ pub(crate) fn write_spec(
         StartDate::UNDATED => String::new(),
         date => format!("start_date = \"{date}\"\n"),
     };
+    let range = match build.fit_range {
+        None | Some(FitRange::ALL) => String::new(),
+        Some(range) => format!("fit_range = \"{range}\"\n"),
+    };
     let node = node_digest
         .map(|digest| format!("node_digest = {}\n", toml::Value::from(digest)))
         .unwrap_or_default();
@@ -605,11 +623,46 @@ pub(crate) fn write_spec(
         .transpose()?
         .unwrap_or_default();
     let text = format!(
-        "{heading}\n{date}{node}{}{}{attempts_table}",
+        "{heading}\n{date}{range}{node}{}{}{attempts_table}",
         SpecFile::from(spec).to_toml()?,
         build.to_toml()?
     );
     replace_file(&path, &text)
+}
+
+/// Replaces the grid in `sweep.toml`, and the extension, and keeps all else that the file stores.
+pub(crate) fn replace_plan(
+    folder: &Path,
+    whole: &SweepSpec,
+    asked: Option<&SweepSpec>,
+) -> anyhow::Result<()> {
+    let build = description_in(folder)?.unwrap_or_default().build;
+    let attempts_table = AttemptsTable::read(folder)?;
+    let node_digest = super::origin::digest_in_spec(folder);
+
+    super::extension::replace(folder, asked)?;
+    write_spec(
+        folder,
+        whole,
+        &build,
+        true,
+        attempts_table.as_ref(),
+        node_digest.as_deref(),
+    )
+}
+
+/// Removes the temporary files that [`replace_file`] has left in the folder of a sweep when its process was killed.
+pub(super) fn remove_temporary_files(folder: &Path) {
+    if !is_described(folder) {
+        return;
+    }
+    for file in files_in(folder) {
+        if file.extension().is_some_and(|extension| extension == "new") && is_named_like_ours(&file)
+        {
+            // The next write replaces a file that cannot be removed.
+            let _ = fs::remove_file(file);
+        }
+    }
 }
 
 /// Reads a TOML file. Returns `None` if the file does not exist.

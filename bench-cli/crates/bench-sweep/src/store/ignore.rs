@@ -13,6 +13,9 @@ const HEADING: &str = "# The working material of a sweep of bench-cli.";
 /// `git add answer` would fail if the folder itself were ignored.
 const PATTERNS: &str = "/runs/\n/answer/*\n/check-[0-9]*/*\n/confirm/*\n/node-copy/\n/maelstrom.toml\n/.measuring\n/.written\n";
 
+/// Git does not bring this file, so this line tells a folder in which a node has been started from its clones.
+const MEASURED_HERE: &str = "# The sweep has run in this folder.\n";
+
 /// The file hides itself too, so that it stays with what it hides when git switches to another branch.
 fn content() -> String {
     format!("{HEADING}\n{PATTERNS}/{IGNORE_FILE}\n")
@@ -21,6 +24,7 @@ fn content() -> String {
 /// Returns whether a sweep has written `file`, and the user has not changed it.
 pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
     text::read(file).is_ok_and(|text| {
+        let text = text.replace(MEASURED_HERE.trim_end(), "");
         [content().as_str(), PATTERNS]
             .iter()
             .chain(&EARLIER_IGNORE_FILES)
@@ -28,8 +32,22 @@ pub(crate) fn is_own_ignore_file(file: &Path) -> bool {
     })
 }
 
+/// Returns whether the file in `folder` says that a node has been started there.
+pub(super) fn is_marked_as_measured_here(folder: &Path) -> bool {
+    text::read(&folder.join(IGNORE_FILE)).is_ok_and(|text| text.contains(MEASURED_HERE.trim_end()))
+}
+
+/// Like [`hide_from_git`], for a command that starts a node.
+pub(crate) fn mark_as_measured_here(folder: &Path) {
+    write(folder, true);
+}
+
 /// Writes the file into the folder of a sweep, unless the user has one there.
-pub(crate) fn hide_from_git(folder: &Path) {
+fn hide_from_git(folder: &Path) {
+    write(folder, is_marked_as_measured_here(folder));
+}
+
+fn write(folder: &Path, is_measured_here: bool) {
     let file = folder.join(IGNORE_FILE);
     if file.exists() && !is_own_ignore_file(&file) {
         return;
@@ -40,6 +58,8 @@ pub(crate) fn hide_from_git(folder: &Path) {
         folder.join(".git").exists() || folder.canonicalize().ok() == std::env::current_dir().ok();
     let wanted = if is_shared && !is_hidden_from_git(folder) {
         PATTERNS.to_owned()
+    } else if is_measured_here {
+        content() + MEASURED_HERE
     } else {
         content()
     };

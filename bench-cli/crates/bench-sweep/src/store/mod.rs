@@ -29,7 +29,7 @@
 //!
 //! `reader` turns all of them into [`SweepRuns`](crate::analysis::SweepRuns). `integrity` checks that they belong
 //! together, `code` and `todays_code` tell which code they have measured, `defaults` what the next command may leave out,
-//! and `resume` which runs are left. The reports,
+//! `locality` whether the folder is a clone, and `resume` which runs are left. `shrink` takes runs out of a sweep. The reports,
 //! the plots, `answer.json` and `best.patch` are derived from these files, by the crate `bench-cli`.
 
 pub(crate) mod attempts_table;
@@ -43,6 +43,7 @@ pub mod folder;
 mod ignore;
 mod index;
 pub(crate) mod integrity;
+mod locality;
 pub(crate) mod manifest;
 pub mod origin;
 mod own_columns;
@@ -54,16 +55,20 @@ pub(crate) mod replaced;
 pub(crate) mod resume;
 pub(crate) mod series_names;
 mod session;
+#[doc(hidden)]
+pub mod shrink;
 mod sweep_folder;
 mod todays_code;
 #[doc(hidden)]
 pub mod versions;
 
-pub(crate) use self::ignore::{hide_from_git, is_own_ignore_file};
 #[doc(hidden)]
 pub use self::ignore::{is_hidden_from_git, renew_ignore_file};
+pub(crate) use self::ignore::{is_own_ignore_file, mark_as_measured_here};
 pub(crate) use self::index::Index;
 pub(crate) use self::record::add_recorded_figures;
+#[doc(hidden)]
+pub use self::resume::OtherSettings;
 #[doc(hidden)]
 pub use self::session::Session;
 #[doc(hidden)]

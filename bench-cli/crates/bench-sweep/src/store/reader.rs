@@ -341,7 +341,8 @@ impl Reader<'_> {
             attempts::replaced_count(self.runs.grid()).saturating_sub(known);
     }
 
-    fn unfinished_grid(&self, spec: &SweepSpec) -> Option<RunCount> {
+    fn unfinished_grid(&mut self, spec: &SweepSpec) -> Option<RunCount> {
+        let extension = self.or_note(self.folder.extension());
         let runs = &self.runs;
         let is_shard = Origin::read(&self.folder.path())
             .ok()
@@ -358,12 +359,7 @@ impl Reader<'_> {
         if is_shard || is_search || runs.variant.tree4 || runs.missing_data.skip_reason.is_some() {
             return None;
         }
-        extension::unfinished(
-            spec,
-            self.folder.extension().ok().flatten().as_ref(),
-            runs.grid(),
-        )
-        .ok()?
+        extension::unfinished(spec, extension.as_ref(), runs.grid()).ok()?
     }
 
     /// Adds the checks of the search in the subfolder `search`.

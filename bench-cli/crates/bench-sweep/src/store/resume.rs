@@ -21,6 +21,21 @@ use crate::spec::{Parameter, RunSpec, SweepSpec};
 const INCOMPATIBLE_ADVICE: &str =
     "Give the same settings to resume it, or another --out or --name for a sweep of its own";
 
+/// The error of a command whose settings differ from those of the stored runs. It has a line for each difference.
+#[derive(Debug, thiserror::Error)]
+#[error("{}\n{INCOMPATIBLE_ADVICE}", self.differences())]
+pub struct OtherSettings(String);
+
+impl OtherSettings {
+    /// Formats the error without its general advice.
+    pub fn differences(&self) -> String {
+        format!(
+            "it was measured with other settings:\n{}",
+            self.0.trim_end()
+        )
+    }
+}
+
 /// The pending runs of a sweep.
 #[derive(Debug)]
 pub(crate) struct Remaining {
@@ -167,14 +182,21 @@ pub(crate) fn extended(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Resu
     Ok(spec)
 }
 
-/// Widens `now` to include the values and repetitions of `before`, so that the spec covers every run in the
-/// folder. A sampled grid is left alone, since widening it would change the sample.
-pub(crate) fn covering(before: &SweepSpec, mut now: SweepSpec) -> SweepSpec {
+/// Widens `now` to include the values and repetitions of `before`, so that the spec covers every run in the folder.
+pub(crate) fn covering(before: &SweepSpec, now: SweepSpec) -> SweepSpec {
+    let mut whole = now.clone();
+    whole.grid.include(&before.grid);
+    whole.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
     if before.grid.sample.or(now.grid.sample).is_none() {
-        now.grid.include(&before.grid);
-        now.grid.repetitions = now.grid.repetitions.max(before.grid.repetitions);
+        return whole;
     }
-    now
+
+    // A sample of the same grid includes every smaller one. Other values give another sample, which must therefore
+    // grow until it has the configurations of both.
+    if before.grid.axes == now.grid.axes {
+        return now;
+    }
+    whole.with_sample_including(&[before, &now]).unwrap_or(now)
 }
 
 /// Fails, listing the differences, if `wanted` is not a valid extension of `existing`.
@@ -184,10 +206,7 @@ fn ensure_extends(existing: &SweepSpec, wanted: &SweepSpec) -> anyhow::Result<()
         format!("  {name}: {stored} there, {now} now\n")
     };
     let lines: String = differing.iter().map(line).collect();
-    ensure!(
-        lines.is_empty(),
-        "it was measured with other settings:\n{lines}{INCOMPATIBLE_ADVICE}"
-    );
+    ensure!(lines.is_empty(), OtherSettings(lines));
     Ok(())
 }
 
@@ -412,6 +431,34 @@ mod tests {
             [(50, 3)]
         );
         assert_eq!(extended(&first, &first).unwrap(), first);
+    }
+
+    #[test]
+    fn a_sample_grows_until_it_has_the_earlier_configurations() {
+        for seed in 0..20 {
+            let mut before = spec(&[100, 200, 300, 400], 1);
+            before.grid.give("strategy", "tree,hub").unwrap();
+            before.grid.sample = Some(3);
+            before.seed = seed;
+            let mut now = before.clone();
+            now.grid.give("batch_timeout", "500").unwrap();
+
+            let mut whole = covering(&before, now.clone());
+            let measured = [records(&before), records(&now)].concat();
+            let unmeasured = left(&whole, &measured).len();
+            assert_eq!(
+                whole.run_count() - unmeasured,
+                measured.len(),
+                "seed {seed}"
+            );
+
+            whole.grid.sample = Some(whole.run_count() as u32 - 1);
+            let included = whole.run_count() - left(&whole, &measured).len();
+            assert!(
+                included < measured.len(),
+                "a smaller sample would do with seed {seed}"
+            );
+        }
     }
 
     #[test]

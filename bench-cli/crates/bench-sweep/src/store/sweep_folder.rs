@@ -82,6 +82,7 @@ impl SweepFolder {
     pub fn lock(directory: &Path) -> anyhow::Result<Lock> {
         let lock = Lock::take(directory)?;
         Relocation::complete(directory)?;
+        folder::remove_temporary_files(directory);
         session::set_aside_orphans(directory)?;
         session::set_aside_other_sweep(&SweepFolder::open(directory))?;
         Ok(lock)

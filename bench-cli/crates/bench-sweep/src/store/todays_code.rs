@@ -117,7 +117,7 @@ impl SweepRuns {
 }
 
 /// Names the program of `--bin`, or the script that it interprets, if that is here and has another digest.
-fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
+pub(super) fn replaced_programs(folder: &Path, spec: &SweepSpec, program: &Path) -> Vec<String> {
     let Ok(Some(origin)) = Origin::claimed(folder) else {
         return Vec::new();
     };

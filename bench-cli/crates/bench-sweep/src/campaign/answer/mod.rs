@@ -77,7 +77,8 @@ pub fn request(
     };
     let stored = stored.unwrap_or_default();
     if let Some(earlier) = stored.planning {
-        planning.may_choose_timeouts &= earlier.may_choose_timeouts;
+        // `--answer-only` asks for a search, whatever list an earlier command gave.
+        planning.may_choose_timeouts &= earlier.may_choose_timeouts || planning.answer_only;
         planning.may_choose_runs &= earlier.may_choose_runs;
         planning.may_choose_topology &= earlier.may_choose_topology;
     }

@@ -34,6 +34,7 @@ use crate::spec::description::Build;
 use crate::spec::shard::Shard;
 use crate::spec::{Names, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
+use crate::store::extension;
 use crate::store::folder::{self, replace_file};
 use crate::store::origin::Origin;
 use crate::supervise::stop::Stop;
@@ -143,6 +144,7 @@ impl<'a> ClusterSweep<'a> {
         fs::create_dir_all(layout.slurm())
             .with_context(|| format!("cannot make the folder {}", layout.slurm().display()))?;
         let attempts_table = AttemptsTable::read(self.folder).ok().flatten();
+        extension::replace(self.folder, None)?;
         folder::write_spec(
             self.folder,
             self.spec,

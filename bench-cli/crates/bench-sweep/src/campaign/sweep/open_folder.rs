@@ -18,7 +18,9 @@ use crate::spec::description::Build;
 use crate::spec::{Node, RunSpec, SweepSpec};
 use crate::store::attempts_table::AttemptsTable;
 use crate::store::origin::{Origin, store_provenance, stored_provenance};
-use crate::store::{extension, folder, hide_from_git, receipts, removal, replaced, series_names};
+use crate::store::{
+    extension, folder, mark_as_measured_here, receipts, removal, replaced, series_names,
+};
 
 /// The folder of a sweep, locked against other writers and ready to take new rows.
 pub(super) struct OpenFolder {
@@ -81,17 +83,18 @@ impl OpenFolder {
 
     /// Gives the stored rows the names that their series have now. With two names, one series would look like two.
     fn update_series_names(&mut self, directory: &Path) -> anyhow::Result<()> {
+        // A name that differs from the one in the old `sweep.toml` is the user's edit of the CSV. This command may then
+        // rename series too, by another label or by adding a strategy.
         let spec = &self.pending.spec;
-        let Some(replaced) = series_names::apply(&mut self.records, spec) else {
-            return Ok(());
-        };
-        self.csv.rewrite(&self.records)?;
+        let stored = folder::spec_in(directory)?.filter(|stored| stored.label == spec.label);
+        let edited = stored.and_then(|stored| series_names::apply(&mut self.records, &stored));
+        let renamed = series_names::apply(&mut self.records, spec);
+        if edited.is_some() || renamed.is_some() {
+            self.csv.rewrite(&self.records)?;
+        }
 
-        // This needs the old `sweep.toml`. If its label is unchanged, the user has edited the names in the CSV.
-        let has_same_label =
-            folder::spec_in(directory)?.is_some_and(|stored| stored.label == spec.label);
-        if has_same_label {
-            let warning = replaced.warning(&directory.join(CSV_FILE));
+        if let Some(edited) = edited {
+            let warning = edited.warning(&directory.join(CSV_FILE));
             self.warnings.push(format!("warning: {warning}"));
         }
         Ok(())
@@ -100,6 +103,7 @@ impl OpenFolder {
     /// Writes the files that say which runs belong to the sweep, and which code has made them.
     fn write_description(&self, is_whole_grid: bool, options: &Options) -> anyhow::Result<()> {
         let directory = &options.directory;
+        extension::replace(directory, self.pending.extension.as_ref())?;
         self.write_spec(is_whole_grid, options)?;
         if let Some(origin) = &self.pending.node.origin {
             origin.write(directory)?;
@@ -120,13 +124,7 @@ impl OpenFolder {
         }
 
         if self.pending.spec.backend().spawns_process() {
-            hide_from_git(directory);
-        }
-
-        // Writing `sweep.toml` has removed the old `extension.toml`. After a crash before this point, the folder
-        // therefore asks for its whole grid: more runs than the user wanted, but never fewer.
-        if let Some(wanted) = &self.pending.extension {
-            extension::write(directory, wanted)?;
+            mark_as_measured_here(directory);
         }
         Ok(())
     }

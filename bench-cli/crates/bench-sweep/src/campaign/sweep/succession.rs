@@ -5,11 +5,8 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use anyhow::ensure;
-
 use super::{CSV_FILE, Options, kept_node, stopping};
-use crate::campaign::confirm::CONFIRM_FOLDER;
-use crate::record::csv_file;
+use crate::spec::defaults::Inheritance;
 use crate::spec::{Node, Parameter, SweepSpec};
 use crate::store::attempts_table;
 use crate::store::code::{Code, Sameness};
@@ -17,7 +14,7 @@ use crate::store::folder::{self, has_runs};
 use crate::store::integrity::entries_that_complete;
 use crate::store::origin::{Origin, stored_provenance};
 use crate::store::versions::history::{is_varied_by_only_one, settings_that_differ};
-use crate::store::versions::relocation::discard;
+use crate::store::versions::relocation::{discard, ensure_movable};
 use crate::store::versions::{Flaw, History, IsReport, Lock, Member, Relocation, Version};
 
 /// The runs that a command wants to make. They decide which version of a sweep it can resume.
@@ -38,6 +35,8 @@ pub enum Reason {
     Node(Vec<String>),
     Engine,
     Challenge,
+    /// The node gets other arguments or variables, or no longer runs behind a batcher.
+    Launch,
     /// Other constants of the source are varied.
     Constants,
     /// The node has ignored this parameter, and is now started or swept in another way.
@@ -50,67 +49,93 @@ pub enum Reason {
 #[derive(Clone, Debug)]
 pub struct Succession<'h> {
     history: &'h History,
-    /// Present if the sweep in the folder moves aside, with the folder that it gets.
-    pub aside: Option<(Reason, PathBuf)>,
-    /// The earlier version of which the command resumes a copy.
-    pub back: Option<&'h Member>,
-    /// The entries that git has brought into the folder, if they are the missing part of `back`.
-    pub kept: Vec<PathBuf>,
-    /// Whether the folder has a sweep without a finished run, which is in the way.
-    pub discards: bool,
+    /// Present if the sweep in the folder is archived as an earlier version.
+    pub archival: Option<Archival>,
+    /// The earlier version that is copied into the folder, for the command to resume.
+    pub restored: Option<&'h Member>,
+    /// The entries that git has brought into the folder, if the `restored` version lacks just those.
+    pub entries_from_git: Vec<PathBuf>,
+    /// Whether the sweep in the folder is removed instead of archived, because it has no finished run.
+    pub removes_empty_sweep: bool,
+    /// Describes the version that the command is about to measure. It reserves the folder once that is vacated.
+    pub successor: Version,
+}
+
+/// Why a sweep becomes an earlier version, and where it goes.
+#[derive(Clone, Debug)]
+pub struct Archival {
+    pub reason: Reason,
+    pub folder: PathBuf,
 }
 
 impl<'h> Succession<'h> {
     /// Plans no move if the settings differ for no known reason. The sweep then refuses to resume.
     pub fn new(history: &'h History, wanted: WantedRuns<'_>) -> anyhow::Result<Succession<'h>> {
+        Succession::with_inheritance(history, wanted, &Inheritance::default())
+    }
+
+    /// Like [`Succession::new`], for a command that may have dropped stored flags.
+    pub fn with_inheritance(
+        history: &'h History,
+        wanted: WantedRuns<'_>,
+        inheritance: &Inheritance,
+    ) -> anyhow::Result<Succession<'h>> {
         let latest = &history.latest;
         let mut succession = Succession {
             history,
-            aside: None,
-            back: None,
-            kept: Vec::new(),
-            discards: false,
+            archival: None,
+            restored: None,
+            entries_from_git: Vec::new(),
+            removes_empty_sweep: false,
+            successor: Version {
+                series: history.series.clone(),
+                ..Version::default()
+            },
         };
+        // Resuming reports a damaged `sweep.toml`.
         let Ok(stored) = folder::spec_in(latest) else {
             return Ok(succession);
         };
         let flaw = Flaw::find(latest);
-        if wanted.works_in(latest) || flaw.is_none() && stored.is_none() && has_runs(latest) {
+        let has_only_csv = flaw.is_none() && stored.is_none() && has_runs(latest);
+        if wanted.works_in(latest) || has_only_csv {
             return Ok(succession);
         }
 
+        let has_flaw = flaw.is_some();
         if let Some(flaw) = flaw {
-            succession.aside = Some((
-                Reason::Flaw(flaw),
-                history.folder_with(history.next_number()),
-            ));
+            succession.archive(Reason::Flaw(flaw));
         } else if let Some(stored) = &stored {
-            let Some(reason) = wanted.reason_to_leave(latest, stored)? else {
-                return Ok(succession);
-            };
-            succession.discards = !has_runs(latest);
-            if !succession.discards {
-                succession.aside = Some((reason, history.folder_with(history.next_number())));
+            match wanted.reason_for_new_version(latest, stored, inheritance)? {
+                None => return Ok(succession),
+                Some(reason) if has_runs(latest) => succession.archive(reason),
+                Some(_) => succession.removes_empty_sweep = true,
             }
         }
-        for member in history.moved_aside() {
-            // A folder that does not exist lends nothing, so only the same question comes back to it.
+
+        // A command inherits no limits from an empty folder, so it resumes only a version with the limits that it names.
+        succession.restored = history.moved_aside().find(|member| {
             let has_limits = stored.is_some() || member.spec.limits == wanted.spec.limits;
-            if has_limits && wanted.can_resume(member) {
-                succession.back = Some(member);
-                break;
-            }
-        }
-        if let (Some((Reason::Flaw(_), _)), None, Some(stored)) =
-            (&succession.aside, succession.back, &stored)
+            has_limits && wanted.can_resume(member)
+        });
+        if has_flaw
+            && succession.restored.is_none()
+            && let Some(stored) = &stored
         {
-            succession.reunite(wanted, stored);
+            succession.find_rest_of_committed_sweep(wanted, stored);
         }
         Ok(succession)
     }
 
+    fn archive(&mut self, reason: Reason) {
+        self.archival = Some(Archival {
+            reason,
+            folder: self.history.next_folder(),
+        });
+    }
+
     /// Looks for the rest of the sweep whose committed files, with the spec `stored`, git has put into the folder.
-    fn reunite(&mut self, wanted: WantedRuns<'_>, stored: &SweepSpec) {
+    fn find_rest_of_committed_sweep(&mut self, wanted: WantedRuns<'_>, stored: &SweepSpec) {
         if stored.seed != wanted.spec.seed || !settings_that_differ(stored, wanted.spec).is_empty()
         {
             return;
@@ -120,14 +145,14 @@ impl<'h> Succession<'h> {
             if let Ok(Some(true)) = wanted.has_measured(&member.folder, stored)
                 && let Some(entries) = entries_that_complete(&member.folder, &self.history.latest)
             {
-                self.back = Some(member);
-                self.kept = entries;
+                self.restored = Some(member);
+                self.entries_from_git = entries;
                 return;
             }
         }
     }
 
-    /// Moves the sweep aside if its node now reads the parameter that it has ignored, although the node's own file is
+    /// Archives the sweep if its node now reads the parameter that it has ignored, although the node's own file is
     /// unchanged. It may be a script that starts another program. This makes control runs.
     pub fn notice_indirect_change(&mut self, wanted: WantedRuns<'_>) -> anyhow::Result<()> {
         let latest = &self.history.latest;
@@ -138,30 +163,32 @@ impl<'h> Succession<'h> {
 
         let records = folder::records_in(latest)?;
         if stopping::has_gained_effect(&stored, &parameter, wanted.options, &records)? {
-            let aside = self.history.folder_with(self.history.next_number());
-            self.aside = Some((Reason::Node(Vec::new()), aside));
+            self.archive(Reason::Node(Vec::new()));
         }
         Ok(())
     }
 
     pub fn is_empty(&self) -> bool {
-        self.aside.is_none() && self.back.is_none() && !self.discards
+        !self.vacates_folder() && self.restored.is_none()
+    }
+
+    fn vacates_folder(&self) -> bool {
+        self.archival.is_some() || self.removes_empty_sweep
     }
 
     /// Lists the moves, in order.
     pub fn relocations(&self, is_report: IsReport) -> Vec<Relocation> {
         let History { latest, series, .. } = self.history;
         let mut relocations = Vec::new();
-        if let Some((_, aside)) = &self.aside {
-            let stored = Version::read(latest).unwrap_or_default();
-            let version = Version {
-                series: series.clone(),
-                number: Some(self.history.next_number()),
-                ..stored
-            };
-            relocations.push(Relocation::new(latest, aside, version, is_report));
+        if self.archival.is_some() {
+            relocations.push(
+                self.history
+                    .archival(is_report)
+                    .with_successor(self.successor.clone()),
+            );
         }
-        if let Some(member) = self.back {
+
+        if let Some(member) = self.restored {
             let now = jiff::Timestamp::now().as_microsecond();
             let version = Version {
                 series: series.clone(),
@@ -169,11 +196,11 @@ impl<'h> Succession<'h> {
                 latest_since_us: Some(now),
                 ..member.version.clone()
             };
-            if let Some((_, aside)) = &self.aside
-                && !self.kept.is_empty()
+            if let Some(archival) = &self.archival
+                && !self.entries_from_git.is_empty()
             {
-                let copy = Relocation::new(aside, latest, version.clone(), is_report).into_copy();
-                relocations.push(copy.with_entries(self.kept.clone()));
+                let copy = Relocation::new(&archival.folder, latest, version.clone(), is_report);
+                relocations.push(copy.into_copy().with_entries(self.entries_from_git.clone()));
             }
             relocations
                 .push(Relocation::new(&member.folder, latest, version, is_report).into_copy());
@@ -187,32 +214,23 @@ impl<'h> Succession<'h> {
     /// If a command is using one of the sweeps, or the user's files lie among its runs. Nothing has moved then.
     pub fn execute(&self, is_report: IsReport) -> anyhow::Result<()> {
         let latest = &self.history.latest;
-        let _lock = self
-            .back
-            .map(|member| Lock::take(&member.folder))
-            .transpose()?;
-        let leaving = (self.aside.is_some() || self.discards).then_some(latest);
-        for sweep in leaving
-            .into_iter()
-            .chain(self.back.map(|member| &member.folder))
-        {
-            folder::ensure_owned_with_reports(sweep, &[], is_report)?;
-            let tables = [
-                sweep.join(CSV_FILE),
-                sweep.join(CONFIRM_FOLDER).join(CSV_FILE),
-            ];
-            ensure!(
-                !tables.iter().any(|table| csv_file::is_being_written(table)),
-                "another sweep is writing to {}; wait for it, or give another --out or --name",
-                sweep.display()
-            );
+        let restored = self.restored.map(|member| &member.folder);
+        let _lock = restored.map(|folder| Lock::take(folder)).transpose()?;
+        if self.vacates_folder() {
+            ensure_movable(latest, is_report)?;
         }
-        if self.discards {
+        if let Some(restored) = restored {
+            ensure_movable(restored, is_report)?;
+        }
+
+        if self.removes_empty_sweep {
             discard(latest, is_report)?;
+            self.successor.store_as_latest(latest)?;
         }
-        self.relocations(is_report)
-            .iter()
-            .try_for_each(|relocation| relocation.execute(latest))?;
+        for relocation in self.relocations(is_report) {
+            relocation.execute(latest)?;
+        }
+
         // Commands that name no sweep take the one whose rows are newest.
         if let Ok(rows) = File::options().append(true).open(latest.join(CSV_FILE)) {
             let _ = rows.set_modified(SystemTime::now());
@@ -224,6 +242,15 @@ impl<'h> Succession<'h> {
 /// Returns the parameter that the node of the sweep in `directory` is known to ignore.
 pub fn ignored_parameter(directory: &Path) -> Option<Parameter> {
     attempts_table::ignored_in(directory)?.parameter_in(&folder::spec_in(directory).ok()??)
+}
+
+/// Returns whether `name`, one of the [`settings_that_differ`], says how the node is started.
+fn is_about_launch(name: &str) -> bool {
+    match name {
+        "node_args" | "node_env" | "--batcher" => true,
+        "engine" | "node_bin" | "--source" => false,
+        _ => matches!(Parameter::named(name), Ok(Parameter::User(_))),
+    }
 }
 
 impl WantedRuns<'_> {
@@ -243,10 +270,12 @@ impl WantedRuns<'_> {
         })
     }
 
-    fn reason_to_leave(
+    /// Returns `None` if the `stored` sweep in `directory` is to be resumed, or to refuse the command.
+    fn reason_for_new_version(
         &self,
         directory: &Path,
         stored: &SweepSpec,
+        inheritance: &Inheritance,
     ) -> anyhow::Result<Option<Reason>> {
         let Some(is_same_node) = self.has_measured(directory, stored)? else {
             return Ok(None);
@@ -280,11 +309,21 @@ impl WantedRuns<'_> {
         if differing.iter().any(|name| name == "engine") {
             differing.retain(|name| name == "engine" || name == "node_bin");
         }
-        Ok(match differing.as_slice() {
-            others if others.iter().any(|name| name != "engine") => None,
-            _ if !is_same_node || is_renamed => Some(Reason::Node(self.changed_files(directory))),
-            [] => None,
-            _ => Some(Reason::Engine),
+
+        // New code may be started in any way. So may the same code, once a stored flag is gone.
+        let changes_launch = differing.iter().any(|name| is_about_launch(name));
+        if !is_same_node || inheritance.has_dropped_launch_flags() {
+            differing.retain(|name| !is_about_launch(name));
+        }
+
+        Ok(if differing.iter().any(|name| name != "engine") {
+            None
+        } else if !is_same_node || is_renamed {
+            Some(Reason::Node(self.changed_files(directory)))
+        } else if !differing.is_empty() {
+            Some(Reason::Engine)
+        } else {
+            changes_launch.then_some(Reason::Launch)
         })
     }
 

@@ -1,4 +1,5 @@
 use super::*;
+use crate::spec::parameter::BATCH_TIMEOUT;
 
 const BUNDLED: &str = "seed = 9\nrepetitions = 5\nsample = 4\n[parameters]\nstrategy = ['tree', 'hub']\n\
                        batch_timeout = [400, 1000]\nlatency = [10, 50]\nloss = 0.1";
@@ -25,14 +26,23 @@ fn cloned(text: &str) -> StoredDefaults {
     }
 }
 
+fn typed(text: &str) -> TypedCommand {
+    TypedCommand {
+        description: read(text),
+        ..TypedCommand::default()
+    }
+}
+
+fn complete(stored: &StoredDefaults, command: &TypedCommand) -> Description {
+    stored.complete(command, &CodeChange::default()).unwrap().0
+}
+
 fn resume(stored: &StoredDefaults, command: &str) -> Description {
-    stored
-        .complete(read(command), Continuation::default())
-        .unwrap()
+    complete(stored, &typed(command))
 }
 
 fn missing_flags(stored: &StoredDefaults, command: &str) -> String {
-    let result = stored.complete(read(command), Continuation::default());
+    let result = stored.complete(&typed(command), &CodeChange::default());
     result.unwrap_err().flags
 }
 
@@ -118,36 +128,49 @@ fn a_cloned_file_chooses_no_code() {
 }
 
 #[test]
-fn another_challenge_keeps_only_the_timeouts_and_the_runs() {
-    let continuation = Continuation {
+fn another_challenge_replaces_only_the_settings() {
+    let command = TypedCommand {
         changes_challenge: true,
-        ..Continuation::default()
+        ..typed("")
     };
-    let next = stored(BUNDLED).complete(read(""), continuation).unwrap();
+    let next = complete(&stored(BUNDLED), &command);
 
-    assert_eq!(Vec::from_iter(next.file.parameters.keys()), [BATCH_TIMEOUT]);
+    assert_eq!(
+        Vec::from_iter(next.file.parameters.keys()),
+        [BATCH_TIMEOUT, "strategy"]
+    );
     assert_eq!(next.file.repetitions, Some(5));
 }
 
 #[test]
 fn another_engine_gets_only_the_settings_that_it_has() {
-    let continuation = Continuation {
+    let command = TypedCommand {
         engine: Some(EngineKind::Maelstrom),
-        ..Continuation::default()
+        ..typed("")
     };
-    let real = stored(BUNDLED).complete(read(""), continuation).unwrap();
+    let real = complete(&stored(BUNDLED), &command);
 
     assert_eq!(values(&real, "loss"), None);
     assert_eq!(values(&real, "latency"), Some("10,50"));
 }
 
 #[test]
+fn the_engine_yields_to_a_setting_that_it_lacks() {
+    let real = stored("engine = 'maelstrom'");
+    assert_eq!(
+        resume(&real, "[parameters]\nloss = 0").file.engine,
+        Some(EngineKind::Maelstrom)
+    );
+    assert_eq!(resume(&real, "[parameters]\nloss = 0.1").file.engine, None);
+}
+
+#[test]
 fn tune_keeps_the_settings_and_chooses_its_own_grid() {
-    let continuation = Continuation {
+    let command = TypedCommand {
         chooses_grid: true,
-        ..Continuation::default()
+        ..typed("")
     };
-    let search = stored(BUNDLED).complete(read(""), continuation).unwrap();
+    let search = complete(&stored(BUNDLED), &command);
 
     assert_eq!(
         Vec::from_iter(search.file.parameters.keys()),
@@ -175,18 +198,36 @@ fn the_timeouts_of_earlier_code_are_not_asked_for_again() {
 }
 
 #[test]
-fn other_constants_of_a_source_are_a_grid_of_their_own() {
+fn a_constant_stays_as_long_as_the_code_has_it() {
     let sweep = source_with("batch_timeout = [60, 120]\nfanout = [2, 3]");
-    let same = resume(&sweep, SOURCE);
-    assert_eq!(same.file.parameters, sweep.description.file.parameters);
-
-    let other = resume(&sweep, &format!("[parameters]\nsize = [1, 2]\n{SOURCE}"));
-    assert_eq!(Vec::from_iter(other.file.parameters.keys()), ["size"]);
-
-    let continuation = Continuation {
-        has_version_without_parameters: true,
-        ..Continuation::default()
+    let parameters_after = |command: &str, change: CodeChange| {
+        let (description, _) = sweep.complete(&typed(command), &change).unwrap();
+        Vec::from_iter(description.file.parameters.into_keys())
     };
-    let first = sweep.complete(read(SOURCE), continuation).unwrap();
-    assert!(first.file.parameters.is_empty());
+    let edit = CodeChange {
+        is_edited: true,
+        ..CodeChange::default()
+    };
+    assert_eq!(
+        parameters_after(SOURCE, edit.clone()),
+        [BATCH_TIMEOUT, "fanout"]
+    );
+
+    let removal = CodeChange {
+        removed_constants: ["fanout".to_owned()].into(),
+        ..edit
+    };
+    assert_eq!(parameters_after(SOURCE, removal), [BATCH_TIMEOUT]);
+
+    let other = format!("[parameters]\nsize = [1, 2]\n{SOURCE}");
+    assert_eq!(
+        parameters_after(&other, CodeChange::default()),
+        [BATCH_TIMEOUT, "size"]
+    );
+
+    let measured_before = CodeChange {
+        version_without_constants: Some("mine.v1".into()),
+        ..CodeChange::default()
+    };
+    assert_eq!(parameters_after(SOURCE, measured_before), [BATCH_TIMEOUT]);
 }

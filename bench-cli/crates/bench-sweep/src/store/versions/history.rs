@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use bench_runner::options::usage::SOURCE_VARIABLE;
 use bench_source::Source;
 
-use super::{Flaw, Version};
+use super::{Flaw, IsReport, Relocation, Version};
 use crate::compat::versions as released;
 use crate::spec::SweepSpec;
 use crate::spec::description::SourceTable;
+use crate::spec::file::SPEC_FILE;
 use crate::store::code::{Code, Sameness};
 use crate::store::folder::{self, has_runs};
 use crate::store::resume::differences;
@@ -194,10 +195,25 @@ impl History {
         (self.folder_with(number) == sibling).then_some(number)
     }
 
-    pub(crate) fn folder_with(&self, number: u64) -> PathBuf {
+    fn folder_with(&self, number: u64) -> PathBuf {
         let mut name = self.latest.file_name().unwrap_or_default().to_owned();
         name.push(format!(".v{number}"));
         self.latest.with_file_name(name)
+    }
+
+    /// Returns the folder that the latest sweep gets when it becomes an earlier version.
+    pub fn next_folder(&self) -> PathBuf {
+        self.folder_with(self.next_number())
+    }
+
+    /// Plans the move of the latest sweep to the [next folder](History::next_folder).
+    pub(crate) fn archival(&self, is_report: IsReport) -> Relocation {
+        let version = Version {
+            series: self.series.clone(),
+            number: Some(self.next_number()),
+            ..Version::read(&self.latest).unwrap_or_default()
+        };
+        Relocation::new(&self.latest, &self.next_folder(), version, is_report)
     }
 
     /// Returns a number above all whose names are taken, by a version or by anything else.
@@ -221,12 +237,29 @@ impl History {
     pub fn findings_on(&self, source: &mut Source) -> Option<SourceTable> {
         std::iter::once(&self.latest)
             .chain(self.moved_aside().map(|member| &member.folder))
-            .find_map(|sweep| {
-                let table = folder::build_in(sweep).source?;
-                source.select(&[], &table.vary).ok()?;
-                let is_same = Code::read(sweep).compare(&Code::Source(source)) == Sameness::Same;
-                (is_same && Flaw::find_replaced(sweep).is_none()).then_some(table)
-            })
+            .find(|sweep| is_of_source(sweep, source))
+            .and_then(|sweep| folder::build_in(sweep).source)
+    }
+
+    /// Finds an earlier version of this very `source` that has varied no constant but the timeout.
+    pub(crate) fn version_without_constants(&self, source: &mut Source) -> Option<PathBuf> {
+        self.moved_aside()
+            .filter(|member| member.spec.grid.users().next().is_none())
+            .find(|member| is_of_source(&member.folder, source))
+            .map(|member| member.folder.clone())
+    }
+
+    /// Returns the version that has just left the latest folder, if the sweep that was to replace it has not begun. Its
+    /// command has then failed or was killed, and the next one continues from the same sweep.
+    pub fn version_being_replaced(&self) -> Option<&Path> {
+        let is_reserved = Version::read(&self.latest)
+            .is_some_and(|version| version.digest.is_none())
+            && !self.latest.join(SPEC_FILE).exists()
+            && !has_runs(&self.latest);
+        if !is_reserved {
+            return None;
+        }
+        Some(&self.moved_aside().next()?.folder)
     }
 
     /// Lists the folders of all versions that have runs of known code, in the order of their first sweeps. Of those that
@@ -251,6 +284,21 @@ impl History {
             .map(|measurement| measurement.folder.to_owned())
             .collect()
     }
+}
+
+/// Returns whether the sweep in `folder` has measured this very `source`, or `None` if the folder does not tell. This
+/// selects the constants that the sweep has varied.
+pub(crate) fn has_measured_source(folder: &Path, source: &mut Source) -> Option<bool> {
+    let table = folder::build_in(folder).source?;
+    if source.select(&[], &table.vary).is_err() {
+        return Some(false);
+    }
+    let sameness = Code::read(folder).compare(&Code::Source(source));
+    (sameness != Sameness::Unknown).then_some(sameness == Sameness::Same)
+}
+
+fn is_of_source(folder: &Path, source: &mut Source) -> bool {
+    has_measured_source(folder, source) == Some(true) && Flaw::find_replaced(folder).is_none()
 }
 
 /// What tells one version from another. It is read once for each folder.

@@ -8,15 +8,15 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::Context as _;
-
+use anyhow::{Context as _, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::{VERSION_FILE, Version};
+use crate::record::csv_file;
 use crate::spec::file::SPEC_FILE;
 use crate::store::copy::{STAGING_FOLDER, copy_atomically};
 use crate::store::folder::{
-    self, CONFIRM_FOLDER, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
+    self, CONFIRM_FOLDER, CSV_FILE, IGNORE_FILE, RUNS_FOLDER, read_toml, replace_file,
 };
 use crate::store::{is_own_ignore_file, manifest};
 
@@ -35,6 +35,9 @@ pub struct Relocation {
     is_copy: bool,
     /// What the sweep is after the move.
     version: Version,
+    /// The version that is to begin in the vacated folder.
+    #[serde(default)]
+    successor: Option<Version>,
 }
 
 impl Relocation {
@@ -50,6 +53,15 @@ impl Relocation {
             entries,
             is_copy: false,
             version,
+            successor: None,
+        }
+    }
+
+    /// Makes the move reserve the vacated folder for `successor`; see `History::version_being_replaced`.
+    pub(crate) fn with_successor(self, successor: Version) -> Relocation {
+        Relocation {
+            successor: Some(successor),
+            ..self
         }
     }
 
@@ -85,6 +97,9 @@ impl Relocation {
                 to.display()
             )
         })?;
+        if let Some(successor) = &self.successor {
+            successor.store_as_latest(&from)?;
+        }
         let _ = fs::remove_dir(to.join(STAGING_FOLDER));
         fs::remove_file(locked.join(JOURNAL_FILE))?;
         if from != locked.canonicalize()? {
@@ -130,6 +145,21 @@ impl Relocation {
         Ok([&self.from, &self.to]
             .map(|folder| locked.with_file_name(folder.file_name().unwrap_or_default())))
     }
+}
+
+/// Fails if a command is writing to the sweep in `directory`, or the user's files lie among its runs.
+pub(crate) fn ensure_movable(directory: &Path, is_report: IsReport) -> anyhow::Result<()> {
+    folder::ensure_owned_with_reports(directory, &[], is_report)?;
+    let tables = [
+        directory.join(CSV_FILE),
+        directory.join(CONFIRM_FOLDER).join(CSV_FILE),
+    ];
+    ensure!(
+        !tables.iter().any(|table| csv_file::is_being_written(table)),
+        "another sweep is writing to {}; wait for it, or give another --out or --name",
+        directory.display()
+    );
+    Ok(())
 }
 
 /// Removes the files of a sweep that has no finished run.

@@ -1,0 +1,166 @@
+//! What a stored sweep supplies to the command that resumes it.
+//!
+//! The stored sweep is taken apart into one value for each flag. A value that the command has typed is never touched.
+//! For each of the others, the [`table`] says whether it is kept, and the [`Inheritance`] records the decision, so that
+//! the screen can show it.
+//!
+//! | module | its job |
+//! |---|---|
+//! | `stored_flag` | the stored values, as flags and as parts of a description |
+//! | `table` | how long each flag is kept |
+//! | `naming` | the flags that a command must repeat, because `sweep.toml` may not choose them |
+//! | `inheritance` | what was taken and what was dropped, for the screen |
+
+mod inheritance;
+mod naming;
+mod stored_flag;
+mod table;
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use bench_runner::options::engine::EngineKind;
+use bench_runner::options::list::Choice;
+use bench_runner::options::value_list::ValueList;
+
+pub use self::inheritance::Inheritance;
+pub use self::naming::NodeNotNamed;
+use self::table::Decision;
+pub use self::table::Kind;
+use super::Parameter;
+use super::description::Description;
+use super::file::DEFAULT_BATCH_TIMEOUTS;
+
+/// A stored sweep, as the lowest layer of a command's description.
+#[derive(Clone, Debug, Default)]
+pub struct StoredDefaults {
+    pub description: Description,
+    /// Whether the folder has only what git or a copy has brought, and so may be someone else's.
+    pub is_cloned: bool,
+    /// The timeouts that are in the grid only because the source had them before it was patched.
+    pub former_timeouts_ms: BTreeSet<u64>,
+}
+
+/// What the user has typed. The values of `--spec` and `--challenge` count as typed.
+#[derive(Clone, Debug, Default)]
+pub struct TypedCommand {
+    pub description: Description,
+    /// The engine that the command names, with `--maelstrom` for example.
+    pub engine: Option<EngineKind>,
+    /// Whether the command names another challenge than that of the stored sweep.
+    pub changes_challenge: bool,
+    /// Whether the command has `--node-env ''`.
+    pub clears_variables: bool,
+    /// Whether the command has `--answer-only`.
+    pub wants_search: bool,
+    /// Whether the command has its own defaults for the timeouts, the strategies and the runs, as `tune` has.
+    pub chooses_grid: bool,
+}
+
+/// How today's code compares with the code that the stored sweep has measured. The default is unchanged code.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct CodeChange {
+    pub is_edited: bool,
+    /// The stored parameters whose constants the source no longer has.
+    pub removed_constants: BTreeSet<String>,
+    /// An earlier version that has measured today's source, and has varied no constant but the timeout.
+    pub version_without_constants: Option<PathBuf>,
+}
+
+impl StoredDefaults {
+    /// Fills in what `command` leaves out.
+    ///
+    /// # Errors
+    /// If `command` leaves out something that `sweep.toml` must not choose.
+    pub fn complete(
+        &self,
+        command: &TypedCommand,
+        change: &CodeChange,
+    ) -> Result<(Description, Inheritance), NodeNotNamed> {
+        self.ensure_node_is_named(command)?;
+
+        let mut description = command.description.clone();
+        let mut inheritance = Inheritance::default();
+        for flag in self.flags() {
+            match self.decide(&flag, command, change, &description) {
+                Decision::Typed | Decision::Irrelevant => {}
+                Decision::Keep => {
+                    if flag.differs_from_default(&description, self) {
+                        inheritance.take(flag.kind(), flag.words());
+                    }
+                    flag.apply(&mut description);
+                }
+                Decision::Drop(reason) => {
+                    if flag.differs_from_default(&self.description, self) {
+                        inheritance.drop_flag(flag.kind(), flag.words(), reason);
+                    }
+                }
+            }
+        }
+
+        self.supply_findings(&mut description);
+        Ok((description, inheritance))
+    }
+
+    /// Supplies what the stored sweep has decided or found out by itself, for which there is no flag.
+    fn supply_findings(&self, description: &mut Description) {
+        let stored = &self.description;
+        let build = &mut description.build;
+        build.start_date = build.start_date.or(stored.build.start_date);
+
+        if let (Some(table), Some(stored)) = (&mut build.source, &stored.build.source) {
+            if table.vary.is_empty() {
+                table.vary.clone_from(&stored.vary);
+            }
+            if table.batcher_timeouts.is_none() {
+                table.batcher_timeouts.clone_from(&stored.batcher_timeouts);
+            }
+        }
+
+        // The stored axis stays even if this command alone does not vary it; see `resume::extended`.
+        if stored.file.x.is_some() {
+            description.order.clear();
+        }
+    }
+
+    /// Lists the parameters that the stored sweep has varied in the node's source.
+    pub fn constants(&self) -> Vec<String> {
+        let mut names = Vec::new();
+        for flag in self.flags() {
+            if let stored_flag::StoredFlag::Constant(name, _) = flag {
+                names.push(name);
+            }
+        }
+        names
+    }
+}
+
+/// Returns whether `timeouts` has all the default ones, which leaves a sweep free to choose among them.
+pub fn includes_default_timeouts(timeouts: &ValueList) -> bool {
+    let timeouts = read_timeouts(&timeouts.0);
+    read_timeouts(DEFAULT_BATCH_TIMEOUTS)
+        .iter()
+        .all(|default| timeouts.contains(default))
+}
+
+fn read_timeouts(list: &str) -> Vec<Choice> {
+    read_values(&Parameter::BatchTimeout, list)
+}
+
+/// Reads a stored list. An invalid one is empty here, and is reported when the description is resolved.
+fn read_values(parameter: &Parameter, list: &str) -> Vec<Choice> {
+    parameter
+        .read(&unquoted(parameter, list))
+        .unwrap_or_default()
+}
+
+/// Removes the quotes that reading `sweep.toml` has put around the values of a built-in parameter.
+fn unquoted(parameter: &Parameter, list: &str) -> String {
+    match parameter {
+        Parameter::User(_) => list.to_owned(),
+        _ => list.replace('"', ""),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,339 @@
+//! `--drop-timeout`: takes measured timeouts out of a grid, and keeps the earlier state as a version.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+
+use anyhow::{Context as _, bail, ensure};
+use bench_runner::options::list::Choice;
+use bench_runner::options::usage::UsageError;
+use bench_runner::options::value_list::ValueList;
+
+use super::{has_shards, has_timeout, retain_timeouts, store_plan, timeouts};
+use crate::analysis::conclusions::ChallengeOutcome;
+use crate::analysis::proof::Blame;
+use crate::analysis::runs::{Attempt, Purpose};
+use crate::analysis::{FitRange, SweepRuns, View, conclude};
+use crate::record::RunRecord;
+use crate::record::attempts::{self, ATTEMPTS_FILE};
+use crate::record::csv_file::CsvFile;
+use crate::record::distribution::LatencyFile;
+use crate::record::parameter_columns::ParameterColumns;
+use crate::spec::command::parameter_flag;
+use crate::spec::defaults::StoredDefaults;
+use crate::spec::parameter::BATCH_TIMEOUT;
+use crate::spec::{Parameter, SweepSpec};
+use crate::store::folder::{self, CSV_FILE, RUNS_FOLDER};
+use crate::store::versions::relocation::ensure_movable;
+use crate::store::versions::{History, IsReport};
+use crate::store::{Session, SweepFolder, attempts_table, extension};
+
+/// The value of `--drop-timeout`. Unlike in `--batch-timeout`, a range without a step stands for every timeout in it.
+#[derive(Clone, Debug, Default)]
+pub struct TimeoutSelection {
+    values: Vec<Choice>,
+    ranges: Vec<FitRange>,
+}
+
+impl FromStr for TimeoutSelection {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<TimeoutSelection, String> {
+        let mut selection = TimeoutSelection::default();
+        for item in text.split(',') {
+            if item.contains("..") && !item.contains(':') {
+                selection.ranges.push(item.parse()?);
+            } else {
+                let values = Parameter::BatchTimeout.read(item);
+                selection
+                    .values
+                    .extend(values.map_err(|error| error.to_string())?);
+            }
+        }
+        Ok(selection)
+    }
+}
+
+impl From<Vec<Choice>> for TimeoutSelection {
+    fn from(values: Vec<Choice>) -> TimeoutSelection {
+        TimeoutSelection {
+            values,
+            ranges: Vec::new(),
+        }
+    }
+}
+
+impl TimeoutSelection {
+    fn contains(&self, timeout: &Choice) -> bool {
+        let ms = timeout.value.size().unwrap_or_default();
+        self.values.contains(timeout) || self.ranges.iter().any(|range| range.contains(ms))
+    }
+
+    /// Returns whether `spec` has any of the selected timeouts.
+    pub fn overlaps(&self, spec: &SweepSpec) -> bool {
+        timeouts(spec).iter().any(|timeout| self.contains(timeout))
+    }
+}
+
+/// Timeouts that may be taken out of a stored sweep.
+#[derive(Debug)]
+pub struct DroppedTimeouts {
+    timeouts: Vec<Choice>,
+    /// The stored spec without those timeouts.
+    remaining: SweepSpec,
+    /// How many rows of `sweep.csv` go.
+    pub rows: usize,
+    /// How many runs at those timeouts have failed.
+    pub failures: usize,
+}
+
+impl DroppedTimeouts {
+    /// Finds the selected timeouts in the sweep in `directory`. This changes nothing.
+    ///
+    /// # Errors
+    /// If the sweep has none of them, or they may not be dropped.
+    pub fn find(directory: &Path, selection: &TimeoutSelection) -> anyhow::Result<DroppedTimeouts> {
+        let name = directory.display();
+        let Some(stored) = folder::spec_in(directory)? else {
+            bail!(UsageError::new(format!(
+                "--drop-timeout needs a stored sweep, and {name} has no sweep.toml; name the sweep with --name or --out"
+            )));
+        };
+
+        let mut dropped = timeouts(&stored).to_vec();
+        dropped.retain(|timeout| selection.contains(timeout));
+        let mut remaining = stored.clone();
+        retain_timeouts(&mut remaining, |timeout| !selection.contains(timeout));
+        let all = list(timeouts(&stored));
+        ensure!(
+            !dropped.is_empty(),
+            UsageError::new(format!(
+                "--drop-timeout names no timeout of {name}, which has {all}"
+            ))
+        );
+        ensure!(
+            !timeouts(&remaining).is_empty(),
+            UsageError::new(format!(
+                "--drop-timeout would leave {name} without a timeout; add the right ones first, or start over with --force"
+            ))
+        );
+
+        let sweep = SweepRuns::read_so_far(directory)?;
+        let mut found = DroppedTimeouts {
+            timeouts: dropped,
+            remaining,
+            rows: 0,
+            failures: 0,
+        };
+        found.rows = sweep
+            .grid()
+            .iter()
+            .filter(|row| found.includes(row))
+            .count();
+        found.failures = sweep
+            .failures()
+            .iter()
+            .filter(|failure| {
+                failure.attempt.purpose != Purpose::Control && failure.blame != Blame::Machine
+            })
+            .filter(|failure| found.includes(failure.attempt.record))
+            .count();
+
+        if let Some(obstacle) = found.obstacle(directory, &stored, &sweep)? {
+            bail!("cannot drop {} ms from {name}: {obstacle}", found.list());
+        }
+        Ok(found)
+    }
+
+    fn obstacle(
+        &self,
+        directory: &Path,
+        stored: &SweepSpec,
+        sweep: &SweepRuns,
+    ) -> anyhow::Result<Option<String>> {
+        const INSTEAD: &str = "To leave it out of the fitted lines, use --fit-range";
+        if let Some(challenge) = self.failed_challenge(stored, sweep) {
+            return Ok(Some(format!(
+                "a run there has failed {challenge}, and dropping it would hide that. Fix the node, or give another --name"
+            )));
+        }
+
+        let has_search = sweep.tuned.is_some()
+            || sweep.simulated.is_some()
+            || sweep
+                .attempts()
+                .into_iter()
+                .any(|attempt| self.is_part_of_search(attempt));
+        let reason = if has_shards(directory)? {
+            "the sweep is divided into shards"
+        } else if has_search {
+            "a search has built on its runs"
+        } else if stored.sampled().is_some() {
+            "other timeouts would give another sample"
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(format!("{reason}. {INSTEAD}")))
+    }
+
+    fn is_part_of_search(&self, attempt: Attempt<'_>) -> bool {
+        match attempt.purpose {
+            _ if attempt.variant.tree4 => true,
+            Purpose::Grid | Purpose::AsWritten | Purpose::Partitions | Purpose::Control => false,
+            Purpose::Confirm | Purpose::Inherited => self.includes(attempt.record),
+            Purpose::Probe | Purpose::Search | Purpose::Check => true,
+        }
+    }
+
+    /// Names a challenge that the user has asked for, and that the node fails because of a run at one of the timeouts.
+    fn failed_challenge(&self, stored: &SweepSpec, sweep: &SweepRuns) -> Option<String> {
+        let is_bug_shown_here = sweep
+            .failures()
+            .iter()
+            .any(|failure| failure.blame == Blame::Node && self.includes(failure.attempt.record));
+
+        let conclusions = conclude(sweep, View::new(&stored.limits));
+        for result in conclusions.answers() {
+            if let ChallengeOutcome::Incorrect { failure, .. } = &result.outcome
+                && (is_bug_shown_here || self.includes(failure))
+            {
+                return Some(result.limits.short());
+            }
+        }
+        None
+    }
+
+    fn includes(&self, row: &RunRecord) -> bool {
+        self.timeouts
+            .iter()
+            .any(|timeout| has_timeout(row, timeout))
+    }
+
+    /// Formats the timeouts as a flag takes them.
+    pub fn list(&self) -> String {
+        list(&self.timeouts)
+    }
+
+    /// Keeps the stored sweep from supplying the timeouts to the command that drops them.
+    pub fn remove_from_defaults(&self, defaults: &mut StoredDefaults) {
+        let remaining = ValueList(list(timeouts(&self.remaining)));
+        let parameters = &mut defaults.description.file.parameters;
+        parameters.insert(BATCH_TIMEOUT.to_owned(), remaining);
+    }
+
+    pub fn remove_from_spec(&self, spec: &mut SweepSpec) {
+        retain_timeouts(spec, |timeout| !self.timeouts.contains(timeout));
+    }
+
+    /// Copies the sweep to its next version, and then removes the timeouts from it. Returns the folder of the copy.
+    /// `wanted` is the spec of the command, and the caller holds the folder's lock.
+    ///
+    /// # Errors
+    /// If a file cannot be written. The same command can then be repeated.
+    pub fn execute(
+        &self,
+        history: &History,
+        wanted: &SweepSpec,
+        is_report: IsReport,
+    ) -> anyhow::Result<PathBuf> {
+        let directory = &history.latest;
+        ensure_movable(directory, is_report)?;
+        let copy = history.next_folder();
+        history.archival(is_report).into_copy().execute(directory)?;
+
+        let session = Session::begin(directory)?;
+        session.back_up_own_columns()?;
+        let rows = self.remove_rows(directory)?;
+        self.remove_runs_beyond_grid(directory)?;
+
+        // `sweep.toml` comes last, so that a command that was killed before this point still finds the timeouts.
+        let mut plan = extension::read(directory)?.unwrap_or_else(|| self.remaining.clone());
+        self.remove_from_spec(&mut plan);
+        if timeouts(&plan).is_empty() {
+            plan = wanted.clone();
+        }
+        store_plan(directory, self.remaining.clone(), &plan, &rows)?;
+        session.save()?;
+        Ok(copy)
+    }
+
+    /// Removes the runs with partitions at the timeouts. If a dropped run has failed, this also removes the control runs,
+    /// and the sweep repeats those that other failures need.
+    fn remove_runs_beyond_grid(&self, directory: &Path) -> anyhow::Result<()> {
+        let removes_controls = self.failures > 0;
+        for part in SweepFolder::on_disk(directory).parts_of_answer() {
+            let is_emptied = match Purpose::of_folder(part.subfolder()) {
+                Purpose::Control => removes_controls,
+                _ => self.remove_rows(&part.path())?.is_empty(),
+            };
+            if is_emptied {
+                fs::remove_dir_all(part.path())
+                    .with_context(|| format!("cannot remove {}", part.path().display()))?;
+            }
+        }
+
+        attempts_table::forget(directory, |attempt| match attempt.purpose {
+            Purpose::Control => removes_controls,
+            _ => self.includes(&attempt.record),
+        })
+    }
+
+    /// Removes the runs at the timeouts from the tables in `folder`, and their logs. Returns the remaining rows.
+    fn remove_rows(&self, folder: &Path) -> anyhow::Result<Vec<RunRecord>> {
+        let (dropped, kept): (Vec<RunRecord>, Vec<RunRecord>) = folder::records_in(folder)?
+            .into_iter()
+            .partition(|row| self.includes(row));
+        if dropped.is_empty() {
+            return Ok(kept);
+        }
+
+        let mut replaced = attempts::read(folder)?;
+        for attempt in replaced
+            .extract_if(.., |attempt| self.includes(&attempt.record))
+            .collect::<Vec<_>>()
+        {
+            remove_logs(folder, &attempt.record)?;
+        }
+        let table_of_attempts = folder.join(ATTEMPTS_FILE);
+        if !replaced.is_empty() {
+            folder::replace_file(&table_of_attempts, &attempts::to_csv(&replaced))?;
+        } else if table_of_attempts.exists() {
+            fs::remove_file(table_of_attempts)?;
+        }
+
+        for row in &dropped {
+            remove_logs(folder, row)?;
+        }
+        let parameters = ParameterColumns::of(dropped.iter().chain(&kept).map(|row| &row.run));
+        LatencyFile::open(folder, parameters.clone(), false)?.rewrite(&kept)?;
+        let (mut csv, _) = CsvFile::open(&folder.join(CSV_FILE), parameters, false, true)?;
+        csv.rewrite(&kept)?;
+        Ok(kept)
+    }
+}
+
+/// Removes the directory of a run, which the earlier version has too.
+fn remove_logs(folder: &Path, row: &RunRecord) -> anyhow::Result<()> {
+    // The table may have been edited, so only a directory directly below `runs` counts.
+    let Some(run) = Path::new(&row.measured.log).parent() else {
+        return Ok(());
+    };
+    let directory = folder.join(run);
+    if run.parent() == Some(Path::new(RUNS_FOLDER))
+        && run.file_name().is_some()
+        && directory.is_dir()
+    {
+        fs::remove_dir_all(&directory)
+            .with_context(|| format!("cannot remove {}", directory.display()))?;
+    }
+    Ok(())
+}
+
+fn list(timeouts: &[Choice]) -> String {
+    let texts: Vec<&str> = timeouts
+        .iter()
+        .map(|timeout| timeout.text.as_str())
+        .collect();
+    let [_, list] = parameter_flag(&Parameter::BatchTimeout, &texts.join(","));
+    list
+}
