@@ -75,7 +75,7 @@ pub struct ConfirmArgs {
 
 /// Reruns the recommended configurations and writes `confirm.md`. Exits with 1 if a run exceeds a limit.
 pub fn run(args: &ConfirmArgs) -> anyhow::Result<ExitCode> {
-    let recorded = read(&args.csv)?;
+    let recorded = read(&super::latest::by_name(&args.csv))?;
     let limits = args
         .limits
         .for_runs(&recorded.records, recorded.spec.as_ref());

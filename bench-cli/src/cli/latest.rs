@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use bench_runner::errln;
 use bench_runner::options::usage::UsageError;
 use bench_sweep::campaign::sweep::CSV_FILE;
 
@@ -33,6 +34,16 @@ fn by_age(root: &Path) -> Vec<(SystemTime, PathBuf)> {
     }
     found.sort();
     found
+}
+
+/// Returns `path`, or else the sweep in `results` that has this name.
+pub(super) fn by_name(path: &Path) -> PathBuf {
+    let named = Path::new("results").join(path);
+    if path.exists() || !named.exists() {
+        return path.to_owned();
+    }
+    errln!("the sweep {}: {}", path.display(), named.display());
+    named
 }
 
 pub(super) fn sweep(root: &Path) -> Result<PathBuf, UsageError> {

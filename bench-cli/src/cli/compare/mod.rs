@@ -124,7 +124,7 @@ pub(super) enum DifferencesFormat {
 /// Compares each later sweep with the first one, and prints the differences.
 pub fn run(args: &CompareArgs) -> anyhow::Result<ExitCode> {
     args.output.as_deref().map_or(Ok(()), plot::check_output)?;
-    let mut paths = args.csvs.clone();
+    let mut paths: Vec<PathBuf> = args.csvs.iter().map(|path| latest::by_name(path)).collect();
     if paths.is_empty() {
         paths = latest::two_sweeps(Path::new("."))?.into();
         let note = format!(

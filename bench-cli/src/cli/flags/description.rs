@@ -384,6 +384,10 @@ impl DescriptionArgs {
         self.batch_timeout.is_some()
     }
 
+    pub(crate) fn has_strategy(&self) -> bool {
+        !self.node.strategy.is_empty()
+    }
+
     pub(crate) fn has_seed(&self) -> bool {
         self.seed.is_some()
     }

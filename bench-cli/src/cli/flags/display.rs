@@ -13,7 +13,7 @@ pub struct FormatArgs {
     ///
     /// csv and markdown are always written, to sweep.csv and summary.md. From then on, an added file is kept up
     /// to date. github-action-benchmark reads benchmark.json as customSmallerIsBetter. With markdown, `plot` prints
-    /// one narrow table instead of its summary.
+    /// one narrow table and the equations instead of its summary.
     #[arg(long, value_name = "LIST", value_enum, value_delimiter = ',', action = ArgAction::Set, hide_short_help = true)]
     format: Vec<ResultFormat>,
     /// Fit lines only to these batch timeouts, such as 300..800

@@ -86,6 +86,24 @@ impl<'c, 'a> Summary<'c, 'a> {
         if !text.trim().is_empty() {
             outln!("{}", text.trim_matches('\n'));
         }
+        self.print_longer_timeouts();
+    }
+
+    fn print_longer_timeouts(&self) {
+        let Some(spec) = &self.conclusions.runs().spec else {
+            return;
+        };
+        let (folder, start) = as_argument(self.folder, Some(spec));
+        let described = Described {
+            spec,
+            folder: Some(&folder),
+        };
+        if let Some(command) = next_steps::longer_timeouts(self.conclusions, described) {
+            outln!(
+                "To add longer timeouts:\n  {}",
+                invocation::as_typed(&command, start.as_deref())
+            );
+        }
     }
 
     /// Returns the blocks of this layout, to which a command may add its own remarks.

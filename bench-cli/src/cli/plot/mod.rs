@@ -40,16 +40,20 @@ use super::sweeps::Sweeps;
 use super::{compare, latest, output};
 
 const GATES: &str = "Gates for CI";
+const FORMAT_HELP: &str =
+    "markdown prints the table and the equations; json and benchmark add a file";
 
 /// Plot the fitted lines of one or more sweeps, and write the report
 #[derive(Clone, Debug, Args)]
 #[command(
     mut_arg("fail_if", |arg| arg.help_heading(GATES)),
     mut_arg("subset", |arg| arg.help_heading(GATES)),
+    mut_arg("format", |arg| arg.hide_short_help(false).hide_possible_values(true).help(FORMAT_HELP)),
+    mut_arg("fit_range", |arg| arg.hide_short_help(false)),
     after_help = "Examples:
   bench-cli plot results/grid -o fit.png
   bench-cli plot results/both --y median --series hub,tree -o median.png
-  bench-cli plot results/both --no-limits --format markdown
+  bench-cli plot results/both --format markdown
   bench-cli plot results/before results/after -o both.png",
     after_long_help = "Examples:
   bench-cli plot results/hub
@@ -117,7 +121,7 @@ pub struct PlotArgs {
 impl PlotArgs {
     fn named_sweeps(&self) -> anyhow::Result<Vec<PathBuf>> {
         if !self.csvs.is_empty() {
-            return Ok(self.csvs.clone());
+            return Ok(self.csvs.iter().map(|path| latest::by_name(path)).collect());
         }
         let latest = latest::sweep(Path::new("."))?;
         errln!("the latest sweep: {}", latest.display());
@@ -353,7 +357,7 @@ fn redraw(
         );
     }
     if is_table {
-        out!("{}", markdown_of_grid(args, &selection));
+        out!("{}", markdown_of_grid(&selection));
     } else {
         summary.print_tables(&selection, None);
     }
@@ -401,14 +405,9 @@ fn note_zeros(selection: &Selection<'_>) {
     }
 }
 
-/// Formats every shown configuration. Without limits, the fitted lines take the place of the verdicts.
-fn markdown_of_grid(args: &PlotArgs, selection: &Selection<'_>) -> String {
-    let table = markdown::grid::medians(selection);
-    if args.view.no_limits {
-        table + &markdown::grid::fitted_lines(selection)
-    } else {
-        table
-    }
+/// Formats every shown configuration, and the fitted lines.
+fn markdown_of_grid(selection: &Selection<'_>) -> String {
+    markdown::grid::medians(selection) + &markdown::grid::fitted_lines(selection)
 }
 
 /// Formats each sweep at its best configuration, unless the user has left out the limits, series or
@@ -419,9 +418,10 @@ fn markdown_of_several(
     selection: &Selection<'_>,
 ) -> String {
     if args.view.no_limits || selection.is_partial() || args.view.y.is_some() {
-        markdown_of_grid(args, selection)
+        markdown_of_grid(selection)
     } else {
         markdown::comparison::designs(combined, selection, &args.view.rename)
+            + &markdown::grid::fitted_lines(selection)
     }
 }
 

@@ -27,12 +27,12 @@ pub(super) struct ViewArgs {
     /// Replace the title
     #[arg(long, value_name = "TEXT", conflicts_with = "no_title", value_parser = parse_title)]
     title: Option<&'static str>,
-    /// Leave out the title, the subtitle and the settings of the runs
+    /// Leave out the title, and the footer with the settings of the runs
     #[arg(long)]
     no_title: bool,
     /// Leave out the limits, the stars, and whether a row has passed
     ///
-    /// With --format markdown, print the whole grid of each sweep, and its fitted lines.
+    /// With --format markdown, print the whole grid of each sweep.
     #[arg(long)]
     pub no_limits: bool,
     /// Put the batch timeout, or the parameter of --x, on a logarithmic axis

@@ -4,4 +4,5 @@ mod figure;
 mod files;
 mod fit;
 mod report;
+mod shape;
 mod tutorial;

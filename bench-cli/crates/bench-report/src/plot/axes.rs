@@ -216,6 +216,11 @@ impl Axis {
         }
     }
 
+    /// Returns whether the title is no longer than an axis of `length` pixels.
+    pub(super) fn has_room_for_title(&self, length: i32) -> bool {
+        text_width(&self.title, TITLE_FONT) <= f64::from(length)
+    }
+
     pub(super) fn untitled(self) -> Axis {
         Axis {
             title: String::new(),

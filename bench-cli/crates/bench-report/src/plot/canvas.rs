@@ -20,7 +20,7 @@ use super::overlaps::{self, Mark, Rect};
 use super::page::Page;
 pub use super::shapes::RADIUS;
 use super::shapes::{self, Element};
-use super::style::{BOLD, Colour, FAMILIES, FAMILY, LINE, Look, REGULAR};
+use super::style::{BOLD, Colour, FAMILIES, FAMILY, INK, LINE, Look, REGULAR};
 
 /// `(x, y)` in pixels from the top left corner.
 pub type Position = (f64, f64);
@@ -191,7 +191,11 @@ impl Canvas {
 
     /// Draws the small star that marks a recommended value above a chart, and in a legend.
     pub fn star(&mut self, at: Position) {
-        self.add([shapes::star(at)]);
+        self.coloured_star(at, INK);
+    }
+
+    pub(super) fn coloured_star(&mut self, at: Position, colour: Colour) {
+        self.add([shapes::star(at, colour)]);
         self.mark_star(at);
     }
 

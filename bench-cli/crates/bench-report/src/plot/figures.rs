@@ -11,13 +11,16 @@ use bench_sweep::spec::Parameter;
 use bench_sweep::spec::names::plain_name;
 
 use super::canvas::without_notes;
+use super::fitted::Lines;
 use super::levels::Levels;
 use super::page::Page;
+use super::palette::Palette;
 use super::selection::{Selection, figure_series};
-use super::trade_off::several::{self, Charts};
+use super::trade_off::{Charts, several};
 use super::{
     BREAKDOWN, BYTES, Content, DISTRIBUTION, EFFECTS, FRONTIER, HEAT_MAP, LATENCY_FIT, MESSAGES,
-    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, heat_map, height, latency, messages, trade_off,
+    PLOTS, STACKED_TRADE_OFF, TRADE_OFF, axes, frontier, heat_map, height, latency, messages,
+    trade_off,
 };
 use crate::Picture;
 
@@ -69,9 +72,14 @@ impl<'s, 'a> Figures<'s, 'a> {
         height::fitted(self.selection.page, |page| {
             let content = Content {
                 series: &series,
-                ..self.content(page)
+                ..self.content_of_trade_off(page)
             };
-            several::render(content, &curves, &levels, Charts::All, trade_off::WIDE)
+            several::render(
+                content,
+                self.lines(&curves, &levels),
+                Charts::All,
+                trade_off::WIDE,
+            )
         })
     }
 
@@ -99,6 +107,7 @@ impl<'s, 'a> Figures<'s, 'a> {
         );
         height::fitted(self.selection.page, |page| match name {
             LATENCY_FIT => self.draw_content(name, self.content_of_fits(page)),
+            TRADE_OFF => self.draw_content(name, self.content_of_trade_off(page)),
             _ => self.draw_content(name, self.content(page)),
         })
     }
@@ -140,13 +149,15 @@ impl<'s, 'a> Figures<'s, 'a> {
                         series: &series,
                         ..content
                     },
-                    &curves,
-                    &levels,
+                    self.lines(&curves, &levels),
                 )
             }
-            LATENCY_FIT => latency::render(content, &self.curves, &Levels::default()),
+            LATENCY_FIT => latency::render(content, self.lines(&self.curves, &Levels::default())),
             TRADE_OFF if on_words.is_none() => self.draw_trade_off(whole, trade_off::WIDE),
             HEAT_MAP => heat_map::render(content, &self.curves),
+            MESSAGES => messages::draw_with(content, &self.selection.palette),
+            BYTES => messages::draw_bytes_with(content, &self.selection.palette),
+            FRONTIER => frontier::draw_with(content, &self.selection.palette),
             _ => draw(content),
         }
     }
@@ -167,7 +178,7 @@ impl<'s, 'a> Figures<'s, 'a> {
             series: &series,
             ..whole
         };
-        trade_off::render(content, &curves, &levels, screen_width)
+        trade_off::render(content, self.lines(&curves, &levels), screen_width)
     }
 
     /// Draws the trade-off as a report shows it on a phone, if that plot applies.
@@ -244,12 +255,23 @@ impl<'s, 'a> Figures<'s, 'a> {
                         series,
                         ..self.content_of_fits(self.selection.page)
                     },
-                    curve,
-                    &Levels::default(),
+                    Lines {
+                        curves: curve,
+                        levels: &Levels::default(),
+                        palette: &Palette::default(),
+                    },
                 )?,
             });
         }
         Ok(pictures)
+    }
+
+    fn lines<'l>(&'l self, curves: &'l [Curve<'l>], levels: &'l Levels<'l>) -> Lines<'l> {
+        Lines {
+            curves,
+            levels,
+            palette: &self.selection.palette,
+        }
     }
 
     fn content(&self, page: Page) -> Content<'_> {
@@ -269,6 +291,15 @@ impl<'s, 'a> Figures<'s, 'a> {
         Content {
             page,
             ..Content::of(&self.series)
+        }
+    }
+
+    /// The trade-off of one sweep illustrates its table, which has the default limits. That of several has no such table.
+    fn content_of_trade_off(&self, page: Page) -> Content<'_> {
+        if self.selection.is_combined {
+            self.content_of_fits(page)
+        } else {
+            self.content(page)
         }
     }
 

@@ -84,6 +84,12 @@ impl Labels {
         );
     }
 
+    /// Returns whether `place` is inside the chart, and covers no label, point or line.
+    pub(super) fn is_free(&self, place: &Rect) -> bool {
+        let mut taken = self.labels.iter().chain(&self.points).chain(&self.lines);
+        place.is_inside(&self.bounds) && !taken.any(|taken| taken.overlaps(place))
+    }
+
     /// Writes a label just inside the top right corner of an area, or else as near to that as possible.
     pub fn write_in_corner(&mut self, canvas: &mut Canvas, (right, top): Position, label: &str) {
         const INSET: f64 = 6.0;
@@ -211,10 +217,6 @@ impl Labels {
                     },
                 )
             });
-        let taken = || self.labels.iter().chain(&self.points).chain(&self.lines);
-        let is_free = |place: &Rect| {
-            place.is_inside(&self.bounds) && !taken().any(|taken| taken.overlaps(place))
-        };
         // A leader line (from a point to its label) must not cross another label. It may cross a point or a
         // line, but the position is then ranked as if it were farther away by these penalties, in pixels.
         const POINT_PENALTY: f64 = 60.0;
@@ -240,7 +242,7 @@ impl Labels {
             if best.is_some_and(|(min_cost, _)| min_cost <= distance) {
                 break;
             }
-            if !is_free(&place) || crosses(&place, &self.labels) {
+            if !self.is_free(&place) || crosses(&place, &self.labels) {
                 continue;
             }
             let extra = |obstacles, pixels| {

@@ -1,33 +1,19 @@
 //! Latency against the x parameter (usually the batch timeout), with fitted lines. One series has all its latencies in
 //! [one chart](super::fitted), and [several series](super::trade_off::several) share a chart for each latency.
 
-use anyhow::ensure;
-use bench_sweep::analysis::conclusions::Curve;
-use bench_sweep::analysis::{MetricDef, Series};
+use bench_sweep::analysis::MetricDef;
 
-use super::axes::{self, Axes};
-use super::chart::Chart;
-use super::layout::{self, Layout, MARGIN};
+use super::fitted::Lines;
 use super::levels::Levels;
-use super::runs::nothing_to_draw;
-use super::trade_off::several::{self, Charts};
-use super::{Content, fitted, key, side_by_side, trade_off};
+use super::palette::Palette;
+use super::trade_off::{self, Charts};
+use super::{Content, side_by_side};
 
-const CHART_HEIGHT: i32 = 420;
-/// Pixels to the right of the chart, for the end of its last label.
-const CHART_RIGHT: i32 = 10;
-/// Pixels above the chart for stars.
-const STAR_ROW: i32 = 10;
-
-/// Draws the plot as SVG. `curves` have the lines of the series.
+/// Draws the plot as SVG.
 ///
 /// # Errors
 /// If no run is ok.
-pub(crate) fn render(
-    content: Content<'_>,
-    curves: &[Curve<'_>],
-    levels: &Levels<'_>,
-) -> anyhow::Result<String> {
+pub(crate) fn render(content: Content<'_>, lines: Lines<'_>) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     if side_by_side::applies(series) {
         let usual = vec![MetricDef::MEDIAN, MetricDef::P95, MetricDef::MAX];
@@ -35,57 +21,7 @@ pub(crate) fn render(
         metrics.retain(|metric| metric.is_latency());
         return side_by_side::draw(content, "Latency", &metrics);
     }
-
-    match series {
-        [_] => render_one(content, curves, levels),
-        _ => several::render(content, curves, levels, Charts::Latencies, trade_off::WIDE),
-    }
-}
-
-fn render_one(
-    content: Content<'_>,
-    curves: &[Curve<'_>],
-    levels: &Levels<'_>,
-) -> anyhow::Result<String> {
-    let Content { series, page, .. } = content;
-    let (panels, scales) = fitted::prepare(content, curves, levels);
-    let panel = &panels[0];
-    ensure!(panel.has_runs(), nothing_to_draw(series));
-    let layout = Layout {
-        page,
-        title: &trade_off::title(series, &panel.quantiles, false),
-        subtitle: &scales.subtitle(&panels, page),
-        footer: layout::settings(series),
-    };
-
-    let width = layout::width(page, layout::COLUMN);
-    let chart_height = layout::height(page, width - axes::LEFT, CHART_HEIGHT);
-    let key = panel.key(&scales, width, page);
-    let star_row = if panel.recommended.is_empty() {
-        0
-    } else {
-        STAR_ROW
-    };
-    let above = key::height(&key) + star_row;
-
-    let y_title = format!("{} (ms)", Series::latency_name(series));
-    let shown: Vec<_> = panel.records().collect();
-    let size = (width, above + chart_height + axes::BELOW);
-    Ok(layout.draw_runs(&shown, size, |canvas, top| {
-        key::draw(canvas, (MARGIN, top), width, &panel.title(), &key);
-
-        let axes = Axes {
-            left: MARGIN + axes::LEFT,
-            top: top + above,
-            width: width - axes::LEFT - CHART_RIGHT,
-            height: chart_height,
-            x: scales.x.clone(),
-            y: scales.y.clone().titled(&y_title),
-        };
-        let mut chart = Chart::new(canvas, axes);
-        panel.draw(&mut chart, &scales);
-        panel.label_values(&mut chart);
-    }))
+    trade_off::render_charts(content, lines, Charts::Latencies, trade_off::WIDE)
 }
 
 /// Draws latency with lines through all runs as SVG, with all series on the same axes.
@@ -93,12 +29,18 @@ fn render_one(
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(content, content.conclusions().curves(), &Levels::default())
+    let conclusions = content.conclusions();
+    let lines = Lines {
+        curves: conclusions.curves(),
+        levels: &Levels::default(),
+        palette: &Palette::default(),
+    };
+    render(content, lines)
 }
 
 #[cfg(test)]
 mod tests {
-    use bench_sweep::analysis::Conclusions;
+    use bench_sweep::analysis::{Conclusions, Series};
     use bench_sweep::examples::{example, failed, of_strategy, with_max};
     use bench_sweep::record::{Quantile, RunRecord, Status};
     use bench_sweep::spec::Limits;
@@ -114,9 +56,9 @@ mod tests {
         let series = Series::group(&records);
         let svg = draw(Content::of(&series)).unwrap();
         assert_eq!(svg, draw(Content::of(&series)).unwrap());
-        assert!(svg.starts_with("<svg width=\"616\""), "{}", &svg[..80]);
+        assert!(svg.starts_with("<svg width=\"840\""), "{}", &svg[..80]);
         for word in [
-            "median = (0.500 ± 0.000) · timeout + (200 ± 0) ms",
+            "median = 0.500 · timeout + 200 ms",
             "batch timeout (ms)",
             "stable latency (ms)",
             "hub (7 runs)",
@@ -160,8 +102,11 @@ mod tests {
                     page,
                     ..Content::of(&series)
                 },
-                conclusions.curves(),
-                &Levels::default(),
+                Lines {
+                    curves: conclusions.curves(),
+                    levels: &Levels::default(),
+                    palette: &Palette::default(),
+                },
             )
             .unwrap();
             for text in ["max = (1.0", "fitted on 200–600 ms<", ">not fitted<"] {
@@ -190,15 +135,10 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_fits_nowhere_says_so() {
-        let svg = draw(Content::of(&Series::group(&swept(|timeout| {
-            500 + timeout / 200 % 2 * 1000
-        }))))
-        .unwrap();
-        assert!(
-            svg.matches(">the line of the max fits poorly").count() == 1
-                && !svg.contains("not fitted")
-        );
+    fn a_line_that_fits_nowhere_has_its_r_squared_and_no_apology() {
+        let zigzag = swept(|timeout| 500 + timeout / 200 % 2 * 1000);
+        let svg = draw(Content::of(&Series::group(&zigzag))).unwrap();
+        assert!(svg.contains(">R² = 0.000<") && !svg.contains("poor"));
     }
 
     #[test]
@@ -301,22 +241,6 @@ mod tests {
     }
 
     #[test]
-    fn the_chart_has_more_room_than_all_text_around_it() {
-        let records = swept(|timeout| if timeout == 200 { 1400 } else { 5 * timeout });
-        let series = Series::group(&records);
-        let limits = &Limits::CHALLENGES[1..];
-        let recommended = Recommended::all(&series, limits);
-        let svg = draw(Content {
-            limits,
-            recommended: &recommended,
-            ..Content::of(&series)
-        })
-        .unwrap();
-        let height: i32 = svg.split('"').nth(3).unwrap().parse().unwrap();
-        assert!(2 * (CHART_HEIGHT + axes::BELOW) > height, "{height}");
-    }
-
-    #[test]
     fn the_maximum_is_drawn_over_all_else() {
         let svg = draw(Content::of(&Series::group(&swept(|timeout| timeout + 200)))).unwrap();
         let colour = |quantile| style::of(quantile).colour.to_string();
@@ -352,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn the_subtitle_counts_late_runs() {
+    fn a_note_counts_late_runs() {
         let records = [
             example(50, 1),
             example(100, 1),

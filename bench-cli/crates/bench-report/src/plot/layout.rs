@@ -117,7 +117,7 @@ impl Layout<'_> {
     }
 }
 
-fn lateness_notice(runs: &[&RunRecord]) -> Option<String> {
+pub(super) fn lateness_notice(runs: &[&RunRecord]) -> Option<String> {
     let late = runs
         .iter()
         .filter(|run| run.is_late() && run.is_result())
@@ -162,6 +162,14 @@ pub(super) fn wrap_lines(texts: &[&str], font: Font, width: i32) -> Vec<String> 
 /// Returns the width of the contents in pixels: `screen` on a screen, the column's width on paper.
 pub fn width(page: Page, screen: i32) -> i32 {
     page.width().map_or(screen, |width| width - 2 * MARGIN)
+}
+
+/// Like [`width`], for a figure that is laid out for the shape of the page, if that has a width and a height in pixels.
+pub(super) fn adaptive_width(page: Page, screen: i32) -> i32 {
+    width(
+        page,
+        page.layout_width.map_or(screen, |width| width - 2 * MARGIN),
+    )
 }
 
 /// Returns a chart's height in pixels: `screen` on a screen, 3/4 of `width` on paper, or what fills the page's height.

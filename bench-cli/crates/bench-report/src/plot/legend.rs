@@ -10,7 +10,7 @@ const BELOW: i32 = 12;
 /// Pixels between entries on one line.
 const GAP: i32 = 28;
 /// The length in pixels of the line segment that represents a curve.
-pub(super) const SAMPLE: i32 = 44;
+const SAMPLE: i32 = 44;
 
 /// The symbol of a legend entry.
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -14,10 +14,11 @@ use super::levels::Levels;
 use super::limits::LimitLine;
 use super::multiples::multiples;
 use super::page::Page;
+use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, RunPoint, note, nothing_to_draw};
 use super::side_by_side;
-use super::style::{self, INK, Look, MUTED};
+use super::style::{INK, Look, MUTED};
 use bench_sweep::analysis::{MetricDef, Series};
 use bench_sweep::model::MessageModel;
 use bench_sweep::record::RunRecord;
@@ -31,7 +32,11 @@ const STEPS: u32 = 200;
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(content, "Messages", MetricDef::MSGS_PER_OP)
+    draw_with(content, &Palette::default())
+}
+
+pub(super) fn draw_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
+    render(content, palette, "Messages", MetricDef::MSGS_PER_OP)
 }
 
 /// Draws the plot of bytes as SVG.
@@ -39,6 +44,10 @@ pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
 /// # Errors
 /// If no run has them.
 pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
+    draw_bytes_with(content, &Palette::default())
+}
+
+pub(super) fn draw_bytes_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
     ensure!(
         !content.series.iter().all(Series::is_forecast),
         "bytes are not forecast, since a batcher changes no body"
@@ -58,6 +67,7 @@ pub fn draw_bytes(content: Content<'_>) -> anyhow::Result<String> {
             series: &measured,
             ..content
         },
+        palette,
         "Bytes",
         MetricDef::BYTES_PER_OP,
     )
@@ -76,7 +86,12 @@ pub(super) fn has_bytes(series: &[Series<'_>]) -> bool {
 }
 
 /// Draws `metric`. `what` begins the title.
-fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyhow::Result<String> {
+fn render(
+    content: Content<'_>,
+    palette: &Palette,
+    what: &str,
+    metric: &'static MetricDef,
+) -> anyhow::Result<String> {
     let Content {
         limits,
         recommended,
@@ -90,7 +105,7 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     }
     let panels: Vec<Vec<MessageCurve<'_>>> = multiples(series)
         .into_iter()
-        .map(|panel| curves(panel, metric))
+        .map(|panel| curves(panel, palette, metric))
         .collect();
     let all = || panels.iter().flatten();
     ensure!(
@@ -182,10 +197,14 @@ fn render(content: Content<'_>, what: &str, metric: &'static MetricDef) -> anyho
     ))
 }
 
-fn curves<'a>(series: &'a [Series<'_>], metric: &'static MetricDef) -> Vec<MessageCurve<'a>> {
+fn curves<'a>(
+    series: &'a [Series<'_>],
+    palette: &Palette,
+    metric: &'static MetricDef,
+) -> Vec<MessageCurve<'a>> {
     series
         .iter()
-        .zip(style::of_series(series))
+        .zip(palette.looks(series))
         .map(|(series, look)| MessageCurve::new(series, look, metric))
         .collect()
 }

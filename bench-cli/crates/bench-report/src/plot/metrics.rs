@@ -13,7 +13,10 @@ const CHOICES: [(&MetricDef, &[&str]); 5] = [
     (MetricDef::P95, &["stable_p95_ms"]),
     (MetricDef::P99, &["stable_p99_ms"]),
     (MetricDef::MAX, &["stable_max_ms"]),
-    (MetricDef::MSGS_PER_OP, &["msgs", "messages", "msgs_per_op"]),
+    (
+        MetricDef::MSGS_PER_OP,
+        &["msgs", "messages", "msgs_per_op", "messages_per_op"],
+    ),
 ];
 
 /// A set of metrics, or the usual ones of each figure and table.
@@ -71,7 +74,9 @@ impl FromStr for Metrics {
         for name in list.split(',').map(|name| name.trim().to_lowercase()) {
             let index = CHOICES
                 .iter()
-                .position(|(metric, aliases)| metric.label == name || aliases.contains(&&*name))
+                .position(|(metric, aliases)| {
+                    metric.label == name || aliases.contains(&&*name.replace('-', "_"))
+                })
                 .ok_or_else(|| {
                     format!("{name:?} is no metric; choose from median, p95, p99, max and msgs")
                 })?;

@@ -9,8 +9,8 @@
 //! | [`figures`] | which plots apply to that selection, and what each shows |
 //! | [`layout`] | title, subtitle and footer |
 //! | [`legend`] | the legend |
-//! | [`fitted`] | the chart of latencies with fitted lines |
-//! | [`key`] | the legend of that chart, with the equations |
+//! | [`fitted`] | the chart of latencies with fitted lines, and its equations |
+//! | [`key`] | the symbols in the legend of that chart |
 //! | [`chart`] | one chart: lines, bands, markers, tooltips and labels in data coordinates |
 //! | [`axes`] | plotters coordinates, grid, tick labels and axis titles |
 //! | [`shapes`] | lines, areas and markers as plotters elements |
@@ -24,6 +24,7 @@
 //! | [`levels`] | designs without a timeout as labelled lines |
 //! | [`rename`] | the user's names for series |
 //! | [`short_names`] | names for the series of several sweeps |
+//! | [`palette`] | keeps the look of a series while others are hidden |
 //! | [`style`] | colours, markers and fonts |
 //! | [`canvas`] | the SVG document, in pixels |
 //! | [`backend`] | the plotters backend that writes SVG elements |
@@ -31,7 +32,7 @@
 //! | [`mod@file`] | writes an SVG, PNG or PDF |
 //!
 //! To add a plot, call `Layout::draw_runs`, create a [`chart::Chart`] for each panel, and list the plot in
-//! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`latency`] is a short example.
+//! [`PLOTS`]. [`chart::Chart::draw`] accepts any plotters element. [`breakdown`] is a short example.
 //!
 //! The font is bundled, so the same runs give the same bytes on every machine.
 
@@ -61,6 +62,7 @@ pub(crate) mod metrics;
 mod multiples;
 mod overlaps;
 pub mod page;
+mod palette;
 mod recommended;
 pub mod rename;
 mod runs;

@@ -3,7 +3,7 @@
 use bench_sweep::analysis::Series;
 
 /// The maximum number of series in one panel.
-pub(super) const MAX_SERIES: usize = 6;
+const MAX_SERIES: usize = 6;
 
 /// Splits the series into panels, keeping their order. Groups series whose names share a prefix (their first
 /// parameters). If that gives too many or too large panels, fills each panel in turn instead.
@@ -26,6 +26,20 @@ pub fn multiples<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
         .map(by_parts)
         .find(fits)
         .unwrap_or_else(|| series.chunks(MAX_SERIES).collect())
+}
+
+/// Divides many series among rows of charts. If possible, each row compares the designs under one set of settings, so
+/// that a colour means the same in all rows.
+pub(super) fn rows_of_designs<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
+    let by_settings: Vec<_> = series.chunk_by(|a, b| a.settings == b.settings).collect();
+    let fills_rows = by_settings
+        .iter()
+        .all(|row| (2..=MAX_SERIES).contains(&row.len()));
+    if series.len() > MAX_SERIES && fills_rows {
+        by_settings
+    } else {
+        multiples(series)
+    }
 }
 
 /// Returns the first `count` comma-separated parts of a name.

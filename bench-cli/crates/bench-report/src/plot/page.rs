@@ -50,6 +50,8 @@ pub struct Page {
     pub(super) height: Option<Height>,
     /// The height of each chart that gives the figure its `height`.
     pub(super) chart_height: Option<i32>,
+    /// The width of the layout, if the figure may choose one that suits the shape of the page.
+    pub(super) layout_width: Option<i32>,
     /// Whether the user wants the metrics on logarithmic axes.
     pub(super) has_log_y: bool,
     pub(super) metrics: Metrics,
@@ -79,6 +81,7 @@ impl Page {
             pixel_width: None,
             height: None,
             chart_height: None,
+            layout_width: None,
             has_log_y: false,
             metrics: Metrics::USUAL,
         }
@@ -148,6 +151,23 @@ impl Page {
         Page {
             height: None,
             ..self.with_chart_height(chart_height)
+        }
+    }
+
+    /// Returns the width and the height in pixels, if the user has given both and the layout is scaled to them.
+    pub(super) fn scaled_size(self) -> Option<(i32, i32)> {
+        match (self.pixel_width, self.height) {
+            (Some(width @ MIN_SCALED_PIXELS..), Some(Height::Pixels(height))) => {
+                Some((width, height))
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) const fn with_layout_width(self, pixels: i32) -> Page {
+        Page {
+            layout_width: Some(pixels),
+            ..self
         }
     }
 
@@ -303,7 +323,7 @@ impl FromStr for Width {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Width, String> {
-        let Some(number) = text.strip_suffix("px") else {
+        let Some(number) = number_of_pixels(text) else {
             return width(text)
                 .map(Width::Millimetres)
                 .map_err(|error| format!("{error} for paper, or 1200px for a screen"));
@@ -312,7 +332,7 @@ impl FromStr for Width {
         match number.trim().parse() {
             Ok(pixels) if PIXEL_WIDTHS.contains(&pixels) => Ok(Width::Pixels(pixels)),
             _ => Err(format!(
-                "write a whole number of pixels from {}px to {}px",
+                "write a whole number of pixels from {}px to {}px, or a width on paper such as 84mm",
                 PIXEL_WIDTHS.start(),
                 PIXEL_WIDTHS.end()
             )),
@@ -332,7 +352,7 @@ impl FromStr for Height {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Height, String> {
-        let Some(number) = text.strip_suffix("px") else {
+        let Some(number) = number_of_pixels(text) else {
             return width(text).map(Height::Millimetres).map_err(|_| {
                 format!("{text:?} is not a height; write 600px for a screen, or 60mm, 6cm or 2.4in for paper")
             });
@@ -345,6 +365,12 @@ impl FromStr for Height {
             )),
         }
     }
+}
+
+/// Returns the digits of a length in pixels, which is the unit of a bare number.
+fn number_of_pixels(text: &str) -> Option<&str> {
+    let is_bare = text.parse::<u32>().is_ok();
+    text.strip_suffix("px").or(is_bare.then_some(text))
 }
 
 impl fmt::Display for Height {

@@ -187,39 +187,50 @@ fn meaning(stars: &[Recommended]) -> String {
     }
 }
 
-/// Draws a vertical line at each of the `recommended` values, below all runs that are drawn later.
-pub(super) fn draw_guides<'r>(
-    chart: &mut Chart<'_>,
-    recommended: impl Iterator<Item = &'r Recommended>,
-) {
-    let look = Look {
-        dash: Some((4, 4)),
-        ..Look::solid(MUTED)
-    };
-    for x in distinct_xs(recommended) {
-        let ends = [(x, chart.axes.y.start), (x, chart.axes.y.end)];
+/// A recommended value on the horizontal axis, in the colour of its series.
+#[derive(Clone, Copy)]
+pub(super) struct Guide {
+    x: f64,
+    colour: Colour,
+}
+
+impl Guide {
+    /// Returns a guide for each value of the `stars`. A value that is recommended for several series is black.
+    pub fn all<'r>(stars: impl Iterator<Item = (&'r Recommended, Colour)>) -> Vec<Guide> {
+        let mut guides: Vec<Guide> = Vec::new();
+        for (star, colour) in stars {
+            match guides.iter_mut().find(|guide| guide.x == star.x) {
+                Some(shared) if shared.colour != colour => shared.colour = INK,
+                Some(_) => {}
+                None => guides.push(Guide { x: star.x, colour }),
+            }
+        }
+        guides
+    }
+
+    /// Draws the vertical line, below all runs that are drawn later.
+    pub fn draw_line(self, chart: &mut Chart<'_>) {
+        let colour = if self.colour == INK {
+            MUTED
+        } else {
+            self.colour
+        };
+        let look = Look {
+            dash: Some((4, 4)),
+            ..Look::solid(colour)
+        };
+        let ends = [(self.x, chart.axes.y.start), (self.x, chart.axes.y.end)];
         chart.line(&ends, look, 0.8);
+        chart.avoid_line(&ends);
     }
-}
 
-/// Draws a star above the chart at each of the `recommended` values. There, it hides no run, and lies on no limit.
-pub(super) fn draw_above<'r>(
-    chart: &mut Chart<'_>,
-    recommended: impl Iterator<Item = &'r Recommended>,
-) {
-    /// Pixels between the top of the chart and the centre of a star.
-    const RISE: f64 = 7.0;
-    for x in distinct_xs(recommended) {
-        let (x, top) = chart.position((x, chart.axes.y.end));
-        chart.canvas.star((x, top - RISE));
+    /// Draws the star above the chart. There, it hides no run, and lies on no limit.
+    pub fn draw_star(self, chart: &mut Chart<'_>) {
+        /// Pixels between the top of the chart and the centre of a star.
+        const RISE: f64 = 7.0;
+        let (x, top) = chart.position((self.x, chart.axes.y.end));
+        chart.canvas.coloured_star((x, top - RISE), self.colour);
     }
-}
-
-fn distinct_xs<'r>(stars: impl Iterator<Item = &'r Recommended>) -> Vec<f64> {
-    let mut xs: Vec<f64> = stars.map(|star| star.x).collect();
-    xs.sort_by(f64::total_cmp);
-    xs.dedup();
-    xs
 }
 
 /// Draws labelled stars around data points. `names` are those of all series in the chart.

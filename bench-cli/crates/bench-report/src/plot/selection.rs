@@ -13,6 +13,7 @@ use bench_sweep::spec::names::first_names;
 use super::Recommended;
 use super::metrics::{self, Metrics};
 use super::page::Page;
+use super::palette::Palette;
 use super::rename::{self, Rename};
 
 /// The most names that an error lists.
@@ -95,6 +96,9 @@ pub struct Selection<'a> {
     pub(super) page: Page,
     /// Whether `--series` has left out any.
     is_partial: bool,
+    pub(super) palette: Palette,
+    /// Whether the series come from several sweeps.
+    pub(super) is_combined: bool,
 }
 
 impl<'a> Selection<'a> {
@@ -131,6 +135,8 @@ impl<'a> Selection<'a> {
             are_limits_named: choices.names_limits || has_named_limits(sweep),
             page: choices.page,
             is_partial: false,
+            palette: Palette::default(),
+            is_combined: false,
         };
         selection.narrowed(choices)
     }
@@ -180,6 +186,8 @@ impl<'a> Selection<'a> {
             are_limits_named: choices.names_limits || sweeps.clone().any(has_stored_limits),
             recommended,
             page: choices.page,
+            palette: Palette::default(),
+            is_combined: true,
             is_partial: false,
         };
         selection.narrowed(choices)
@@ -219,11 +227,12 @@ impl<'a> Selection<'a> {
         }
 
         self.is_partial = is_wanted.contains(&false);
-        let mut is_wanted = is_wanted.into_iter();
-        self.shown.retain(|_| is_wanted.next() == Some(true));
         if self.is_partial {
+            self.palette = Palette::new(&figure_series(&self.shown));
             self.as_written.clear();
         }
+        let mut is_wanted = is_wanted.into_iter();
+        self.shown.retain(|_| is_wanted.next() == Some(true));
 
         let records: Vec<&RunRecord> = self.records().collect();
         if let Some(on_words) = &mut self.on_words {

@@ -127,8 +127,8 @@ fn star_outline() -> [Point; 10] {
 }
 
 /// Builds the star that marks a recommended value above a chart.
-pub(super) fn star(at: Point) -> Element {
-    rimmed_polygon(at, &star_outline(), INK, 7.0, 0.0)
+pub(super) fn star(at: Point, colour: Colour) -> Element {
+    rimmed_polygon(at, &star_outline(), colour, 7.0, 0.0)
 }
 
 /// Builds the outline of a star, through which the runs of its configuration show.

@@ -1,7 +1,7 @@
 //! Formats a fitted line as text. The terminal and the plots share this code, so that they cannot disagree.
 
 use bench_harness::plural::count;
-use bench_sweep::analysis::caveat::{self, Caveat};
+use bench_sweep::analysis::caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::{Fit, FitError, Metric, Series};
@@ -17,16 +17,11 @@ pub(crate) fn equation(series: &Series<'_>, quantile: Quantile, fit: &Fit) -> St
 /// Formats what follows the equals sign of an [`equation`].
 pub(crate) fn right_side(series: &Series<'_>, fit: &Fit) -> String {
     let axis = axis(series);
-    let slope = slope(fit);
-    let intercept = intercept(fit);
-    let (sign, intercept) = intercept
-        .strip_prefix('-')
-        .map_or(('+', &*intercept), |rest| ('−', rest));
-    if Rounded::shows_margins(fit) {
-        format!("({slope}) · {axis} {sign} ({intercept}) ms")
-    } else {
-        format!("{slope} · {axis} {sign} {intercept} ms")
-    }
+    let slope = Rounded::slope(fit).as_term();
+    let mut intercept = Rounded::intercept(fit);
+    let sign = if intercept.value < 0.0 { '−' } else { '+' };
+    intercept.value = intercept.value.abs();
+    format!("{slope} · {axis} {sign} {} ms", intercept.as_term())
 }
 
 /// Appends the number of runs to an `equation` that has no margins to show how far it can be trusted.
@@ -58,12 +53,10 @@ pub(crate) fn of_messages(series: &Series<'_>) -> Option<String> {
     let straight = Line::fit(&points).ok()?;
     let better = inverse.filter(|inverse| inverse.r_squared > straight.r_squared);
     let (operator, line) = better.map_or(('·', straight), |line| ('/', line));
-    let (slope, intercept) = (
-        interval(line.slope, line.slope_margin()),
-        interval(line.intercept, line.intercept_margin()),
-    );
+    let slope = Rounded::new(line.slope, line.slope_margin()).as_term();
+    let intercept = Rounded::new(line.intercept, line.intercept_margin()).as_term();
     Some(format!(
-        "msgs/op = ({slope}) {operator} {} + ({intercept}); R² = {:.3}",
+        "msgs/op = {slope} {operator} {} + {intercept}; R² = {:.3}",
         axis(series),
         line.r_squared
     ))
@@ -95,11 +88,6 @@ pub(crate) fn axis(series: &Series<'_>) -> String {
     }
 }
 
-/// Formats an estimate with only the digits that its margin supports, as in `2.4 ± 0.4`.
-pub(crate) fn interval(value: f64, margin: f64) -> String {
-    Rounded::new(value, margin).to_string()
-}
-
 /// Returns the median and the maximum, to which limits apply. A table that lacks one of them shows all that it has.
 pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
     let limited = [Quantile::P50, Quantile::Max];
@@ -111,18 +99,6 @@ pub(crate) fn main_quantiles(series: &Series<'_>) -> Vec<Quantile> {
     } else {
         limited.to_vec()
     }
-}
-
-/// Says where a line fits poorly. Returns `None` for any other caveat.
-pub(crate) fn departure(quantile: Quantile, caveat: &Caveat) -> Option<String> {
-    let Caveat::Off { range, .. } = caveat else {
-        return None;
-    };
-    let sentence = format!("the line of the {} fits poorly", quantile.label());
-    Some(match range {
-        Some(range) => format!("{sentence} {range}"),
-        None => sentence,
-    })
 }
 
 /// Says on which range the lines were fitted. Returns `None` if there is no line.
@@ -188,7 +164,7 @@ mod tests {
             (-1234.0, 260.0, "-1230 ± 260"),
             (0.5, 1e-17, "0.500 ± 0.000"),
         ] {
-            assert_eq!(interval(value, margin), shown);
+            assert_eq!(Rounded::new(value, margin).to_string(), shown);
         }
     }
 }

@@ -1,11 +1,10 @@
 //! The fitted lines of a sweep in words, for the top of `report.html`.
 
 use bench_sweep::analysis::Conclusions;
-use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::Quantile;
 
-use super::equation;
+use super::{equation, fit_remarks};
 
 /// The most series whose lines are explained.
 const MAX_SERIES: usize = 3;
@@ -23,16 +22,11 @@ impl<'a> Lines<'a> {
     fn new(curve: &'a Curve<'_>, has_others: bool) -> Lines<'a> {
         let series = curve.series();
         let line = |quantile| match curve.fit(quantile) {
-            Ok(fit) => {
-                let doubt = Caveat::of(series, quantile, fit)
-                    .filter(|caveat| !matches!(caveat, Caveat::Off { .. }));
-                let mut clauses = vec![
-                    equation::equation(series, quantile, fit),
-                    equation::quality(fit),
-                ];
-                clauses.extend(doubt.map(|caveat| caveat.with_advice(series)));
-                Some(clauses.join("; "))
-            }
+            Ok(fit) => Some(format!(
+                "{}; {}",
+                equation::equation(series, quantile, fit),
+                equation::quality(fit)
+            )),
             Err(why) if has_others => Some(equation::no_line(series, quantile, *why)),
             Err(_) => equation::constant(series, quantile),
         };
@@ -48,11 +42,7 @@ impl<'a> Lines<'a> {
             *first = format!("{first}; {range}");
         }
 
-        // The lines usually bend together, so only the first departure is named.
-        equations.extend(quantiles.into_iter().find_map(|quantile| {
-            let caveat = Caveat::of(series, quantile, curve.fit(quantile).ok()?)?;
-            equation::departure(quantile, &caveat)
-        }));
+        equations.extend(fit_remarks::all(curve, &quantiles));
         Lines {
             series: &series.name,
             equations,

@@ -18,6 +18,7 @@ pub(crate) mod differences;
 pub(crate) mod equation;
 pub mod failures;
 pub mod findings;
+pub(crate) mod fit_remarks;
 pub(crate) mod fitted_lines;
 pub mod heading;
 

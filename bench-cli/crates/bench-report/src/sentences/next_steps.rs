@@ -1,13 +1,18 @@
 //! The commands that would tell more about a sweep.
 
+use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 
 use bench_runner::options::shell;
 use bench_runner::options::usage::PROGRAM;
 use bench_sweep::analysis::advice::{NextSweep, PROOF};
 use bench_sweep::analysis::conclusions::{Candidate, ChallengeOutcome, Decision, Doubt, Scenario};
+use bench_sweep::analysis::trend::{self, ShortGrid};
 use bench_sweep::analysis::{Conclusions, Series};
-use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec};
+use bench_sweep::spec::{Limits, Parameter, RunSpec, SweepSpec, command};
+
+use super::equation;
 
 const TO_TUNE: &str = "To search for the longest timeout within the limits";
 
@@ -166,6 +171,43 @@ pub fn most_useful(
             })
         })
         .last()
+}
+
+/// Returns the command that adds longer timeouts to a grid that shows no trend, if it has too few of those.
+#[doc(hidden)]
+pub fn longer_timeouts(conclusions: &Conclusions<'_>, sweep: Described<'_>) -> Option<String> {
+    let runs = conclusions.runs();
+    let can_grow = conclusions.scenarios().iter().all(is_repeatable)
+        && runs.changed_files.is_empty()
+        && runs.ignored_parameter().is_none();
+    if !can_grow {
+        return None;
+    }
+
+    let mut timeouts = BTreeSet::new();
+    for curve in conclusions.with_lines().curves() {
+        let quantiles = equation::main_quantiles(curve.series());
+        let lacks_trend = curve
+            .lines()
+            .any(|(quantile, fit)| quantiles.contains(&quantile) && trend::is_absent(fit));
+        if lacks_trend && let Some(grid) = ShortGrid::find(curve.series()) {
+            timeouts.extend(grid.missing_ms);
+        }
+    }
+    // A list that repeats a stored timeout would cancel the planned runs of the others.
+    let stored = sweep.spec.grid.values(&Parameter::BatchTimeout);
+    timeouts.retain(|&ms| {
+        stored
+            .iter()
+            .all(|timeout| timeout.value.size() != Some(ms as f64))
+    });
+    if timeouts.is_empty() {
+        return None;
+    }
+
+    let list: Vec<String> = timeouts.iter().map(u64::to_string).collect();
+    let resume = command::resume(Some(sweep.spec), Path::new(sweep.folder?));
+    Some(format!("{resume} --batch-timeout {}", list.join(",")))
 }
 
 /// Returns whether the rows say how their node takes its parameters, which those of imported runs do not.

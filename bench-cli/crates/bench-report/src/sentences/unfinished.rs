@@ -2,8 +2,10 @@
 
 use bench_harness::plural::{count, enumeration};
 use bench_sweep::analysis::Conclusions;
+use bench_sweep::analysis::conclusions::default_limits_at;
 use bench_sweep::analysis::plan::Missing;
 use bench_sweep::analysis::runs::RunCount;
+use bench_sweep::record::RunRecord;
 use bench_sweep::spec::names::distinct;
 
 /// Says in one sentence what the sweep with this `label` lacks, or why more runs cannot help.
@@ -19,18 +21,30 @@ pub fn sentence(label: &str, conclusions: &Conclusions<'_>) -> Option<String> {
     let skips_plots = [sweep, sweep.or_simulated()]
         .iter()
         .any(|part| part.planning.is_some_and(|planning| planning.answer_only));
-    let names = distinct(
-        conclusions
-            .missing()
-            .iter()
-            .map(|step| name(*step, skips_plots)),
-    );
+    let mut missing = conclusions.missing().to_vec();
+    // The limits may be those of a sweep beside this one. A sweep without a challenge owes only its listed runs.
+    if !has_own_limits(conclusions) {
+        missing.retain(|step| {
+            matches!(
+                step,
+                Missing::Listed(_) | Missing::Forecast(_) | Missing::Confirm(_)
+            )
+        });
+    }
+
+    let names = distinct(missing.iter().map(|step| name(*step, skips_plots)));
     (!names.is_empty()).then(|| {
         format!(
             "{label} is unfinished. It still needs {}.",
             enumeration(&names)
         )
     })
+}
+
+fn has_own_limits(conclusions: &Conclusions<'_>) -> bool {
+    let settings = conclusions.records().iter().map(RunRecord::settings);
+    let spec = conclusions.runs().spec.as_ref();
+    spec.is_none_or(|spec| !spec.limits.is_empty()) || !default_limits_at(settings).is_empty()
 }
 
 fn name(step: Missing, skips_plots: bool) -> String {

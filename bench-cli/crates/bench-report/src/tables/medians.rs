@@ -211,7 +211,11 @@ fn instead_of_undecided(row: &RowVerdict) -> Option<&'static str> {
     if row.is_rejected {
         Some("rejected")
     } else if row.judgement == ConfigurationVerdict::WithinSoFar && !row.has_unfit_design {
-        Some("too few runs")
+        Some(if row.is_too_close {
+            "too close"
+        } else {
+            "too few runs"
+        })
     } else {
         None
     }
@@ -266,8 +270,8 @@ pub(super) fn legend(conclusions: &Conclusions<'_>) -> String {
     }
     if !limits.is_empty() {
         legend.push_str(
-            " passed: the next run would meet the limits (95 % confidence); too few runs: every run met them, \
-             but the runs cannot predict the next; missed: the next run would miss \
+            " passed: the next run would meet the limits (95 % confidence); too close or too few runs: every run met them, \
+             but the next one may not; missed: the next run would miss \
              this limit, or every run did; failed: a run was not correct. Limits:",
         );
     }

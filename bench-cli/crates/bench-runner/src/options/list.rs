@@ -59,6 +59,7 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
             _ if is_range => range(part, unit)?,
             Some(unit) => {
                 ensure_no_dash_range(part, ":STEP, such as :50")?;
+                ensure_no_colon_range(part)?;
                 vec![Value::Duration(parse_duration(part, unit)?).into()]
             }
             None => vec![typed(part)?],
@@ -90,6 +91,17 @@ pub fn choices(text: &str, unit: Option<DefaultUnit>) -> anyhow::Result<Vec<Choi
             .for_each(|choice| choice.value = Value::word(&choice.text));
     }
     Ok(choices)
+}
+
+/// Refuses a range such as `100:500:100`. Other tools disagree on whether its step comes second or last.
+fn ensure_no_colon_range(text: &str) -> anyhow::Result<()> {
+    let is_value = |part: &str| part.starts_with(|c: char| c.is_ascii_digit());
+    if let Some((from, rest)) = text.split_once(':')
+        && text.split(':').all(is_value)
+    {
+        bail!("write a range as FROM..TO:STEP, such as {from}..{rest}");
+    }
+    Ok(())
 }
 
 /// Parses a single value: a number, a duration with a unit, or else a word.

@@ -183,7 +183,7 @@ pub fn constant(series: &Series<'_>, quantile: Quantile) -> Option<f64> {
 
 /// Finds a long range of at least three x whose own line is close to all of them. It ends at the last x, or else
 /// begins at the first.
-pub(super) fn straight_part(
+pub fn straight_part(
     series: &Series<'_>,
     quantile: Quantile,
     fit: &Fit,

@@ -9,6 +9,7 @@ use bench_runner::options::engine::{ClockKind, EngineKind};
 use super::series::Series;
 use super::warning::{Subject, Warning};
 use crate::record::{MaybeMissing as _, RunRecord};
+use crate::spec::Node;
 
 impl Warning {
     /// Warns about each series whose node did something wrong in runs that are ok.
@@ -73,9 +74,24 @@ impl Warning {
     /// Warns if several engines or versions of one made these runs.
     #[doc(hidden)]
     pub fn mixed_engines<'a>(records: impl IntoIterator<Item = &'a RunRecord>) -> Option<Warning> {
-        let engine =
-            |record: &'a RunRecord| (record.run.engine, record.measured.engine_version.as_str());
-        let engines: BTreeSet<_> = records.into_iter().map(engine).collect();
+        let (bundled, programs): (Vec<&RunRecord>, Vec<&RunRecord>) = records
+            .into_iter()
+            .partition(|record| record.run.node == Node::Bundled);
+        let mut engines: BTreeSet<_> = programs
+            .iter()
+            .map(|record| (record.run.engine, record.measured.engine_version.as_str()))
+            .collect();
+        // A suffix such as `+sim1` is the revision of the simulated kernel, which the bundled node does not need.
+        for record in bundled {
+            let (engine, version) = (record.run.engine, record.measured.engine_version.as_str());
+            let is_known = engines.iter().any(|(known_engine, known_version)| {
+                *known_engine == engine && known_version.split('+').next() == Some(version)
+            });
+            if !is_known {
+                engines.insert((engine, version));
+            }
+        }
+
         let names: Vec<String> = engines
             .iter()
             .map(|(kind, version)| format!("{kind} {version}").trim_end().to_owned())
@@ -117,6 +133,17 @@ mod tests {
             text.contains("one in 1000 ms") && !text.contains("held"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn the_bundled_node_and_a_program_share_the_engine_of_one_release() {
+        let bundled =
+            example(100, 1).with(|record| record.measured.engine_version = "1".to_owned());
+        let program = bundled.clone().with(|record| {
+            record.run.node = Node::Program("node".into());
+            record.measured.engine_version = "1+sim1".to_owned();
+        });
+        assert_eq!(Warning::mixed_engines([&bundled, &program]), None);
     }
 
     #[test]

@@ -60,6 +60,13 @@ impl FromStr for FitRange {
     }
 }
 
+impl From<RangeInclusive<f64>> for FitRange {
+    fn from(range: RangeInclusive<f64>) -> FitRange {
+        let (from, to) = range.into_inner();
+        FitRange { from, to }
+    }
+}
+
 impl TryFrom<String> for FitRange {
     type Error = String;
 

@@ -66,6 +66,8 @@ pub mod series;
 #[doc(hidden)]
 pub mod service;
 pub mod threshold;
+#[doc(hidden)]
+pub mod trend;
 pub mod warning;
 
 pub use crate::stats::least_squares::{FitError, Line};

@@ -9,6 +9,9 @@ use super::Fit;
 /// With fewer runs, the margins of a line say more about their number than about the line.
 const MIN_RUNS_FOR_MARGINS: usize = 5;
 
+/// The error that floating-point arithmetic may leave in an exact fit, relative to the value or to 1.
+const ROUNDING_ERROR: f64 = 1e-9;
+
 /// A value and its margin, which `Display` writes as `2.4 ± 0.4`, or as `2.41` if the margin is not shown.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rounded {
@@ -20,12 +23,22 @@ pub struct Rounded {
 impl Rounded {
     /// Rounds the margin up, to two digits if it begins with 1 or 2, and else to one. That adds at most a third.
     pub fn new(value: f64, margin: f64) -> Rounded {
-        // An exact line has a margin of 0, or of floating-point error.
-        let magnitude = value.abs().max(1e-3);
-        if margin <= 1e-9 * magnitude {
-            Rounded::in_steps(value, 0.0, magnitude / 100.0)
-        } else {
+        // An exact line has no margin worth showing.
+        if margin > ROUNDING_ERROR * value.abs().max(1.0) {
             Rounded::in_steps(value, margin, margin / 3.0)
+        } else if value.abs() <= ROUNDING_ERROR {
+            Rounded::without_margin(0.0, 1.0)
+        } else {
+            Rounded::without_margin(value, value.abs() / 100.0)
+        }
+    }
+
+    /// Formats the value as a term of an equation, in parentheses if it has a margin.
+    #[doc(hidden)]
+    pub fn as_term(self) -> String {
+        match self.margin {
+            Some(_) => format!("({self})"),
+            None => self.to_string(),
         }
     }
 

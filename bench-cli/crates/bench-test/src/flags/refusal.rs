@@ -13,6 +13,21 @@ const REASONS: &[(&str, &str, &str)] = &[
         "--plot",
         "draws all plots into its folder; to draw one into a file, run bench-cli plot FOLDER -o FILE afterwards",
     ),
+    (
+        "sweep tune",
+        "--from --to --step",
+        "takes a range in one flag; write it as --batch-timeout 100..500:100",
+    ),
+    (
+        "sweep",
+        "--csv",
+        "always writes results/NAME/sweep.csv; choose NAME with --name",
+    ),
+    (
+        "test soak doctor tune",
+        "--drop-timeout",
+        "changes no stored grid; leave it out, or use sweep",
+    ),
     ("test soak", "--preset", "calls it --challenge"),
     ("test soak", "--repeat", "calls it --runs"),
     (

@@ -2,7 +2,6 @@
 
 use bench_runner::output::sheet::Sheet;
 use bench_runner::output::wrap::wrapped;
-use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::runs::NodeVariant;
@@ -11,7 +10,7 @@ use bench_sweep::spec::names::distinct;
 
 use super::columns;
 use crate::plot::{Metrics, Selection};
-use crate::sentences::equation;
+use crate::sentences::{equation, fit_remarks};
 
 const R_SQUARED: &str = "R²";
 
@@ -218,39 +217,14 @@ fn remarks(curve: &Curve<'_>, metrics: Metrics, has_lines: bool) -> Vec<String> 
     }
 
     let mut remarks = Vec::new();
-    let mut departures = Vec::new();
-    for quantile in quantiles {
-        let label = quantile.label();
-        match curve
-            .fit(quantile)
-            .map(|fit| Caveat::of(series, quantile, fit))
-        {
-            Ok(None) => {}
-            Ok(Some(Caveat::Off {
-                at,
-                line_ms,
-                runs_ms,
-                ..
-            })) => {
-                let side = if runs_ms < line_ms { "below" } else { "above" };
-                let distance = (runs_ms - line_ms).abs();
-                departures.push(format!(
-                    "At {at}, the measured {label} is {distance:.0} ms {side} its line."
-                ));
-            }
-            Ok(Some(trend @ Caveat::FewRuns { trend_ms: Some(_) })) => {
-                remarks.push(format!("The {label} {}.", trend.with_advice(series)));
-            }
-            Ok(Some(doubt)) => remarks.push(format!(
-                "The slope of the {label} is {}.",
-                doubt.with_advice(series)
-            )),
+    for &quantile in &quantiles {
+        match curve.fit(quantile) {
+            Ok(_) => {}
             Err(why) if has_lines => remarks.push(equation::no_line(series, quantile, *why)),
             Err(_) => remarks.extend(equation::constant(series, quantile)),
         }
     }
-    // The lines usually bend together, so only the first departure is named.
-    remarks.extend(departures.into_iter().next());
+    remarks.extend(fit_remarks::all(curve, &quantiles));
     remarks
 }
 

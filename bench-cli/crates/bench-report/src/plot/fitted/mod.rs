@@ -1,5 +1,8 @@
 //! The chart of latencies with fitted lines, which [`latency`](super::latency) and [`trade_off`](super::trade_off) share.
 
+mod caption;
+mod frame;
+mod inset;
 pub(super) mod line;
 mod outliers;
 mod panel;
@@ -7,20 +10,32 @@ mod scales;
 
 use bench_sweep::analysis::conclusions::Curve;
 
+pub(super) use self::caption::{Caption, SeriesRow};
+pub(super) use self::frame::Frame;
+pub(super) use self::inset::Inset;
 pub(super) use self::panel::{LatencyPanel, Markers, OpenMarker};
 pub(super) use self::scales::Scales;
 use super::levels::Levels;
+use super::palette::Palette;
 use super::{Content, Recommended};
+
+/// What a figure with fitted lines shows beyond its [`Content`].
+#[derive(Clone, Copy)]
+pub(crate) struct Lines<'a> {
+    /// The fitted lines of each series.
+    pub curves: &'a [Curve<'a>],
+    pub levels: &'a Levels<'a>,
+    pub palette: &'a Palette,
+}
 
 /// Creates a panel for each series, and the scales that they share. The panels keep only the stars of the limits
 /// that are drawn. `content` must have a series.
 pub(super) fn prepare<'a>(
     content: Content<'a>,
-    curves: &'a [Curve<'a>],
-    levels: &Levels<'_>,
+    lines: Lines<'a>,
 ) -> (Vec<LatencyPanel<'a>>, Scales) {
-    let mut panels = LatencyPanel::all(content, curves);
-    let scales = Scales::new(&panels, content, levels);
+    let mut panels = LatencyPanel::all(content, lines.curves);
+    let scales = Scales::new(&panels, content, lines.levels);
 
     if let Some(limits) = &scales.limits {
         for panel in &mut panels {

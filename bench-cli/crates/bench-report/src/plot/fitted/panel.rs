@@ -2,20 +2,19 @@
 
 use bench_harness::plural::count;
 use bench_runner::options::durations::milliseconds;
-use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::analysis::conclusions::{Curve, Row};
 use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::analysis::{Fit, Series};
 use bench_sweep::record::{Quantile, RunRecord};
 
+use super::caption::Equation;
 use super::{Scales, line};
 use crate::plot::Content;
 use crate::plot::canvas::Note;
 use crate::plot::chart::Chart;
-use crate::plot::key::{INDENT, KeyRow, KeySymbol};
+use crate::plot::key::KeySymbol;
 use crate::plot::limits::LimitLine;
-use crate::plot::page::Page;
-use crate::plot::recommended::{self, LABEL_SIZE, Recommended};
+use crate::plot::recommended::{self, Guide, LABEL_SIZE, Recommended};
 use crate::plot::runs::{self, RunPoint};
 use crate::plot::shapes::{self, Element, Point, RADIUS};
 use crate::plot::style::{self, INK, Look, MUTED};
@@ -170,7 +169,9 @@ impl<'a> LatencyPanel<'a> {
         for limit in &scales.lines {
             limit.draw(chart);
         }
-        recommended::draw_guides(chart, self.recommended.iter());
+        for guide in self.guides() {
+            guide.draw_line(chart);
+        }
         for &quantile in &self.quantiles {
             if let Ok(fit) = self.curve.fit(quantile) {
                 line::draw(chart, fit, style::of(quantile));
@@ -185,12 +186,19 @@ impl<'a> LatencyPanel<'a> {
             );
         }
         self.draw_failures(chart);
-        recommended::draw_above(chart, self.recommended.iter());
+        for guide in self.guides() {
+            guide.draw_star(chart);
+        }
 
         for &quantile in &self.quantiles {
             self.label_outliers(chart, quantile, style::of(quantile));
         }
         LimitLine::label_all(&scales.lines, chart);
+    }
+
+    /// Returns the recommended values, for a chart that has only this series.
+    pub fn guides(&self) -> Vec<Guide> {
+        Guide::all(self.recommended.iter().map(|star| (star, INK)))
     }
 
     /// Like [`LatencyPanel::draw_runs`], with hollow markers for the runs that were not used in the fit.
@@ -262,7 +270,6 @@ impl<'a> LatencyPanel<'a> {
         for star in &self.recommended {
             let owner = if own_x == Some(star.x) { "your " } else { "" };
             let top = (star.x, chart.axes.y.end);
-            chart.avoid_line(&[top, (star.x, chart.axes.y.start)]);
             labels.push((top, format!("{owner}{}", star.label), INK));
         }
         if let Some(record) = as_written
@@ -301,53 +308,31 @@ impl<'a> LatencyPanel<'a> {
         unfitted.iter().map(|run| run.at).collect()
     }
 
-    /// Lays out the legend within `width` pixels: the equations, the other symbols, and remarks.
-    pub fn key(&self, scales: &Scales, width: i32, page: Page) -> Vec<KeyRow> {
-        let width = width - INDENT;
-        let mut rows = KeyRow::equations(&self.equations(), (width, page));
-
-        let symbols = self.symbols();
-        rows.extend(KeyRow::side_by_side(
-            symbols
-                .iter()
-                .map(|(symbol, text)| (*symbol, text.as_str())),
-            width,
-        ));
-        for remark in self.remarks(scales) {
-            rows.extend(KeyRow::wrapped(None, "", &remark, width));
+    /// Returns the equation of a line with its R², or says why the latency has no line.
+    pub fn equation(&self, quantile: Quantile) -> Equation {
+        let without_quality = |text| Equation {
+            text,
+            quality: String::new(),
+        };
+        match self.curve.fit(quantile) {
+            Ok(fit) if Rounded::shows_margins(fit) => Equation {
+                text: equation::equation(self.series, quantile, fit),
+                quality: equation::quality(fit),
+            },
+            Ok(fit) => without_quality(equation::with_few_runs(
+                equation::equation(self.series, quantile, fit),
+                fit,
+            )),
+            Err(error) => without_quality(
+                equation::constant(self.series, quantile).unwrap_or_else(|| error.to_string()),
+            ),
         }
-        rows
-    }
-
-    /// Returns the look, the equation and the remark of each line, highest first as in the chart.
-    pub fn equations(&self) -> Vec<(Look, String, String)> {
-        let mut entries: Vec<(Look, String, String)> = Vec::new();
-        for &quantile in self.quantiles.iter().rev() {
-            let label = quantile.label().to_owned();
-            let (text, remark) = match (
-                self.curve.fit(quantile),
-                equation::constant(self.series, quantile),
-            ) {
-                (Ok(fit), _) => (
-                    equation::equation(self.series, quantile, fit),
-                    equation::quality(fit),
-                ),
-                (Err(_), Some(constant)) => (constant, String::new()),
-                // The fits of all quantiles usually fail for the same reason.
-                (Err(error), None) if entries.iter().any(|entry| entry.2 == error.to_string()) => {
-                    (label, String::new())
-                }
-                (Err(error), None) => (label, error.to_string()),
-            };
-            entries.push((style::of(quantile), text, remark));
-        }
-        entries
     }
 
     pub fn symbols(&self) -> Vec<(KeySymbol, String)> {
         let mut entries = Vec::new();
         if let Some(star) = Recommended::entry(&self.recommended, [self.series]) {
-            entries.push((KeySymbol::Star, star.name));
+            entries.push((KeySymbol::Star(INK), star.name));
         }
         if self.shown_fits().any(line::has_band) {
             entries.push((KeySymbol::Band, "95 % confidence band".to_owned()));
@@ -403,20 +388,6 @@ impl<'a> LatencyPanel<'a> {
     pub fn remarks(&self, scales: &Scales) -> Vec<String> {
         let mut remarks = Vec::from_iter(self.fitted_range());
         remarks.extend(self.outlier_remarks());
-        // The lines usually share their caveat, so only that of the lowest is shown.
-        remarks.extend(self.quantiles.iter().find_map(|&quantile| {
-            let fit = self.curve.fit(quantile).ok()?;
-            if fit.slope_without_outliers().is_some() {
-                // The remark on the outlier has already given the cause.
-                return None;
-            }
-            let caveat = Caveat::of(self.series, quantile, fit)?;
-            // A poor fit is always reported. Other caveats are shown only if the equation has margins. An equation
-            // from too few runs has no margins, and is followed by its number of runs instead.
-            equation::departure(quantile, &caveat).or_else(|| {
-                Rounded::shows_margins(fit).then(|| format!("{}: {caveat}", quantile.label()))
-            })
-        }));
         remarks.extend(scales.remarks());
         remarks
     }

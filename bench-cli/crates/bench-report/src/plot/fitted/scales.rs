@@ -1,15 +1,14 @@
 //! What the panels of one plot share: their axes and their limits.
 
 use bench_sweep::analysis::MetricDef;
-use bench_sweep::analysis::rounding::Rounded;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::Limits;
+use bench_sweep::stats::median::Spread;
 
 use super::LatencyPanel;
 use crate::plot::axes::{self, Axis};
 use crate::plot::levels::Levels;
 use crate::plot::limits::{self, LimitLine};
-use crate::plot::page::Page;
 use crate::plot::{Content, runs, style};
 
 /// A limit that exceeds the highest latency by more than this factor is only named above the chart,
@@ -18,6 +17,10 @@ const MAX_LIMIT_FACTOR: f64 = 1.25;
 
 /// The factor by which the axis grows, so that an outlier and its label stand clear of the other runs.
 const OUTLIER_HEADROOM: f64 = 1.15;
+
+/// How far the axis reaches beyond the runs, so that it has room for a fitted line.
+const MAX_FACTOR_ABOVE_RUNS: f64 = 2.0;
+const MAX_FACTOR_BELOW_RUNS: f64 = 10.0;
 
 const LIMITED: [(&MetricDef, Quantile); 2] = [
     (MetricDef::MEDIAN, Quantile::P50),
@@ -42,7 +45,7 @@ pub(in crate::plot) struct Scales {
 }
 
 impl Scales {
-    /// Creates axes that cover 0 and every run but the outliers. `content` must have a series.
+    /// Creates axes that cover 0, the fitted lines, and every run but the outliers. `content` must have a series.
     pub(super) fn new(
         panels: &[LatencyPanel<'_>],
         content: Content<'_>,
@@ -73,7 +76,11 @@ impl Scales {
             .map(LimitLine::quiet)
             .partition(|line| line.value <= ceiling);
 
-        let mut top = lines.iter().map(|line| line.value).fold(highest, f64::max);
+        let of_fits = latencies_of_lines(panels);
+        let of_limits = lines.iter().map(|line| line.value);
+        let mut top = of_limits
+            .chain(of_fits.iter().copied())
+            .fold(highest, f64::max);
         if panels.iter().any(LatencyPanel::has_outliers) {
             top *= OUTLIER_HEADROOM;
         }
@@ -83,6 +90,7 @@ impl Scales {
         let has_zero_on_edge = has_log_y && values.contains(&0.0);
         let y = if has_log_y {
             values.extend(lines.iter().map(|line| line.value));
+            values.extend(of_fits);
             values.extend((top > 0.0).then_some(top));
             Axis::logarithmic_from_zero(values)
         } else {
@@ -119,27 +127,26 @@ impl Scales {
         }
         remarks
     }
+}
 
-    /// Says how to read the panels.
-    pub fn subtitle(&self, panels: &[LatencyPanel<'_>], page: Page) -> Vec<&'static str> {
-        let mut fits = panels.iter().flat_map(LatencyPanel::shown_fits).peekable();
-        let has_fits = fits.peek().is_some();
-        let mut lines = vec![match fits.any(Rounded::shows_margins) {
-            _ if !page.metrics.has_latency() => "Points are runs; lines join the medians.",
-            true if page.width().is_some() => {
-                "Points are runs; ± gives the 95 % confidence interval."
-            }
-            true => {
-                "Points are runs, and lines are least-squares fits; ± gives the 95 % confidence interval."
-            }
-            false if has_fits => "Points are runs, and lines are least-squares fits.",
-            false => "Points are runs.",
-        }];
-        if has_fits && (self.x.is_logarithmic() || self.has_log_y) {
-            lines.push("A logarithmic axis makes straight lines look curved.");
+/// Lists the latencies that the fitted lines have at the measured values, where they are positive and near the runs.
+fn latencies_of_lines(panels: &[LatencyPanel<'_>]) -> Vec<f64> {
+    let Some(runs) = Spread::of(panels.iter().flat_map(LatencyPanel::latencies)) else {
+        return Vec::new();
+    };
+    let near_runs = runs.min / MAX_FACTOR_BELOW_RUNS..=runs.max * MAX_FACTOR_ABOVE_RUNS;
+
+    let mut latencies = Vec::new();
+    for panel in panels {
+        // A line that an outlier has pulled away would stretch the axis as that outlier would.
+        for fit in panel.shown_fits().filter(|fit| fit.outliers().is_empty()) {
+            let xs = panel.curve.rows().iter().map(|row| row.point.x);
+            latencies.extend(
+                xs.filter(|x| fit.range().contains(x))
+                    .map(|x| fit.line.at(x)),
+            );
         }
-        let sizes = panels.iter().map(|panel| panel.records().count());
-        lines.push(runs::thinning_notice(sizes, self.max_points));
-        lines
     }
+    latencies.retain(|latency| *latency > 0.0 && near_runs.contains(latency));
+    latencies
 }

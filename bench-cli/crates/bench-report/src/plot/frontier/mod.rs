@@ -15,10 +15,11 @@ use super::chart::Chart;
 use super::layout::{self, CHART_TITLE, Layout, MARGIN};
 use super::legend::{Entry, Legend, Symbol};
 use super::multiples::multiples;
+use super::palette::Palette;
 use super::recommended::{self, Recommended};
 use super::runs::{self, nothing_to_draw};
 use super::shapes;
-use super::style::{self, Look, MUTED};
+use super::style::{Look, MUTED};
 use bench_harness::plural::{are, count};
 use bench_sweep::analysis::pareto;
 use bench_sweep::analysis::pareto::{FrontLatency, Fronts};
@@ -39,8 +40,12 @@ const MAX_NAMES: usize = 3;
 /// # Errors
 /// If no run is ok.
 pub fn draw(content: Content<'_>) -> anyhow::Result<String> {
+    draw_with(content, &Palette::default())
+}
+
+pub(super) fn draw_with(content: Content<'_>, palette: &Palette) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
-    let scene = Scene::new(content)?;
+    let scene = Scene::new(content, palette)?;
     let latency = Series::latency_name(series);
     // Count the groups of points. In each of the two charts, every curve has two groups (runs and medians),
     // and every row of panels has one (the grey medians in the background).
@@ -176,6 +181,7 @@ impl<'a> Scene<'a> {
             recommended,
             page,
         }: Content<'a>,
+        palette: &Palette,
     ) -> anyhow::Result<Scene<'a>> {
         let mut standings = pareto::standings_of_medians(series);
         let is_dominated = |fronts: Fronts| !fronts.median || !fronts.max;
@@ -188,7 +194,7 @@ impl<'a> Scene<'a> {
         let mut curves: Vec<FrontierCurve<'a>> = Vec::new();
         let mut rows = Vec::new();
         for row in multiples(series) {
-            let looks = row.iter().zip(style::of_series(row));
+            let looks = row.iter().zip(palette.looks(row));
             let start = curves.len();
             curves.extend(looks.map(|(series, look)| FrontierCurve::new(series, look, &standings)));
             rows.push(start..curves.len());
@@ -499,7 +505,7 @@ mod tests {
             record.stable_mut().p50 = record.stable_mut().max / 2;
         }
         let series = Series::group(&records);
-        let scene = Scene::new(Content::of(&series)).unwrap();
+        let scene = Scene::new(Content::of(&series), &Palette::default()).unwrap();
         let rings: Vec<_> = scene.curves[0]
             .fronts
             .iter()

@@ -1,28 +1,27 @@
 //! The places of the charts of one group of series.
 
-use super::MIN_SIDE_BY_SIDE;
+use super::{LONE_CHART_HEIGHT, MIN_SIDE_BY_SIDE};
 use crate::plot::axes::{self, Axes, Axis};
-use crate::plot::layout::{CHART_TITLE, MARGIN};
+use crate::plot::layout::MARGIN;
 use crate::plot::page::Page;
 
 // Lengths are in pixels.
-const CHART_HEIGHT: i32 = 250;
-/// For a figure with one chart.
-const LARGE_CHART_HEIGHT: i32 = 340;
+/// For charts side by side, unless they would be too slim.
+const CHART_HEIGHT: i32 = 360;
 /// For a figure with several rows of charts.
-const SMALL_CHART_HEIGHT: i32 = 140;
+const SMALL_CHART_HEIGHT: i32 = 160;
 /// For the charts that a column stacks, which together should be no higher than wide.
-const STACKED_HEIGHT: i32 = 240;
-const MIN_STACKED_CHART_HEIGHT: i32 = 80;
-/// Left of a chart. Its vertical axis has no title, since the chart has one.
-const TICK_LABELS: i32 = 50;
+const STACKED_HEIGHT: i32 = 270;
+const MIN_STACKED_CHART_HEIGHT: i32 = 90;
+/// Between two charts side by side.
+const COLUMN_GAP: i32 = 14;
 /// Below a chart, for the labels of its horizontal axis.
-const X_LABELS: i32 = 34;
+const X_LABELS: i32 = 42;
 /// Below a chart whose horizontal axis is labelled by the chart under it.
-const UNLABELLED_GAP: i32 = 2;
+const UNLABELLED_GAP: i32 = 20;
 /// In a narrower figure, the charts are stacked.
 const MIN_TWO_COLUMNS: i32 = 480;
-const TOP_GAP: i32 = 6;
+const TOP_GAP: i32 = 2;
 /// Above the first row, for stars.
 const STAR_ROW: i32 = 10;
 
@@ -44,16 +43,17 @@ impl Grid {
             _ if width < MIN_SIDE_BY_SIDE => charts.min(2),
             _ => charts.min(3),
         };
+        let column_width = (width + COLUMN_GAP) / columns;
         let usual_height = match charts {
             _ if is_narrow => (STACKED_HEIGHT / charts).clamp(MIN_STACKED_CHART_HEIGHT, 200),
             _ if groups > 1 || charts > columns => SMALL_CHART_HEIGHT,
-            1 => LARGE_CHART_HEIGHT,
-            _ => CHART_HEIGHT,
+            1 => LONE_CHART_HEIGHT.min(column_width * 2 / 3),
+            _ => CHART_HEIGHT.min(column_width * 6 / 5),
         };
         Grid {
             charts,
             columns,
-            column_width: width / columns,
+            column_width,
             chart_height: page.chart_height.unwrap_or(usual_height),
             star_row: 0,
         }
@@ -75,25 +75,16 @@ impl Grid {
         } else {
             X_LABELS
         };
-        CHART_TITLE + self.chart_height + below
+        self.chart_height + below
     }
 
     pub fn height(&self) -> i32 {
         let upper_rows = (self.rows() - 1) * self.row_height();
-        TOP_GAP + self.star_row + upper_rows + CHART_TITLE + self.chart_height + axes::BELOW
+        TOP_GAP + self.star_row + upper_rows + self.chart_height + axes::BELOW
     }
 
     pub fn is_in_first_row(&self, index: i32) -> bool {
         index < self.columns
-    }
-
-    /// Returns the point above which the title of the chart at `index` stands.
-    pub fn title_corner(&self, index: i32, axes: &Axes) -> (i32, i32) {
-        if self.is_in_first_row(index) {
-            (axes.left, axes.top - self.star_row)
-        } else {
-            (axes.left, axes.top)
-        }
     }
 
     /// Places the chart at `index`, in a group that begins at `top`.
@@ -105,9 +96,9 @@ impl Grid {
             x => x.untitled(),
         };
         Axes {
-            left: MARGIN + index % self.columns * self.column_width + TICK_LABELS,
-            top: top + TOP_GAP + self.star_row + row * self.row_height() + CHART_TITLE,
-            width: self.column_width - TICK_LABELS,
+            left: MARGIN + index % self.columns * self.column_width + axes::LEFT,
+            top: top + TOP_GAP + self.star_row + row * self.row_height(),
+            width: self.column_width - axes::LEFT - COLUMN_GAP,
             height: self.chart_height,
             x,
             y: y.clone(),

@@ -1,24 +1,22 @@
 //! A few series that share their charts, each with its own colour and marker.
 
 use bench_sweep::analysis::Series;
-use bench_sweep::analysis::caveat::Caveat;
 use bench_sweep::record::Quantile;
 use bench_sweep::spec::names::first_names;
 
-use super::caption::{Caption, SeriesRow};
 use super::coincidence;
 use super::scale::MetricScale;
 use crate::plot::axes::Axes;
 use crate::plot::chart::Chart;
-use crate::plot::fitted::{LatencyPanel, Markers, OpenMarker, line};
+use crate::plot::fitted::{Caption, LatencyPanel, Markers, OpenMarker, SeriesRow, line};
 use crate::plot::key::KeySymbol;
 use crate::plot::limits::LimitLine;
-use crate::plot::multiples::{MAX_SERIES, multiples};
-use crate::plot::recommended::{self, Recommended};
+use crate::plot::multiples::rows_of_designs;
+use crate::plot::palette::Palette;
+use crate::plot::recommended::Guide;
 use crate::plot::runs;
 use crate::plot::shapes::Point;
-use crate::plot::style::{self, Look};
-use crate::sentences::equation;
+use crate::plot::style::Look;
 
 const MARKER_RADIUS: f64 = 3.3;
 const MAX_NAMED_FAILURES: usize = 6;
@@ -28,13 +26,14 @@ pub(super) struct Group<'p, 'a> {
 }
 
 impl<'p, 'a> Group<'p, 'a> {
-    pub fn all(panels: &'p [LatencyPanel<'a>]) -> Vec<Group<'p, 'a>> {
+    pub fn all(panels: &'p [LatencyPanel<'a>], palette: &Palette) -> Vec<Group<'p, 'a>> {
         let series: Vec<Series<'_>> = panels.iter().map(|panel| panel.series.clone()).collect();
 
         let mut remaining = panels.iter();
         let mut groups = Vec::new();
-        for series in divide(&series) {
-            let looks = style::of_series(series)
+        for series in rows_of_designs(&series) {
+            let looks = palette
+                .looks(series)
                 .into_iter()
                 .map(|look| Look { dash: None, ..look });
             groups.push(Group {
@@ -50,7 +49,9 @@ impl<'p, 'a> Group<'p, 'a> {
             limit.draw(chart);
         }
 
-        recommended::draw_guides(chart, self.stars());
+        for guide in self.guides() {
+            guide.draw_line(chart);
+        }
         for &(panel, look) in &self.members {
             let corners = line_of(panel, scale, &chart.axes);
             chart.line(&corners, look, 2.0);
@@ -85,10 +86,17 @@ impl<'p, 'a> Group<'p, 'a> {
         LimitLine::label_all(&scale.lines, chart);
     }
 
-    pub fn stars(&self) -> impl Iterator<Item = &Recommended> {
-        self.members
+    pub fn len(&self) -> usize {
+        self.members.len()
+    }
+
+    /// Returns the recommended values, each in the colour of its series.
+    pub fn guides(&self) -> Vec<Guide> {
+        let stars = self
+            .members
             .iter()
-            .flat_map(|(panel, _)| &panel.recommended)
+            .flat_map(|(panel, look)| panel.recommended.iter().map(|star| (star, look.colour)));
+        Guide::all(stars)
     }
 
     /// Returns for each member where its markers must surround those of others.
@@ -120,38 +128,31 @@ impl<'p, 'a> Group<'p, 'a> {
         }
     }
 
-    /// Lays out the equations of the members, and the notes that concern only one of them.
-    pub fn caption(&self, width: i32) -> Caption {
-        let rows: Vec<SeriesRow> = self
-            .members
-            .iter()
-            .map(|&(panel, look)| SeriesRow {
+    /// Returns the name of each member, with those of its equations that are about one of `quantiles`.
+    pub fn rows(&self, quantiles: &[Quantile]) -> Vec<SeriesRow> {
+        let mut rows = Vec::new();
+        for &(panel, look) in &self.members {
+            let shown = panel
+                .quantiles
+                .iter()
+                .filter(|quantile| quantiles.contains(quantile));
+            let mut equations: Vec<_> = shown.map(|&quantile| panel.equation(quantile)).collect();
+            // The fits of all quantiles usually fail for the same reason.
+            equations.dedup();
+            rows.push(SeriesRow {
                 look,
                 name: panel.series.name.clone(),
-                equations: equations(panel),
-            })
-            .collect();
-
-        let mut caption = Caption::new(width);
-        caption.add_table(&rows);
-        for (panel, _) in &self.members {
-            add_notes(&mut caption, panel);
+                equations,
+            });
         }
-        caption
+        rows
     }
-}
 
-/// Divides many series among rows of charts. If possible, each row compares the designs under one set of settings, so
-/// that a colour means the same in all rows.
-fn divide<'s, 'a>(series: &'s [Series<'a>]) -> Vec<&'s [Series<'a>]> {
-    let by_settings: Vec<_> = series.chunk_by(|a, b| a.settings == b.settings).collect();
-    let fills_rows = by_settings
-        .iter()
-        .all(|row| (2..=MAX_SERIES).contains(&row.len()));
-    if series.len() > MAX_SERIES && fills_rows {
-        by_settings
-    } else {
-        multiples(series)
+    /// Adds the notes that concern only one member.
+    pub fn add_notes(&self, caption: &mut Caption) {
+        for &(panel, look) in &self.members {
+            add_notes(caption, panel, look);
+        }
     }
 }
 
@@ -166,54 +167,8 @@ fn line_of(panel: &LatencyPanel<'_>, scale: &MetricScale, axes: &Axes) -> Vec<Po
     }
 }
 
-fn equations(panel: &LatencyPanel<'_>) -> Vec<String> {
-    let mut equations = Vec::new();
-    for &quantile in &panel.quantiles {
-        let mut text = match panel.curve.fit(quantile) {
-            Ok(fit) => {
-                equation::with_few_runs(equation::equation(panel.series, quantile, fit), fit)
-            }
-            Err(error) => {
-                equation::constant(panel.series, quantile).unwrap_or_else(|| error.to_string())
-            }
-        };
-        if fits_poorly(panel, quantile) {
-            text.push_str(" †");
-        }
-        equations.push(text);
-    }
-    // The fits of all quantiles usually fail for the same reason.
-    equations.dedup();
-    equations
-}
-
-/// Explains the dagger, if an equation of `panel` has one.
-pub(super) fn footnote(panel: &LatencyPanel<'_>) -> Option<String> {
-    let has_dagger = panel
-        .quantiles
-        .iter()
-        .any(|&quantile| fits_poorly(panel, quantile));
-    let axis = equation::axis(panel.series);
-    let places = if axis == "timeout" {
-        "timeouts"
-    } else {
-        "values"
-    };
-    has_dagger.then(|| format!("† poor fit: over 10 % off at some {places}"))
-}
-
-fn fits_poorly(panel: &LatencyPanel<'_>, quantile: Quantile) -> bool {
-    let Ok(fit) = panel.curve.fit(quantile) else {
-        return false;
-    };
-    matches!(
-        Caveat::of(panel.series, quantile, fit),
-        Some(Caveat::Off { .. })
-    )
-}
-
 /// Names the series of each star, cross and outlier. The charts are too small for such labels.
-fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>) {
+fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, look: Look) {
     let name = &panel.series.name;
     let verdict = if panel.series.is_forecast() {
         "would pass"
@@ -222,7 +177,7 @@ fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>) {
     };
     for star in &panel.recommended {
         caption.add_note(
-            Some(KeySymbol::Star),
+            Some(KeySymbol::Star(look.colour)),
             &format!("{verdict}: {name} at {}", star.label),
         );
     }

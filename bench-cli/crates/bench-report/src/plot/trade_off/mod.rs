@@ -1,6 +1,5 @@
 //! What a longer timeout costs and saves: latency with its fitted lines, beside the messages per operation.
 
-mod caption;
 mod coincidence;
 mod grid;
 mod group;
@@ -12,12 +11,12 @@ mod tests;
 
 use anyhow::ensure;
 use bench_sweep::analysis::Series;
-use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::{Quantile, RunRecord};
 
-use self::several::Charts;
+use super::fitted::Lines;
 use super::levels::Levels;
-use super::{Content, axes, latency, side_by_side};
+use super::palette::Palette;
+use super::{Content, axes, side_by_side};
 
 /// The width of the contents in pixels, at which a README shows the plot unscaled.
 pub(super) const WIDE: i32 = 784;
@@ -25,6 +24,16 @@ pub(super) const WIDE: i32 = 784;
 pub(super) const NARROW: i32 = 360;
 /// In a narrower column, the charts are stacked.
 const MIN_SIDE_BY_SIDE: i32 = 600;
+
+/// The height in pixels of a chart that has a figure to itself.
+const LONE_CHART_HEIGHT: i32 = 420;
+
+/// The charts that a figure may have. The user's choice of metrics can leave out more.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Charts {
+    Latencies,
+    All,
+}
 
 /// Returns whether a series has latencies and messages at several values of a numeric parameter.
 pub(super) fn applies(series: &[Series<'_>]) -> bool {
@@ -43,12 +52,13 @@ fn has_trade_off(series: &Series<'_>) -> bool {
 }
 
 pub(super) fn draw(content: Content<'_>) -> anyhow::Result<String> {
-    render(
-        content,
-        content.conclusions().curves(),
-        &Levels::default(),
-        WIDE,
-    )
+    let conclusions = content.conclusions();
+    let lines = Lines {
+        curves: conclusions.curves(),
+        levels: &Levels::default(),
+        palette: &Palette::default(),
+    };
+    render(content, lines, WIDE)
 }
 
 /// Draws all series on shared axes. Unlike [`draw`], accepts series that have only one value of the parameter.
@@ -58,36 +68,46 @@ pub(crate) fn draw_together(content: Content<'_>) -> anyhow::Result<String> {
         series: &series,
         ..content
     };
-    several::render(
-        content,
-        content.conclusions().curves(),
-        &levels,
-        Charts::All,
-        WIDE,
-    )
+    let conclusions = content.conclusions();
+    let lines = Lines {
+        curves: conclusions.curves(),
+        levels: &levels,
+        palette: &Palette::default(),
+    };
+    several::render(content, lines, Charts::All, WIDE)
 }
 
-/// Draws the plot as SVG. `curves` holds the fitted lines of each series.
+/// Draws the plot as SVG.
 ///
 /// # Errors
 /// If the plot does not [apply](applies).
 pub(super) fn render(
     content: Content<'_>,
-    curves: &[Curve<'_>],
-    levels: &Levels<'_>,
+    lines: Lines<'_>,
     screen_width: i32,
 ) -> anyhow::Result<String> {
-    let series = content.series;
     ensure!(
-        applies(series),
+        applies(content.series),
         "trade-off needs latencies and messages at two or more values of a numeric parameter; try --plot frontier"
     );
+    render_charts(content, lines, Charts::All, screen_width)
+}
 
-    let metrics = content.page.metrics;
-    match series {
-        [_] if !metrics.has_messages() => latency::render(content, curves, levels),
-        [_] if metrics.has_latency() => Ok(single::render(content, curves, levels, screen_width)),
-        _ => several::render(content, curves, levels, Charts::All, screen_width),
+/// Draws the `charts`. Colours tell apart the latencies of a sweep's only series, and otherwise the series.
+///
+/// # Errors
+/// If no run is ok.
+pub(super) fn render_charts(
+    content: Content<'_>,
+    lines: Lines<'_>,
+    charts: Charts,
+    screen_width: i32,
+) -> anyhow::Result<String> {
+    let is_only_series = content.series.len() == 1 && !lines.palette.has_hidden_series();
+    if is_only_series && content.page.metrics.has_latency() {
+        single::render(content, lines, charts, screen_width)
+    } else {
+        several::render(content, lines, charts, screen_width)
     }
 }
 

@@ -2,25 +2,23 @@
 
 use anyhow::ensure;
 use bench_sweep::analysis::Series;
-use bench_sweep::analysis::conclusions::Curve;
 use bench_sweep::record::{Quantile, RunRecord};
 use bench_sweep::spec::names::distinct;
 
-use super::caption::Caption;
 use super::grid::Grid;
-use super::group::{self, Group};
+use super::group::Group;
 use super::scale::MetricScale;
-use super::title;
-use crate::plot::axes::Axis;
-use crate::plot::canvas::{Canvas, bold, text_width};
+use super::{Charts, title};
+use crate::plot::Content;
+use crate::plot::axes::{self, Axes, Axis};
+use crate::plot::canvas::{Canvas, bold};
 use crate::plot::chart::Chart;
-use crate::plot::fitted::{self, LatencyPanel, Scales};
+use crate::plot::fitted::{self, Caption, Frame, Inset, LatencyPanel, Lines, Scales};
 use crate::plot::key::KeySymbol;
-use crate::plot::layout::{self, Layout, MARGIN};
+use crate::plot::layout::{self, MARGIN};
 use crate::plot::levels::{self, Levels};
 use crate::plot::runs::nothing_to_draw;
 use crate::plot::style::{INK, PALE};
-use crate::plot::{Content, recommended};
 
 /// With more series, the figure would be no overview, and slow to render.
 const MAX_SERIES: usize = 36;
@@ -28,91 +26,170 @@ const MAX_SERIES: usize = 36;
 /// Pixels for the rule and the heading above each of several groups.
 const GROUP_HEADING: i32 = 44;
 
-/// The charts that a figure may have. The user's choice of metrics can leave out more.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::plot) enum Charts {
-    Latencies,
-    All,
-}
-
-/// Draws the plot as SVG. `curves` have the lines of the series.
+/// Draws the plot as SVG.
 ///
 /// # Errors
 /// If no run is ok.
 pub(in crate::plot) fn render(
     content: Content<'_>,
-    curves: &[Curve<'_>],
-    levels: &Levels<'_>,
+    lines: Lines<'_>,
     charts: Charts,
     screen_width: i32,
 ) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
     ensure!(!series.is_empty(), nothing_to_draw(series));
 
-    let (mut panels, scales) = fitted::prepare(content, curves, levels);
+    let (mut panels, scales) = fitted::prepare(content, lines);
     let omitted = keep_best(&mut panels);
     let has_messages = charts == Charts::All && page.metrics.has_messages();
-    let metrics = measured_metrics(&panels, &scales, levels, has_messages);
+    let metrics = measured_metrics(&panels, &scales, lines.levels, has_messages);
     ensure!(!metrics.is_empty(), nothing_to_draw(series));
 
-    let screen_width = if metrics.len() == 1 {
-        screen_width.min(layout::COLUMN)
-    } else {
-        screen_width
+    let width = layout::adaptive_width(page, screen_width);
+    let groups = Group::all(&panels, lines.palette);
+    let has_stars = groups.iter().any(|group| !group.guides().is_empty());
+    let row = ChartRow {
+        grid: Grid::new(page, width, metrics.len() as i32, groups.len()).with_stars(has_stars),
+        metrics: &metrics,
+        scales: &scales,
+        latency_name: Series::latency_name(series),
     };
-    let width = layout::width(page, screen_width);
-    let groups = Group::all(&panels);
-    let has_stars = groups.iter().any(|group| group.stars().next().is_some());
-    let grid = Grid::new(page, width, metrics.len() as i32, groups.len()).with_stars(has_stars);
 
-    let mut captions: Vec<Caption> = groups.iter().map(|group| group.caption(width)).collect();
-    if let Some(last) = captions.last_mut() {
-        if (groups.iter()).any(|group| has_open_markers(group, &metrics, &grid, &scales.x)) {
-            last.add_note(Some(KeySymbol::Coinciding), "series coincide");
+    let mut legends: Vec<Legend> = groups
+        .iter()
+        .map(|group| row.legend(group, width))
+        .collect();
+    if let Some(Legend { caption, .. }) = legends.last_mut() {
+        if groups.iter().any(|group| row.has_open_markers(group)) {
+            caption.add_note(Some(KeySymbol::Coinciding), "markers overlap");
         }
-        add_shared_notes(last, &panels, &scales, levels);
+        add_shared_notes(caption, &panels, &scales, lines.levels);
+        if let Some(notice) = &omitted {
+            caption.add_note(None, notice);
+        }
     }
     let heading_height = if groups.len() > 1 { GROUP_HEADING } else { 0 };
-    let height = captions
+    let height = legends
         .iter()
-        .map(|caption| heading_height + grid.height() + caption.height())
+        .map(|legend| heading_height + row.grid.height() + legend.caption.height())
         .sum();
 
     let quantiles: Vec<Quantile> = metrics.iter().filter_map(|scale| scale.quantile).collect();
-    let mut subtitle = scales.subtitle(&panels, page);
-    subtitle.extend(omitted.as_deref());
-    let layout = Layout {
-        page,
-        title: &title(series, &quantiles, quantiles.len() < metrics.len()),
-        subtitle: &subtitle,
-        footer: layout::settings(series),
-    };
-
-    let shown: Vec<_> = panels.iter().flat_map(LatencyPanel::records).collect();
-    Ok(
-        layout.draw_runs(&shown, (width, height), |canvas, mut top| {
-            for (group, caption) in groups.iter().zip(&captions) {
-                if heading_height > 0 {
-                    draw_heading(canvas, &group.heading(), top, width);
-                }
-                top += heading_height;
-
-                for (index, scale) in (0..).zip(&metrics) {
-                    let axes = grid.axes(index, top, &scales.x, &scale.axis);
-                    let title = chart_title(scale, series, axes.width);
-                    layout::chart_title(canvas, grid.title_corner(index, &axes), &title);
-
-                    let mut chart = Chart::new(canvas, axes);
-                    group.draw(&mut chart, scale, scales.max_points);
-                    if grid.is_in_first_row(index) {
-                        recommended::draw_above(&mut chart, group.stars());
-                    }
-                }
-                caption.draw(canvas, top + grid.height());
-                top += grid.height() + caption.height();
+    let title = title(series, &quantiles, quantiles.len() < metrics.len());
+    let frame = Frame::new(page, title, series, &panels, &scales);
+    Ok(frame.draw((width, height), |canvas, mut top| {
+        for (group, legend) in groups.iter().zip(&legends) {
+            if heading_height > 0 {
+                draw_heading(canvas, &group.heading(), top, width);
             }
-        }),
-    )
+            top += heading_height;
+
+            row.draw(canvas, group, &legend.insets, top);
+            top += row.grid.height();
+            legend.caption.draw(canvas, (MARGIN, top));
+            top += legend.caption.height();
+        }
+    }))
+}
+
+/// The equations and notes of one group.
+struct Legend {
+    /// The equations inside each chart of a latency. Empty if they are in the caption.
+    insets: Vec<Inset>,
+    caption: Caption,
+}
+
+/// The charts that each group of series gets, one for each metric.
+struct ChartRow<'r> {
+    grid: Grid,
+    /// The latencies come first.
+    metrics: &'r [MetricScale],
+    scales: &'r Scales,
+    latency_name: &'r str,
+}
+
+impl ChartRow<'_> {
+    /// Places the chart at `index`, in a group that begins at `top`.
+    fn axes(&self, index: usize, top: i32) -> Axes {
+        let scale = &self.metrics[index];
+        let mut axes = self
+            .grid
+            .axes(index as i32, top, &self.scales.x, &scale.axis);
+        axes.y = self.titled_axis(scale, axes.height);
+        axes
+    }
+
+    /// Gives the vertical axis the longest name of its metric that fits into `height` pixels.
+    fn titled_axis(&self, scale: &MetricScale, height: i32) -> Axis {
+        let Some(quantile) = scale.quantile else {
+            return scale.axis.clone().titled(axes::MESSAGES);
+        };
+        let long =
+            scale
+                .axis
+                .clone()
+                .titled(format!("{} {} (ms)", quantile.label(), self.latency_name));
+        if long.has_room_for_title(height) {
+            long
+        } else {
+            scale
+                .axis
+                .clone()
+                .titled(format!("{} (ms)", quantile.label()))
+        }
+    }
+
+    /// Puts the equations into their charts if all of them have room there, and else into the caption.
+    fn legend(&self, group: &Group<'_, '_>, width: i32) -> Legend {
+        let quantiles = self.metrics.iter().filter_map(|scale| scale.quantile);
+        let insets: Option<Vec<Inset>> = quantiles
+            .enumerate()
+            .map(|(index, quantile)| self.inset(group, index, quantile))
+            .collect();
+        let insets = insets.unwrap_or_default();
+
+        let mut caption = Caption::new(width);
+        if insets.is_empty() {
+            caption.add_table(&group.rows(&Quantile::ALL));
+        }
+        group.add_notes(&mut caption);
+        Legend { insets, caption }
+    }
+
+    fn inset(&self, group: &Group<'_, '_>, index: usize, quantile: Quantile) -> Option<Inset> {
+        let axes = self.axes(index, 0);
+        let mut equations = Inset::caption_for(&axes);
+        equations.add_table(&group.rows(&[quantile]));
+        // Wrapped equations are easier to read in a table below the charts.
+        if equations.line_count() > group.len() {
+            return None;
+        }
+        Inset::place(equations, &axes, |chart| {
+            group.draw(chart, &self.metrics[index], self.scales.max_points);
+        })
+    }
+
+    fn has_open_markers(&self, group: &Group<'_, '_>) -> bool {
+        let charts = self.metrics.iter().enumerate();
+        charts
+            .flat_map(|(index, scale)| group.open_markers(scale, &self.axes(index, 0)))
+            .any(|open| !open.is_empty())
+    }
+
+    fn draw(&self, canvas: &mut Canvas, group: &Group<'_, '_>, insets: &[Inset], top: i32) {
+        for (index, scale) in self.metrics.iter().enumerate() {
+            let mut chart = Chart::new(canvas, self.axes(index, top));
+            group.draw(&mut chart, scale, self.scales.max_points);
+            if let Some(inset) = insets.get(index) {
+                inset.draw(&mut chart);
+            }
+            if self.grid.is_in_first_row(index as i32) {
+                for guide in group.guides() {
+                    guide.draw_star(&mut chart);
+                }
+            }
+        }
+    }
 }
 
 /// Draws a rule, which ends the legend of the group before, and the heading below it.
@@ -162,36 +239,6 @@ fn measured_metrics(
     metrics
 }
 
-fn has_open_markers(group: &Group<'_, '_>, metrics: &[MetricScale], grid: &Grid, x: &Axis) -> bool {
-    metrics
-        .iter()
-        .flat_map(|scale| group.open_markers(scale, &grid.axes(0, 0, x, &scale.axis)))
-        .any(|open| !open.is_empty())
-}
-
-/// Returns the title of a chart, in its short form if the long one exceeds `width` pixels.
-fn chart_title(scale: &MetricScale, series: &[Series<'_>], width: i32) -> String {
-    let (long, short) = match scale.quantile {
-        Some(quantile) => (
-            format!("{} {} (ms)", quantile.label(), Series::latency_name(series)),
-            format!("{} (ms)", quantile.label()),
-        ),
-        None => ("messages per operation".to_owned(), "msgs/op".to_owned()),
-    };
-    let suffix = if scale.axis.is_logarithmic() {
-        ", log scale"
-    } else {
-        ""
-    };
-
-    let long = long + suffix;
-    if text_width(&long, bold(16)) <= f64::from(width) {
-        long
-    } else {
-        short + suffix
-    }
-}
-
 /// Adds the notes that several series may need, each of them once.
 fn add_shared_notes(
     caption: &mut Caption,
@@ -216,8 +263,10 @@ fn add_shared_notes(
     }
 
     let mut remarks = distinct(panels.iter().filter_map(LatencyPanel::fitted_range));
-    remarks.extend(panels.iter().find_map(group::footnote));
     remarks.extend(scales.remarks());
+    remarks.extend(layout::lateness_notice(&Vec::from_iter(
+        panels.iter().flat_map(LatencyPanel::records),
+    )));
     for remark in remarks {
         caption.add_note(None, &remark);
     }

@@ -1,129 +1,202 @@
-//! One series: all its latencies in one chart, beside a chart of its messages.
+//! One series: all its latencies in one chart, alone or beside a chart of its messages.
 
-use bench_sweep::analysis::Series;
-use bench_sweep::analysis::conclusions::Curve;
+use anyhow::ensure;
+use bench_sweep::analysis::{Series, caveat};
 use bench_sweep::record::RunRecord;
 
-use super::caption::Caption;
 use super::scale::MetricScale;
-use super::{MIN_SIDE_BY_SIDE, title};
+use super::{Charts, LONE_CHART_HEIGHT, MIN_SIDE_BY_SIDE, title};
 use crate::plot::axes::{self, Axes, Axis};
 use crate::plot::chart::Chart;
-use crate::plot::fitted::{self, LatencyPanel, Markers, Scales};
-use crate::plot::layout::{self, CHART_TITLE, Layout, MARGIN};
-use crate::plot::levels::Levels;
+use crate::plot::fitted::{
+    self, Caption, Frame, Inset, LatencyPanel, Lines, Markers, Scales, SeriesRow,
+};
+use crate::plot::layout::{self, MARGIN};
 use crate::plot::limits::LimitLine;
 use crate::plot::page::Page;
-use crate::plot::style::{GREEN, Look};
-use crate::plot::{Content, recommended, runs};
+use crate::plot::runs::{self, nothing_to_draw};
+use crate::plot::style::{self, GREEN, Look};
+use crate::plot::{Content, metrics};
 
-/// Pixels above the charts for stars.
-const STAR_ROW: i32 = 6;
+// Lengths are in pixels.
+/// Above the charts, for stars.
+const STAR_ROW: i32 = 12;
+/// Between two charts side by side.
+const GAP: i32 = 16;
+const SIDE_BY_SIDE_HEIGHT: i32 = 380;
 
 /// Draws the only series of `content` as SVG.
+///
+/// # Errors
+/// If no run is ok.
 pub(super) fn render(
     content: Content<'_>,
-    curves: &[Curve<'_>],
-    levels: &Levels<'_>,
+    lines: Lines<'_>,
+    charts: Charts,
     screen_width: i32,
-) -> String {
+) -> anyhow::Result<String> {
     let Content { series, page, .. } = content;
-    let (panels, scales) = fitted::prepare(content, curves, levels);
+    let (panels, scales) = fitted::prepare(content, lines);
     let panel = &panels[0];
-    let messages = MetricScale::from_messages(&panels, &scales, levels);
+    ensure!(panel.has_runs(), nothing_to_draw(series));
+    let has_messages = charts == Charts::All && page.metrics.has_messages();
+    let messages = has_messages.then(|| MetricScale::from_messages(&panels, &scales, lines.levels));
 
-    let width = layout::width(page, screen_width);
-    let latency_axis = scales
-        .y
-        .clone()
-        .titled(format!("{} (ms)", Series::latency_name(series)));
-    let message_axis = messages.axis.clone().titled(axes::MESSAGES);
-    let charts = arrange(page, width, &scales.x, [latency_axis, message_axis]);
-    let star_row = if panel.recommended.is_empty() {
+    let width = layout::adaptive_width(page, screen_width);
+    let latency_axis = scales.y.clone().titled(latency_title(panel));
+    let message_axis = messages
+        .as_ref()
+        .map(|scale| scale.axis.clone().titled(axes::MESSAGES));
+    let (of_latency, of_messages) = arrange(page, width, &scales.x, latency_axis, message_axis);
+
+    let draw_latencies = |chart: &mut Chart<'_>| {
+        panel.draw(chart, &scales);
+        // Otherwise, the chart of the messages has these labels.
+        if !has_messages {
+            panel.label_values(chart);
+        }
+    };
+    let mut equations = Inset::caption_for(&of_latency);
+    add_equations(&mut equations, panel);
+    let inset = Inset::place(equations, &of_latency, draw_latencies);
+
+    let mut caption = Caption::new(width);
+    if inset.is_none() {
+        add_equations(&mut caption, panel);
+    }
+    add_notes(&mut caption, panel, &scales);
+
+    let above = if panel.recommended.is_empty() {
         0
     } else {
         STAR_ROW
     };
-    let above = CHART_TITLE + star_row;
-    let charts_height = above + charts[1].top + charts[1].height + axes::BELOW;
-    let caption = caption(panel, &scales, width);
-
-    let layout = Layout {
+    let lowest = of_messages.as_ref().unwrap_or(&of_latency);
+    let charts_height = above + lowest.top + lowest.height + axes::BELOW;
+    let frame = Frame::new(
         page,
-        title: &title(series, &panel.quantiles, true),
-        subtitle: &scales.subtitle(&panels, page),
-        footer: layout::settings(series),
-    };
-    let shown: Vec<_> = panel.records().collect();
-    layout.draw_runs(
-        &shown,
-        (width, charts_height + caption.height()),
-        |canvas, top| {
-            let [of_latency, of_messages] = charts.map(|axes| Axes {
-                top: top + above + axes.top,
-                ..axes
-            });
-            layout::chart_title(
-                canvas,
-                (MARGIN, of_latency.top - star_row - 4),
-                &panel.title(),
-            );
-            panel.draw(&mut Chart::new(canvas, of_latency), &scales);
-            draw_messages(
-                &mut Chart::new(canvas, of_messages),
-                panel,
-                &messages,
-                scales.max_points,
-            );
-            caption.draw(canvas, top + charts_height);
-        },
+        title(series, &panel.quantiles, has_messages),
+        series,
+        &panels,
+        &scales,
+    );
+
+    Ok(
+        frame.draw((width, charts_height + caption.height()), |canvas, top| {
+            let mut chart = Chart::new(canvas, lowered(of_latency, top + above));
+            draw_latencies(&mut chart);
+            if let Some(inset) = &inset {
+                inset.draw(&mut chart);
+            }
+
+            if let Some((axes, scale)) = of_messages.zip(messages) {
+                let mut chart = Chart::new(canvas, lowered(axes, top + above));
+                draw_messages(&mut chart, panel, &scale, scales.max_points);
+            }
+            caption.draw(canvas, (MARGIN, top + charts_height));
+        }),
     )
 }
 
-fn caption(panel: &LatencyPanel<'_>, scales: &Scales, width: i32) -> Caption {
-    let mut caption = Caption::new(width);
-    for (look, equation, remark) in panel.equations() {
-        caption.add_equation(look, &equation, &remark);
+fn lowered(axes: Axes, pixels: i32) -> Axes {
+    Axes {
+        top: axes.top + pixels,
+        ..axes
+    }
+}
+
+/// Names the metric if the chart has only one.
+fn latency_title(panel: &LatencyPanel<'_>) -> String {
+    let latency = Series::latency_name(std::slice::from_ref(panel.series));
+    match panel.quantiles[..] {
+        [only] => format!("{} {latency} (ms)", metrics::of(only).label),
+        _ => format!("{latency} (ms)"),
+    }
+}
+
+/// Adds the name of the series, and its lines from the highest to the lowest, as in the chart.
+fn add_equations(caption: &mut Caption, panel: &LatencyPanel<'_>) {
+    let mut rows: Vec<SeriesRow> = Vec::new();
+    for &quantile in panel.quantiles.iter().rev() {
+        let mut equation = panel.equation(quantile);
+        if panel.curve.fit(quantile).is_err() && caveat::constant(panel.series, quantile).is_none()
+        {
+            // Without a line, the row must still explain its marker. All quantiles usually lack one for the same reason.
+            let is_explained = rows
+                .iter()
+                .any(|row| row.equations[0].text.ends_with(&equation.text));
+            equation.text = if is_explained {
+                quantile.label().to_owned()
+            } else {
+                format!("{}: {}", quantile.label(), equation.text)
+            };
+        }
+        rows.push(SeriesRow {
+            look: style::of(quantile),
+            name: String::new(),
+            equations: vec![equation],
+        });
     }
 
+    caption.add_heading(&panel.title());
+    caption.add_table(&rows);
+}
+
+fn add_notes(caption: &mut Caption, panel: &LatencyPanel<'_>, scales: &Scales) {
     for (symbol, meaning) in panel.symbols() {
         caption.add_note(Some(symbol), &meaning);
     }
-    for remark in panel.remarks(scales) {
+
+    let mut remarks = panel.remarks(scales);
+    remarks.extend(layout::lateness_notice(&Vec::from_iter(panel.records())));
+    for remark in remarks {
         caption.add_note(None, &remark);
     }
-    caption
 }
 
-/// Places the charts of latency and of messages within `width` pixels, from a top edge of 0.
-fn arrange(page: Page, width: i32, x: &Axis, [latency, messages]: [Axis; 2]) -> [Axes; 2] {
-    const GAP: i32 = 16;
-    let is_stacked = width < MIN_SIDE_BY_SIDE;
-    let latency_width = if is_stacked { width } else { width * 3 / 5 } - axes::LEFT;
-    let usual_share = if is_stacked { 60 } else { 80 };
+/// Places the chart of latency, and that of messages if there is one, within `width` pixels from a top edge of 0.
+fn arrange(
+    page: Page,
+    width: i32,
+    x: &Axis,
+    latency: Axis,
+    messages: Option<Axis>,
+) -> (Axes, Option<Axes>) {
+    let is_side_by_side = messages.is_some() && width >= MIN_SIDE_BY_SIDE;
+    let latency_width = if is_side_by_side {
+        width * 3 / 5
+    } else {
+        width
+    } - axes::LEFT;
+    let usual_height = match messages {
+        None => LONE_CHART_HEIGHT.min(latency_width * 3 / 4),
+        Some(_) if is_side_by_side => SIDE_BY_SIDE_HEIGHT.min(latency_width * 19 / 20),
+        Some(_) => latency_width * 3 / 5,
+    };
     let first = Axes {
         left: MARGIN + axes::LEFT,
         top: 0,
         width: latency_width,
-        height: page
-            .chart_height
-            .unwrap_or(latency_width * usual_share / 100),
+        height: page.chart_height.unwrap_or(usual_height),
         x: x.clone(),
         y: latency,
+    };
+    let Some(messages) = messages else {
+        return (first, None);
     };
 
     let mut second = Axes {
         y: messages,
         ..first.clone()
     };
-    if is_stacked {
-        second.top = first.height + axes::BELOW;
-        second.height = page.chart_height.unwrap_or(first.height * 2 / 3);
-    } else {
+    if is_side_by_side {
         second.left = first.left + first.width + GAP + axes::LEFT;
         second.width = MARGIN + width - second.left;
+    } else {
+        second.top = first.height + axes::BELOW;
+        second.height = page.chart_height.unwrap_or(first.height * 2 / 3);
     }
-    [first, second]
+    (first, Some(second))
 }
 
 fn draw_messages(
@@ -136,7 +209,9 @@ fn draw_messages(
         line.draw(chart);
     }
 
-    recommended::draw_guides(chart, panel.recommended.iter());
+    for guide in panel.guides() {
+        guide.draw_line(chart);
+    }
 
     let look = Look::solid(GREEN);
     let runs = panel.runs(RunRecord::msgs_per_op);
@@ -150,7 +225,9 @@ fn draw_messages(
         Markers::new(look, max_points),
     );
     panel.draw_failures(chart);
-    recommended::draw_above(chart, panel.recommended.iter());
+    for guide in panel.guides() {
+        guide.draw_star(chart);
+    }
     LimitLine::label_all(&scale.lines, chart);
     panel.label_values_on(chart, &runs);
 }
@@ -165,8 +242,9 @@ mod tests {
         let column = layout::width(Page::paper(84.0, None, true).unwrap(), WIDE);
         for (width, is_stacked) in [(WIDE, false), (NARROW, true), (column, true)] {
             let axis = Axis::linear(1.0);
-            let [latency, messages] =
-                arrange(Page::SCREEN, width, &axis, [axis.clone(), axis.clone()]);
+            let (latency, messages) =
+                arrange(Page::SCREEN, width, &axis, axis.clone(), Some(axis.clone()));
+            let messages = messages.unwrap();
             assert_eq!(messages.top > latency.height, is_stacked);
             assert_eq!(messages.left > latency.left + latency.width, !is_stacked);
             assert_eq!(messages.left + messages.width, MARGIN + width);

@@ -27,9 +27,9 @@ fn is_wide(low: u64, high: u64) -> bool {
     high.saturating_sub(low) as f64 > MIN_RELATIVE_GAP * high as f64
 }
 
-/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps at either end of
-/// the passing range, and some outside the measured range. The ends of the passing range matter because the
-/// best timeouts are there: longer timeouts mean fewer messages but higher latencies.
+/// Suggests the timeouts to measure next: those with an unclear verdict, those in wide gaps at the end of
+/// the passing range, and some outside the measured range. The best timeouts are at the end of that range, because
+/// longer timeouts mean fewer messages but higher latencies.
 pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextSweep> {
     let unclear = assessed
         .iter()
@@ -44,6 +44,10 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
             timeouts.extend(between(low, high));
         }
     }
+    // A shorter timeout needs more messages than the best one that has passed.
+    if let Some(best) = cheapest_pass(assessed) {
+        timeouts.retain(|&timeout| timeout > best.timeout_ms());
+    }
     timeouts.sort_unstable();
     timeouts.dedup();
     let series = assessed.first()?.series.clone();
@@ -52,6 +56,16 @@ pub(super) fn next_sweep(assessed: &[Assessed], limits: &Limits) -> Option<NextS
         timeouts_ms: timeouts,
         repetitions: REPETITIONS,
     })
+}
+
+fn cheapest_pass(assessed: &[Assessed]) -> Option<&Assessed> {
+    let passing = assessed
+        .iter()
+        .filter(|assessed| assessed.verdict == Verdict::Pass);
+    let with_messages = passing
+        .filter_map(|assessed| Some((assessed.predicted(Metric::MsgsPerOp)?.mean, assessed)));
+    let cheapest = with_messages.min_by(|a, b| a.0.total_cmp(&b.0));
+    cheapest.map(|(_, assessed)| assessed)
 }
 
 /// Interpolates the timeout at which a latency first reaches its limit, between a timeout that passes and a

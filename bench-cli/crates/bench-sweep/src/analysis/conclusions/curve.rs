@@ -2,7 +2,7 @@
 
 use super::scenario::Verdicts;
 use super::{Candidate, Decision};
-use super::{ChallengeOutcome, Doubt};
+use super::{ChallengeOutcome, Doubt, Obstacle};
 use crate::analysis::advice::Verdict;
 use crate::analysis::fit::Fits;
 use crate::analysis::passing::ConfigurationVerdict;
@@ -49,6 +49,8 @@ pub struct RowVerdict {
     pub has_unfit_design: bool,
     /// Whether a check has rejected it, although its runs alone leave it undecided.
     pub is_rejected: bool,
+    /// Whether it is undecided only because its runs came too close to a limit.
+    pub is_too_close: bool,
 }
 
 impl RowVerdict {
@@ -57,8 +59,8 @@ impl RowVerdict {
         missed: Vec::new(),
         is_recommended: false,
         has_unfit_design: false,
-
         is_rejected: false,
+        is_too_close: false,
     };
 
     pub(crate) fn new(candidate: &Candidate<'_>, decision: &Decision<'_>) -> RowVerdict {
@@ -81,6 +83,8 @@ impl RowVerdict {
             judgement,
             has_unfit_design: candidate.has_unfit_design(),
             is_rejected: decision.has_only_rejected(candidate),
+            is_too_close: candidate.judgement == ConfigurationVerdict::WithinSoFar
+                && matches!(decision.obstacle(candidate), Obstacle::TooClose),
             missed: candidate.missed(decision.limits()),
             is_recommended: decision
                 .outcome()

@@ -1,14 +1,16 @@
-//! The text below the charts: equations, the meaning of symbols, and remarks.
+//! The legend of a figure with fitted lines: equations, the meaning of symbols, and remarks.
 
 use crate::plot::canvas::{Canvas, Font, bold, regular, shortened, text_width};
 use crate::plot::key::KeySymbol;
-use crate::plot::layout::{MARGIN, wrap_lines};
+use crate::plot::layout::wrap_lines;
 use crate::plot::style::{Colour, INK, Look, MUTED};
 
 // Lengths are in pixels.
 const LINE_HEIGHT: i32 = 19;
 /// Between two entries of one line.
 const GAP: i32 = 18;
+/// Between an equation and its R².
+const QUALITY_GAP: i32 = 12;
 /// Between a symbol and its text.
 const SYMBOL_GAP: i32 = 6;
 /// The length of the line that stands for a series.
@@ -19,11 +21,18 @@ const NAME_FONT: Font = bold(15);
 const EQUATION_FONT: Font = regular(15);
 const NOTE_FONT: Font = regular(14);
 
-/// A series in the table of equations.
-pub(super) struct SeriesRow {
+/// A row in the table of equations: a series with its lines, or one line of the only series, which then has no name.
+pub(in crate::plot) struct SeriesRow {
     pub look: Look,
     pub name: String,
-    pub equations: Vec<String>,
+    pub equations: Vec<Equation>,
+}
+
+#[derive(Clone, PartialEq)]
+pub(in crate::plot) struct Equation {
+    pub text: String,
+    /// R², or nothing if the line has too few runs.
+    pub quality: String,
 }
 
 struct PlacedText {
@@ -41,7 +50,7 @@ struct PlacedSymbol {
 }
 
 /// Entries that flow from left to right, and wrap at the width of the figure.
-pub(super) struct Caption {
+pub(in crate::plot) struct Caption {
     width: i32,
     texts: Vec<PlacedText>,
     symbols: Vec<PlacedSymbol>,
@@ -61,14 +70,13 @@ impl Caption {
         }
     }
 
-    /// Adds a line with an equation. The remark follows it, or stands below it.
-    pub fn add_equation(&mut self, look: Look, equation: &str, remark: &str) {
-        self.add(Some(KeySymbol::Curve(look)), equation, regular(16), INK);
-        if !remark.is_empty() && self.left + pixels(remark, NOTE_FONT) > self.width {
-            self.end_line();
-            self.left = SAMPLE_WIDTH + SYMBOL_GAP;
-        }
-        self.write(remark, NOTE_FONT, MUTED);
+    /// Adds a line with the name of the only series.
+    pub fn add_heading(&mut self, name: &str) {
+        self.write(
+            &shortened(name, NAME_FONT, self.width.into()),
+            NAME_FONT,
+            INK,
+        );
         self.end_line();
     }
 
@@ -76,37 +84,62 @@ impl Caption {
         self.add(symbol, text, NOTE_FONT, MUTED);
     }
 
-    /// Adds a row for each series, with the equations in columns. They stand below the name if they do not fit beside it.
+    /// Adds the `rows`, with the equations in columns. These stand below the names if they do not fit beside them.
     pub fn add_table(&mut self, rows: &[SeriesRow]) {
         let indent = SAMPLE_WIDTH + SYMBOL_GAP;
-        let names_end = indent + widest(rows.iter().map(|row| &row.name), NAME_FONT) + GAP;
-        let column_width = widest(rows.iter().flat_map(|row| &row.equations), EQUATION_FONT) + GAP;
-        let last_width = widest(
-            rows.iter().filter_map(|row| row.equations.last()),
+        let names_end = indent + with_gap(widest(rows.iter().map(|row| &row.name), NAME_FONT), GAP);
+        let equations = rows.iter().flat_map(|row| &row.equations);
+        let text_width = widest(
+            equations.clone().map(|equation| &equation.text),
             EQUATION_FONT,
         );
-        let has_one_column = rows.iter().all(|row| row.equations.len() <= 1);
-        let first_width = if has_one_column { 0 } else { column_width };
-        let is_beside_name = names_end + first_width + last_width <= self.width;
+        let quality_width = widest(equations.map(|equation| &equation.quality), NOTE_FONT);
+        let cell_width = text_width + with_gap(quality_width, QUALITY_GAP);
+
+        let is_beside_name = names_end + cell_width <= self.width;
         let first_column = if is_beside_name { names_end } else { indent };
-        let columns = 1 + (self.width - first_column - last_width).max(0) / column_width;
+        let has_room_for_quality = first_column + cell_width <= self.width;
+        let columns = 1 + (self.width - first_column - cell_width).max(0) / (cell_width + GAP);
 
         for row in rows {
             let name = shortened(&row.name, NAME_FONT, f64::from(self.width - indent));
             self.add(Some(KeySymbol::Curve(row.look)), &name, NAME_FONT, INK);
-            if !is_beside_name && !row.equations.is_empty() {
+            if !is_beside_name && !row.name.is_empty() {
                 self.end_line();
             }
 
             for equations in row.equations.chunks(columns as usize) {
                 for (column, equation) in (0..).zip(equations) {
-                    self.left = first_column + column * column_width;
-                    self.write(equation, EQUATION_FONT, INK);
+                    let left = first_column + column * (cell_width + GAP);
+                    self.left = left;
+                    self.write(&equation.text, EQUATION_FONT, INK);
+                    if has_room_for_quality {
+                        self.left = left + text_width + QUALITY_GAP;
+                        self.write(&equation.quality, NOTE_FONT, MUTED);
+                    }
                 }
                 self.end_line();
             }
+            if !has_room_for_quality {
+                self.add_qualities(row, first_column);
+            }
         }
         self.end_line();
+    }
+
+    /// Adds a line with the quality of each equation of `row`, in their order, for a narrow figure.
+    fn add_qualities(&mut self, row: &SeriesRow, left: i32) {
+        let mut qualities: Vec<&str> = row
+            .equations
+            .iter()
+            .map(|equation| equation.quality.as_str())
+            .collect();
+        qualities.retain(|quality| !quality.is_empty());
+        if !qualities.is_empty() {
+            self.left = left;
+            self.write(&qualities.join(";  "), NOTE_FONT, MUTED);
+            self.end_line();
+        }
     }
 
     /// Moves to the next line, unless the current one is empty.
@@ -150,26 +183,39 @@ impl Caption {
         }
     }
 
-    pub fn height(&self) -> i32 {
-        self.texts
-            .last()
-            .map_or(0, |text| (text.line + 1) * LINE_HEIGHT)
+    pub fn line_count(&self) -> usize {
+        self.texts.last().map_or(0, |text| text.line as usize + 1)
     }
 
-    pub fn draw(&self, canvas: &mut Canvas, top: i32) {
+    pub fn height(&self) -> i32 {
+        self.line_count() as i32 * LINE_HEIGHT
+    }
+
+    /// Returns the width that the entries take.
+    pub fn used_width(&self) -> i32 {
+        let ends = self
+            .texts
+            .iter()
+            .map(|placed| placed.left + pixels(&placed.text, placed.font));
+        ends.max().unwrap_or(0)
+    }
+
+    pub fn draw(&self, canvas: &mut Canvas, (left_edge, top): (i32, i32)) {
         let middle = top + LINE_HEIGHT / 2;
         for &PlacedSymbol { left, line, symbol } in &self.symbols {
-            symbol.draw(
-                canvas,
-                (MARGIN + left, middle + line * LINE_HEIGHT),
-                symbol_width(symbol),
-            );
+            let at = (left_edge + left, middle + line * LINE_HEIGHT);
+            symbol.draw(canvas, at, symbol_width(symbol));
         }
         for placed in &self.texts {
-            let at = (MARGIN + placed.left, middle + placed.line * LINE_HEIGHT);
+            let at = (left_edge + placed.left, middle + placed.line * LINE_HEIGHT);
             canvas.write(at, &placed.text, placed.font, placed.colour);
         }
     }
+}
+
+/// Returns the room for a column of this `width` and its `gap`. An empty column takes none.
+fn with_gap(width: i32, gap: i32) -> i32 {
+    if width == 0 { 0 } else { width + gap }
 }
 
 fn symbol_width(symbol: KeySymbol) -> i32 {

@@ -1,0 +1,74 @@
+//! The title and the footer of a figure with fitted lines. It has no subtitle, so that the charts get the room.
+
+use bench_sweep::analysis::Series;
+use bench_sweep::analysis::rounding::Rounded;
+
+use super::{LatencyPanel, Scales};
+use crate::plot::canvas::Canvas;
+use crate::plot::layout::{self, Layout};
+use crate::plot::page::Page;
+use crate::plot::runs;
+
+/// Pixels by which the footer moves up. The room below a chart or a caption already separates the two.
+const FOOTER_RISE: i32 = 12;
+
+pub(in crate::plot) struct Frame {
+    page: Page,
+    title: String,
+    footer: String,
+}
+
+impl Frame {
+    pub fn new(
+        page: Page,
+        title: String,
+        series: &[Series<'_>],
+        panels: &[LatencyPanel<'_>],
+        scales: &Scales,
+    ) -> Frame {
+        let sizes = panels.iter().map(|panel| panel.records().count());
+        let thinning = runs::thinning_notice(sizes, scales.max_points).trim_end_matches('.');
+
+        let mut parts = vec![
+            layout::settings(series),
+            method(panels, page).to_owned(),
+            thinning.to_lowercase(),
+        ];
+        parts.retain(|part| !part.is_empty());
+        Frame {
+            page,
+            title,
+            footer: parts.join("  ·  "),
+        }
+    }
+
+    /// Draws the figure as SVG. `contents` fills an area of this size, and gets its top edge.
+    pub fn draw(
+        &self,
+        (width, height): (i32, i32),
+        contents: impl FnOnce(&mut Canvas, i32),
+    ) -> String {
+        let layout = Layout {
+            page: self.page,
+            title: &self.title,
+            subtitle: &[],
+            footer: self.footer.clone(),
+        };
+        let rise = if self.page.is_titled { FOOTER_RISE } else { 0 };
+        layout.draw((width, height - rise), contents)
+    }
+}
+
+/// Says in a few words what the lines are.
+fn method(panels: &[LatencyPanel<'_>], page: Page) -> &'static str {
+    let mut fits = panels.iter().flat_map(LatencyPanel::shown_fits).peekable();
+    if !page.metrics.has_latency() {
+        "lines join the medians"
+    } else if fits.peek().is_none() {
+        ""
+    } else if fits.any(Rounded::shows_margins) {
+        "least squares, with 95 % margins"
+    } else {
+        "least squares"
+    }
+}
